@@ -1,5 +1,6 @@
 #!/bin/bash
-# check.sh [check | check-features | check-kube | check-all]: runs the stages of that make target, or only those named in $STAGES.
+# check.sh [check | check-long | check-features | check-kube | check-all]: runs the stages of that make target, or
+# only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
 # N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
 # run in shard 1.
@@ -24,7 +25,10 @@ export UNIT_TIMEOUT=300
 # Shards that start together in one tree build one after the other.
 build="flock -o $BUILD/lock make $jobs"
 nodes="$build node-image"
-[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all"
+# "make check" reuses the demo's image, which has Debian's etcd: compiling ours takes minutes.
+demo_nodes="export NODE_IMAGE=${NODE_IMAGE:-pgvigil/node:demo} && $build demo-image"
+short_cases="partition-primary-from-all node-crashed sidecar-restarted postmaster-killed standby-killed switchover"
+[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all" demo_nodes="$build all"
 sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
@@ -34,12 +38,18 @@ sanitized="SANITIZE=address,undefined"
 lint="lint||make $jobs lint"
 check=(
 	"build||$build all"
+	"unit||make $jobs unit"
+	"simulation-short|one background|make $jobs sim SEEDS=500"
+	"plugin||tests/plugin/run"
+	"guard|alone|make $jobs guard && tests/integration/guard/run"
+	"failover-short|alone|$demo_nodes && tests/integration/run $short_cases"
+)
+long=(
+	"programs||$build all"
 	"simulation|one background|make $jobs sim SEEDS=10000"
 	"chart|background|tests/kube/build helm && tests/kube/render"
 	"harness||tests/suite/run"
 	"unit-sanitized||make $jobs unit $sanitized"
-	"plugin||tests/plugin/run"
-	"guard|alone|make $jobs guard && tests/integration/guard/run"
 	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"
 	"failover|cases|$nodes && tests/integration/run --record --main"
 )
@@ -54,7 +64,6 @@ features=(
 )
 rest=(
 	"$lint"
-	"unit||make $jobs unit"
 	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
 	"coverage|one|make $jobs coverage SEEDS=1000"
 	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
@@ -72,13 +81,14 @@ rest=(
 case $target in
 check)
 	stages=("${check[@]}")
-	[ -z "$selected" ] || stages+=("$lint")
+	[ -z "$selected" ] || stages+=("${long[@]}" "$lint")
 	;;
+check-long) stages=("${long[@]}") ;;
 check-features) stages=("${features[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
-check-all) stages=("${check[@]}" "${rest[@]}") ;;
+check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)
-	echo "unknown target $target; use check, check-features, check-kube or check-all" >&2
+	echo "unknown target $target; use check, check-long, check-features, check-kube or check-all" >&2
 	exit 2
 	;;
 esac

@@ -1,7 +1,8 @@
 # The targets of the test lab. Included by the Makefile; CONTRIBUTING.md describes them and their variables.
 
 ## demo: a three-member cluster, a switchover and two failovers; demo-down removes it
-## check: unit tests, simulation, chart rendering and the main failover cases (STAGES="a b")
+## check: unit tests, a short simulation, the guard and six failover cases (STAGES="a b")
+## check-long: the long simulation, chart rendering, sanitizers, the demo and the main failover cases
 ## check-features: a cluster case for each feature, the Debian package and a short soak test
 ## check-kube: the short Kubernetes run
 ## check-all: every stage (SHARD=i/n, SINCE=commit, MINUTES=n, RERUN=1)
@@ -15,8 +16,8 @@
 ## dev-shell: a shell in the dev container
 
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
-PORTABLE += integration demo results
-INNER += soak cross bench bench-backups node-image kube-check bench-kube kube-cluster-up kube-cluster-down
+PORTABLE += check-long integration demo results
+INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += drivers-image kube-neighbors
 # In the dev container, these two compile what their prerequisites need.
@@ -128,7 +129,7 @@ coverage: $(TESTS) $(BUILD)/pgvigil-sim
 	@tests/coverage.py $(BUILD)
 endif
 
-check check-all check-kube check-features:
+check check-long check-all check-kube check-features:
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).
@@ -159,11 +160,12 @@ bench-backups: node-image
 	tests/bench/backups $(CASE)
 
 # Unless a version is asked for, the demo's containers have Debian's etcd and a tag of their own.
-ifeq ($(filter 1,$(PGVIGIL_NATIVE))$(PG)$(ETCD),)
 DEMO_IMAGE := $(or $(NODE_IMAGE),pgvigil/node:demo)
-demo: all
+demo-image: all
 	@scripts/setup/images.sh demo-base
 	@scripts/setup/stage_image.sh node pgvigil/demo-base $(DEMO_IMAGE) $(PROGRAMS)
+ifeq ($(filter 1,$(PGVIGIL_NATIVE))$(PG)$(ETCD),)
+demo: demo-image
 	@BUILD=$(BUILD) NODE_IMAGE=$(DEMO_IMAGE) scripts/demo/demo.sh
 else
 demo: $(NODES)

@@ -26,6 +26,10 @@ unit-programs: $(TESTS)
 tidy: $(patsubst %.c,$(BUILD)/tidy/%.ok,$(ALL_SRC))
 
 $(BUILD)/obj/tests/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS)
+# A unit test compiles in half the time without optimization. Lint keeps it, for the warnings that need it.
+ifeq ($(WERROR),)
+$(BUILD)/obj/tests/unit/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS) -O0 -U_FORTIFY_SOURCE
+endif
 
 $(BUILD)/tidy/%.ok: %.c $(BUILD)/obj/%.o .clang-tidy
 	@mkdir -p $(@D)

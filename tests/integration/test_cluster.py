@@ -22,7 +22,7 @@ MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
 SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-lost", "sidecar-restarted",
              "settings-reload-and-restart")
-# What `make check` runs. The longest cases start early, so that the lanes end together.
+# What `make check-long` runs. The longest cases start early, so that the lanes end together.
 CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "diverged-old-primary",
          "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted",
          "postmaster-killed", "standby-killed", "switchover")
