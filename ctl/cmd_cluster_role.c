@@ -32,7 +32,7 @@ static bool find_promotion(struct ctl *ctl, const char *api_url, struct operatio
     if (ctl->args.accept_loss) {
         auto_json json_t *empty = json_object();
         auto_answer struct ctl_answer consent =
-            ctl_rest_request(ctl, "POST", api_url, REST_ACCEPT_LOSS REST_ASYNC, empty, ASK_MS);
+            ctl_rest_request(ctl, "POST", api_url, REST_ACCEPT_LOSS QUERY_ASYNC, empty, ASK_MS);
         return ctl_operation_from_answer(&consent, operation);
     }
     auto_json json_t *records = ctl_operation_list(ctl, api_url);

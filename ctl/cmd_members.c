@@ -166,7 +166,7 @@ int ctl_cmd_restart(struct ctl *ctl)
     }
     auto_json json_t *body = restart_body(&ctl->args, schedule);
     const struct job job = { .verb = "restart",
-                             .path = REST_RESTART REST_ASYNC,
+                             .path = REST_RESTART QUERY_ASYNC,
                              .preposition = "on",
                              .body = body,
                              .timeout_ms = RESTART_WAIT_MS };
@@ -261,7 +261,7 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
         if (ctl->args.from_leader)
             json_object_set_new(body, "from_leader", json_true());
         struct job job = { .verb = "reinitialize",
-                           .path = REST_REINITIALIZE REST_ASYNC,
+                           .path = REST_REINITIALIZE QUERY_ASYNC,
                            .preposition = "for",
                            .body = body,
                            .timeout_ms = REQUEST_MS };

@@ -163,10 +163,10 @@ static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
     json_set_nonempty(body, "leader", request->leader);
     json_set_nonempty(body, "candidate", request->candidate);
     json_set_nonempty(body, "scheduled_at", request->scheduled);
-    auto_answer struct ctl_answer answer =
-        ctl_rest_request(ctl, "POST", request_target_url(ctl, cluster, request),
-                         request->failover ? REST_FAILOVER REST_ASYNC : REST_SWITCHOVER REST_ASYNC,
-                         body, SWITCHOVER_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer = ctl_rest_request(
+        ctl, "POST", request_target_url(ctl, cluster, request),
+        request->failover ? REST_FAILOVER QUERY_ASYNC : REST_SWITCHOVER QUERY_ASYNC, body,
+        SWITCHOVER_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s failed: %s: %s", what, answer.url, answer.error);
     if (answer.status != 200 && answer.status != 202)

@@ -3,7 +3,7 @@
 #include "cluster/operation.h"
 #include "ctl/ctl.h"
 
-/* True if the response is a record. A member before 0.5.0 ignores REST_ASYNC and replies as Patroni
+/* True if the response is a record. A member before 0.5.0 ignores QUERY_ASYNC and replies as Patroni
  * does. */
 bool ctl_operation_from_answer(const struct ctl_answer *answer, struct operation *ret_operation);
 

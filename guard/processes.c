@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -144,7 +145,7 @@ static bool print_recovery_state(int pid, const void *data)
         return false;
     for (int i = 0; i < SAMPLES; i++) {
         printf("%c\n", process_state(pid));
-        (void)usleep(SAMPLE_MS * 1000);
+        (void)poll(NULL, 0, SAMPLE_MS);
     }
     return true;
 }
@@ -203,7 +204,7 @@ static int stop_server(const struct data_dir *data)
     while ((left = proc_for_each(is_server, data)) > 0) { /* until the tool's deadline */
         if (!mono_before(os_now(), quit_at))
             (void)proc_for_each(quit_server, data);
-        (void)usleep(STOP_POLL_MS * 1000);
+        (void)poll(NULL, 0, STOP_POLL_MS);
     }
     return left < 0 ? fail("/proc") : EXIT_SUCCESS;
 }

@@ -36,6 +36,6 @@
 #define REST_WAL REST_PGVIGIL "/wal"
 
 /* After the path of a request that begins an operation: reply at once, with 202 and its record. */
-#define REST_ASYNC "?async=1"
+#define QUERY_ASYNC "?async=1"
 /* Otherwise, this header of the reply has the operation's ID. */
-#define REST_OPERATION_HEADER "Pgvigil-Operation"
+#define HEADER_OPERATION "Pgvigil-Operation"

@@ -12,8 +12,9 @@
 #include "json/json.h"
 
 enum {
-    OPERATIONS_KEPT = 32, /* records in etcd, apart from those that are still being advanced */
-    DELAY_MS = 500,       /* lets a takeover's writes go first, and merges changes */
+    /* Records in etcd, apart from those that are still being advanced. */
+    OPERATIONS_KEPT = 32,
+    DELAY_MS = 500, /* lets a takeover's writes go first, and merges changes */
     WRITE_MS = 2000,
 };
 

@@ -40,5 +40,5 @@ void api_pending_reply_operation(struct api_pending *pending, const struct opera
     auto_text struct text body = text_new(LIMIT_FILE);
     json_write_python(&body, json);
     api_pending_reply_header(pending, async ? 202 : status, async ? text_str(&body) : text,
-                             REST_OPERATION_HEADER, record->id);
+                             HEADER_OPERATION, record->id);
 }
