@@ -12,8 +12,6 @@
 #include "json/json.h"
 
 enum {
-    /* Records in etcd, apart from those that are still being advanced. */
-    OPERATIONS_KEPT = 32,
     DELAY_MS = 500, /* lets a takeover's writes go first, and merges changes */
     WRITE_MS = 2000,
 };
@@ -184,6 +182,11 @@ json_t *operation_keys_list(const struct operation_keys *keys)
                             "the member is not registered in etcd; this is its last known phase");
         if (journal_find(journal, record.id) == NULL)
             insert_by_time(list, &record);
+    }
+    const struct upgrade *upgrade = &keys->machine->view->dcs.upgrade;
+    if (upgrade->phase != UPGRADE_NONE) {
+        record = upgrade_as_operation(upgrade);
+        insert_by_time(list, &record);
     }
     return list;
 }

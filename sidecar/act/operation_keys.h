@@ -7,6 +7,8 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/observe/cluster.h"
 
+enum { OPERATIONS_KEPT = 32 }; /* records in etcd, apart from those that are still advancing */
+
 struct operation_keys;
 
 struct operation_keys *operation_keys_new(struct loop *loop, struct etcd *etcd,

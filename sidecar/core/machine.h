@@ -66,7 +66,7 @@ enum machine_event_kind {
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
     MACHINE_ACCEPT,           /* trust this etcd although it does not match the state file (S6) */
-    MACHINE_REVERT_UPGRADE, /* return to the version before a major upgrade */
+    MACHINE_REVERT_UPGRADE,   /* return to the version before a major upgrade */
     MACHINE_FAILSAFE_ACKED,   /* a primary's POST /failsafe was acknowledged (L6) */
     MACHINE_JOURNAL_LOADED,   /* an entry that the previous process saved */
     MACHINE_OPERATION_STORED, /* an operation's record in etcd */
