@@ -96,3 +96,8 @@ need_go() {
 		step go-install "installing Go" as_root "$repo/scripts/setup/apt.sh" golang-go ca-certificates
 	fi && find_go
 }
+
+# uses_debian_etcd STAGE: work in this image need not wait for etcd to be compiled.
+uses_debian_etcd() {
+	[ "$1" = demo ] || [ "$1" = check-packages ]
+}

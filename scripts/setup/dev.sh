@@ -2,7 +2,7 @@
 # dev.sh COMMAND…: runs a command in the dev container, with this tree at /src and the
 # machine's docker engine, network and processes in reach: tests start
 # containers beside this one, cut their network and look into it. What is missing (engine, base
-# image, dev image) is made first. PGVIGIL_STAGE=demo or check selects the smaller image for that make target.
+# image, dev image) is made first. PGVIGIL_STAGE=demo, check-packages or check selects a smaller image.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -13,7 +13,7 @@ fi
 
 # On a new machine etcd compiles while the engine and the base image are installed.
 stage=${PGVIGIL_STAGE:-dev}
-[ "$stage" = demo ] || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+uses_debian_etcd "$stage" || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 "$repo/scripts/setup/engine.sh"
 "$repo/scripts/setup/base.sh"

@@ -31,7 +31,7 @@ if [ "$target" != demo ] && [ "$target" != deb ]; then
 fi
 case "$target: ${STAGES:-} " in
 check:*" lint "*) all_tools=1 ;;
-demo:* | deb:* | check:* | results:*) all_tools= ;;
+demo:* | deb:* | check:* | check-long:* | results:*) all_tools= ;;
 *) all_tools=1 ;;
 esac
 if [ -n "$all_tools" ]; then

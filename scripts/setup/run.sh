@@ -25,12 +25,13 @@ containers_work() {
 # The host has the user's Go and pip caches and proxy settings, so it fetches what it can. Failures are not fatal:
 # the stage that needs a program tries again and reports the error.
 fetch_tools() {
+	[ "${PGVIGIL_STAGE:-}" != check-packages ] || return 0
 	case $target in check | check-all | lint)
 		! python3 -m pip --version >/dev/null 2>&1 || "$setup/ruff.sh" >/dev/null || true
 		;;
 	esac
 	case $target in
-	check) families=helm ;;
+	check | check-long) families=helm ;;
 	check-kube | check-all) families= ;;
 	*) return 0 ;;
 	esac
@@ -43,12 +44,13 @@ fetch_tools() {
 case "$target: ${STAGES:-} " in
 demo:* | deb:*) export PGVIGIL_STAGE=demo ;;
 check:*" lint "*) export PGVIGIL_STAGE=dev ;;
-check:* | results:*) export PGVIGIL_STAGE=check ;;
+"check:  ") export PGVIGIL_STAGE=check-packages ;;
+check:* | check-long:* | results:*) export PGVIGIL_STAGE=check ;;
 *) export PGVIGIL_STAGE=dev ;;
 esac
 
 # Go compiles while packages are downloaded and installed.
-[ "$PGVIGIL_STAGE" = demo ] || "$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+uses_debian_etcd "$PGVIGIL_STAGE" || "$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 
 if ! containers_work; then
@@ -70,7 +72,10 @@ case $target in
 demo) if [ -n "${PG:-}${ETCD:-}" ]; then "$setup/images.sh" node-base; else "$setup/images.sh" demo-base; fi ;;
 deb) "$setup/images.sh" deb ;;
 # The first of these does not wait for etcd.
-check | check-* | integration) "$setup/images.sh" check-packages "$PGVIGIL_STAGE" node-base ;;
+check | check-* | integration)
+	if uses_debian_etcd "$PGVIGIL_STAGE"; then nodes=demo-base; else nodes=node-base; fi
+	"$setup/images.sh" check-packages "$PGVIGIL_STAGE" "$nodes"
+	;;
 esac
 wait "$background"
 exec "$setup/dev.sh" "$@"
