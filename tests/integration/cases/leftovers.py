@@ -1,4 +1,6 @@
 """W3: what a crash leaves in the files ahead of the WAL does not make a copy differ."""
+import contextlib
+import os
 import signal
 
 from lab import copies, stall
@@ -36,9 +38,14 @@ def crash_in(context, primary, sql, table="t"):
     session = primary.connect(timeout=30)
     context.more.append(session.close)
     assert primary.signal("walwriter", signal.SIGSTOP)
+    processes = primary.pids(POSTGRES)
     cursor = session.cursor()
     cursor.execute(f"{sql}; select pg_relation_filepath('{table}')")
-    primary.signal(POSTGRES, signal.SIGKILL)
+    # A backend that outlives the postmaster aborts its transaction, which removes the file.
+    for signum in (signal.SIGSTOP, signal.SIGKILL):
+        for pid in processes:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signum)
     return f"{PGDATA}/{cursor.fetchone()[0]}"
 
 
@@ -66,7 +73,8 @@ def leftover_files(context):
         cluster.wait_sync(120, standby=old)
         assert_equal_copies(context, new, old)
         assert old.sql(f"table one{n}") == [(1,)]
-        assert evidence.planned(old, "pg_rewind") > rewinds and not old.exec("sh", "-c", f"ls {path} 2>&-; true")
+        assert evidence.planned(old, "pg_rewind") > rewinds, sql
+        assert not old.exec("sh", "-c", f"ls {path} 2>&-; true")
         old = new
 
 
