@@ -399,12 +399,16 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
 }
 
 /* Keeps a former primary down while a successor is about to be promoted, so that the timelines can
- * be compared before it starts, and so that the start does not slow the takeover. */
+ * be compared before it starts, and so that the start does not slow the takeover. After a crash
+ * its files must be compared too (W3), so it waits longer for a successor that needs no votes. */
 bool rule_wait_for_successor(const struct view *view, struct decision *decision)
 {
+    bool patient = !view->pg.down.clean_stop && sync_mode_is_active(&view->dcs.sync) &&
+                   view->dcs.sync.quorum == 0;
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view->pg.down.was_primary || view->dcs.leader_exists ||
-        mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
+        mono_diff(view->now, view->pg.state_since) >=
+            (patient ? view->policy.ttl_ms : SUCCESSOR_MS))
         return false;
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)

@@ -105,7 +105,12 @@ START_TEST(waits_for_the_successor)
     view.pg.state_since = mono_add(view.now, -1999);
     struct decision decision = DECIDES(&view, "successor-comes", ACT_WAIT);
     SAYS(decision, "b is about to take over");
+    view.pg.down.clean_stop = false;
+    view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.state_since = mono_add(view.now, -2000);
+    DECIDES(&view, "successor-comes", ACT_WAIT);
+    view.dcs.sync.quorum = 1;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.state_since = view.now;
     view.pg.down.was_primary = false;
