@@ -20,6 +20,10 @@
 enum upgrade_phase { UPGRADE_PHASES(UPGRADE_PHASE_ENUM) };
 #undef UPGRADE_PHASE_ENUM
 
+enum {
+    UPGRADE_KEEPS_SLOTS_FROM = 17
+}; /* from an older version, pg_upgrade ignores logical slots */
+
 struct upgrade {
     enum upgrade_phase phase;
     char id[LIMIT_NAME];
@@ -44,6 +48,7 @@ struct upgrade {
     X(LAYOUT, "layout")                                                                            \
     X(TABLESPACES, "tablespaces")                                                                  \
     X(SHARED_ARCHIVE, "archive")                                                                   \
+    X(IGNORED_WAL, "ignored")                                                                      \
     X(UNARCHIVED, "unarchived")                                                                    \
     X(LEFTOVERS, "leftovers")                                                                      \
     X(NO_SPACE, "space")
@@ -57,6 +62,7 @@ struct upgrade_report {
     enum upgrade_finding finding;
     bool superseded; /* its data is of the version that the cluster has left */
     bool unfinished; /* it has directories of an upgrade */
+    bool own_slots;  /* this standby has logical slots that its clone would lack */
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);

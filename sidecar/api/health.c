@@ -5,6 +5,7 @@
 #include "sidecar/api/routes.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "json/json.h"
 
 /* The condition that a health check path tests; health_status() evaluates them. */
@@ -114,8 +115,8 @@ static bool standby_may_serve_reads(const struct api_state *state, const struct 
 {
     const struct view *view = state->view;
     return running && view != NULL && !view->tags.noloadbalance && !replay_is_broken(view) &&
-           state->postgres.role == MEMBER_ROLE_REPLICA && !exceeds_lag_limit(state, request) &&
-           !replication_state_mismatches(state, request);
+           !upgrade_data_is_superseded(view) && state->postgres.role == MEMBER_ROLE_REPLICA &&
+           !exceeds_lag_limit(state, request) && !replication_state_mismatches(state, request);
 }
 
 /* Compares a tag's JSON value with a query parameter: a string without its quotes, any other value

@@ -159,7 +159,8 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(int64_t, survey)                                                                         \
     FIELD(enum upgrade_finding, finding)                                                           \
     FIELD(bool, superseded)                                                                        \
-    FIELD(bool, unfinished)
+    FIELD(bool, unfinished)                                                                        \
+    FIELD(bool, own_slots)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \

@@ -89,8 +89,7 @@ static bool may_revert(const struct sim *sim)
     const struct kv_upgrade *record = &dcs_now(sim)->upgrade;
     for (int i = 0; i < sim->n; i++) {
         const struct pg *pg = &sim->pg[i];
-        bool old = pg->system_id == record->old_id ||
-                   (pg->dir == DATA_DIR_EMPTY && pg->upgrade.files.stage == STAGE_KEPT);
+        bool old = pg->system_id == record->old_id || pg->upgrade.files.stage == STAGE_KEPT;
         if (i == record->leader ? pg_tree_alive(pg) : !old || pg->lost)
             return false;
     }

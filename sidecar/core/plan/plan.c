@@ -514,7 +514,9 @@ static void plan_reclone(struct plan_builder *plan)
         add_reach_leader(plan);
     if (keeps_data)
         add_step_for_peer(plan,
-                          upgrade_data_is_superseded(view) ? STEP_KEEP_OLD_DATA : STEP_SET_ASIDE,
+                          upgrade_data_is_superseded(view) && !view->pg.down.rewinding
+                              ? STEP_KEEP_OLD_DATA
+                              : STEP_SET_ASIDE,
                           UNBOUNDED);
     else /* the source selects the list of replica methods, and with it keep_data */
         add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);

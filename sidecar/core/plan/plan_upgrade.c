@@ -14,8 +14,8 @@ void plan_upgrade(struct plan_builder *plan)
     const struct view *view = plan->view;
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
     add_before_stop_script(plan);
-    add_step(plan, STEP_BEGIN_UPGRADE, QUICK_MS);
     add_pause_poolers(plan);
+    add_step(plan, STEP_BEGIN_UPGRADE, QUICK_MS);
     add_stop_and_kill(plan, STOP_MS);
     add_step(plan, STEP_PG_UPGRADE, view->dcs.upgrade.max_pause_ms + GRACE_MS);
     add_step(plan, STEP_COMMIT_UPGRADE, QUICK_MS);

@@ -104,14 +104,16 @@ bool rule_upgrade(const struct view *view, struct decision *decision)
             "an administrator gave up the commits since the upgrade, to return to PostgreSQL %d",
             record->from);
     }
-    if (upgrade_data_is_superseded(view))
+    bool empty = view->pg.dir == DATA_DIR_EMPTY, superseded = upgrade_data_is_superseded(view);
+    bool returns = record->phase == UPGRADE_REVERTED && files->system_id == view->dcs.initialize;
+    if (files->stage == STAGE_KEPT && returns && (empty || superseded))
+        return down ? decide_move(decision, STAGE_RETURNING, "the upgrade was reverted")
+                    : set_decision(decision, ACT_FENCE, "the upgrade was reverted");
+    if (superseded)
         return decide_superseded(view, decision);
-    if (files->stage == STAGE_KEPT && view->pg.dir == DATA_DIR_EMPTY) {
-        if (record->phase == UPGRADE_REVERTED && files->system_id == view->dcs.initialize)
-            return decide_move(decision, STAGE_RETURNING, "the upgrade was reverted");
-        if (!view->dcs.leader_exists && upgrade_is_committed(record))
-            return wait_for_upgraded_primary(view, decision);
-    }
+    if (files->stage == STAGE_KEPT && empty && !view->dcs.leader_exists &&
+        upgrade_is_committed(record))
+        return wait_for_upgraded_primary(view, decision);
     return upgrade_is_pending(record) && decide_record(view, decision);
 }
 

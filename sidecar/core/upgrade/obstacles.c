@@ -4,8 +4,6 @@
 
 #include "base/text.h"
 
-enum { FIRST_THAT_KEEPS_SLOTS = 17 };
-
 static const struct {
     enum upgrade_verdict verdict;
     const char *text; /* follows the member's name */
@@ -22,7 +20,9 @@ static const struct {
     [UPGRADE_FOUND_TABLESPACES] = { UPGRADE_REFUSED,
                                     "has tablespaces; move their contents to pg_default and drop them, or upgrade by logical replication" },
     [UPGRADE_FOUND_SHARED_ARCHIVE] = { UPGRADE_REFUSED,
-                                       "would mix both versions' timelines in one WAL archive; make the location in archive_command and restore_command depend on $(cat PG_VERSION)" },
+                                       "may mix both versions' timelines in one WAL archive; use an archive_command, and any restore_command, whose location depends on $(cat PG_VERSION)" },
+    [UPGRADE_FOUND_IGNORED_WAL] = { UPGRADE_REFUSED,
+                                    "has archive_ignore_before, which would hide gaps in the new version's timelines; run \"pgvigilctl edit-config -s archive_ignore_before=\"" },
     [UPGRADE_FOUND_UNARCHIVED] = { UPGRADE_NOT_YET,
                                    "has WAL that is not archived; see \"pgvigilctl doctor\"" },
     [UPGRADE_FOUND_LEFTOVERS] = { UPGRADE_NOT_YET,
@@ -58,10 +58,12 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
         return "the primary's data is damaged; see its alarm data-damaged";
     if (request->to <= view->upgrade.major)
         return "the cluster has this major version or a later one already";
-    unsigned lost = view->upgrade.major < FIRST_THAT_KEEPS_SLOTS ? view->upgrade.logical_slots
-                                                                 : view->upgrade.idle_slots;
+    unsigned lost = view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM ? view->upgrade.logical_slots
+                                                                   : view->upgrade.idle_slots;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        lost += view->dcs.peers[i].member.upgrade.own_slots;
     if (lost > 0 && !request->accepts_slots)
-        return "logical slots survive only an upgrade from version 17 or later, and only with a running consumer; drop them, or accept \"slots\" to lose them";
+        return "logical slots survive only an upgrade from version 17 or later, on the primary and with a running consumer; drop them, or accept \"slots\" to lose them";
     return NULL;
 }
 
@@ -71,9 +73,11 @@ static const char *reason_to_wait(const struct view *view)
         return "this member is not the running primary; send the request to the leader";
     if (view_failover_due(view))
         return "a switchover is under way; repeat the request after it";
-    for (size_t i = 0; i < view->pg.n_walsenders; i++)
-        if (view->pg.walsenders[i].streaming)
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct walsender *sender = view_walsender(view, view->dcs.peers[i].member.name);
+        if (view->dcs.peers[i].has_key && sender != NULL && sender->streaming)
             return NULL;
+    }
     return "no standby is streaming, so there would be no way back; start one";
 }
 
@@ -110,9 +114,9 @@ const char *upgrade_revert_objection(const struct view *view)
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (view_peer_is_running(&dcs->peers[i]) && !dcs->peers[i].member.upgrade.superseded)
             return "another member runs the new version and has later commits; promote it with \"pgvigilctl failover\"";
-    if (view->pg.system_id == dcs->initialize)
+    if (view->pg.system_id == dcs->initialize && view_standby_is_running(view))
         return "this member has a clone of the new version; promote it with \"pgvigilctl failover\"";
-    bool kept = files->stage == STAGE_KEPT && view->pg.dir == DATA_DIR_EMPTY;
+    bool kept = files->stage == STAGE_KEPT;
     if ((kept ? files->system_id : view->pg.system_id) != dcs->upgrade.old_system_id)
         return "this member has no data of the old version; choose another, or restore a backup";
     return NULL;

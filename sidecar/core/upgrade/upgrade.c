@@ -124,6 +124,8 @@ void upgrade_update_memory(struct view *view, enum action running)
     if (record->phase == UPGRADE_PREPARING && record->mod_revision != memory->request)
         *memory = (struct upgrade_memory){ .request = record->mod_revision, .since = view->now };
     memory->running = running == ACT_UPGRADE;
+    if (upgrade_data_is_superseded(view)) /* it cannot follow this leader, and is sound */
+        view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
     if (view->guard.tree_alive)
         memory->restart_until = (struct mono){ 0 };
 }
@@ -146,9 +148,10 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
 /* The other version's positions and timelines mean nothing to the cluster. */
 void upgrade_fill_member(const struct view *view, struct member *member)
 {
-    member->upgrade = (struct upgrade_report){ view->upgrade.survey, view->upgrade.finding,
-                                               upgrade_data_is_superseded(view),
-                                               view->upgrade.files.stage != STAGE_NONE };
+    member->upgrade =
+        (struct upgrade_report){ view->upgrade.survey, view->upgrade.finding,
+                                 upgrade_data_is_superseded(view),
+                                 view->upgrade.files.stage != STAGE_NONE, view->upgrade.own_slots };
     if (!member->upgrade.superseded)
         return;
     tags_forbid_failover(&member->tags);

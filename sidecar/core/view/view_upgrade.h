@@ -38,6 +38,7 @@ struct upgrade_files {
     FIELD(int, major)      /* of the running server */                                             \
     FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                       \
     FIELD(enum upgrade_finding, finding)                                                           \
+    FIELD(bool, own_slots)                                                                         \
     FIELD(unsigned, logical_slots)                                                                 \
     FIELD(unsigned, idle_slots) /* those of them without a consumer */                             \
     FIELD(bool, has_statistics) /* the new primary has at least rough ones */                      \

@@ -48,6 +48,7 @@ struct pg_op {
     bool repository;                  /* WAL is archived to the built-in backup repository */
     bool reinit;                      /* an administrator has requested a reinit */
     bool from_leader;                 /* that reinit must use pg_basebackup from the leader */
+    uint64_t predecessor;             /* the system identifier before an upgrade; 0: none */
     struct guard_cookie cookie;
 
     /* Set by op.c. */

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/spool.h"
 
 enum { START_WITHIN_MS = 5000, COMMAND_MS = 10000 };
@@ -128,6 +129,8 @@ void pg_archive_wal(struct pg_op *op)
     else if (scan->result.control_known && scan->result.control.system_id == op->system_id &&
              !scan->result.dir.rewinding)
         archive_next_file(op);
+    else if (scan->result.control_known && scan->result.control.system_id == op->predecessor)
+        op_work(op, move_spool_aside, op_finish);
     else
         op_done(op);
 }

@@ -108,6 +108,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
     op->from_leader |= upgrade_clones_from_leader(view);
+    op->predecessor = upgrade_predecessor(&view->dcs.upgrade);
     if (op->step.kind == STEP_PREPARE_UPGRADE || op->step.kind == STEP_PG_UPGRADE)
         pg_plan_upgrade(op, &op->steps->postgres->survey, view);
     if (op->step.kind == STEP_SLOTS)

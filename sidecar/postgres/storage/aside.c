@@ -195,6 +195,19 @@ enum err_code move_data_dir_aside(const struct pg_paths *paths, struct err *err)
     return file_remove(paths->rewinding, err);
 }
 
+enum err_code move_spool_aside(const struct pg_paths *paths, struct err *err)
+{
+    char name[LIMIT_PATH], spool[LIMIT_PATH], to[LIMIT_PATH];
+    bool empty = true;
+    path_join(spool, pg_paths_outside_data(paths), spool_name(paths, name));
+    enum err_code code = dir_is_empty(spool, &empty, err);
+    if (code != ERR_OK || empty)
+        return code;
+    log_warn("moving another major version's unarchived WAL to %s",
+             timestamped_old_path(to, spool));
+    return dir_rename(spool, to, err);
+}
+
 /* ---- directories whose PGDATA is lost ---- */
 
 /* Fails if a running server uses `directory`. `pattern` finds such servers in /proc, since every

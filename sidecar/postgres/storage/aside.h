@@ -15,6 +15,8 @@ unsigned count_old_data_dirs(const struct pg_paths *paths);
 enum err_code check_space_beside_old_data(const struct pg_paths *paths, uint64_t source_bytes,
                                           struct err *err);
 enum err_code move_data_dir_aside(const struct pg_paths *paths, struct err *err);
+/* For unarchived WAL of another major version, which must not enter this version's archive. */
+enum err_code move_spool_aside(const struct pg_paths *paths, struct err *err);
 
 /* For a WAL directory or tablespace whose data directory is lost. Both refuse a directory that a
  * running server uses. orphan_clear_wal() saves the unarchived files and then deletes the WAL of

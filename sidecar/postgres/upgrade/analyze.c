@@ -67,7 +67,9 @@ void upgrade_analyze_update(struct upgrade_analyze *analyze, struct view *view)
         upkeep_cancel(&analyze->upkeep);
         session_close(analyze->rough);
         session_close(analyze->full);
-        analyze->pass = record->to < FIRST_THAT_KEEPS_STATISTICS ? ANALYZE_ROUGHLY : ANALYZE_FULLY;
+        analyze->pass = record->to < FIRST_THAT_KEEPS_STATISTICS && view->memory.upgrade.running
+                            ? ANALYZE_ROUGHLY
+                            : ANALYZE_FULLY;
         analyze->done_oid = 0;
         analyze->failed = false;
     }

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
 
 #define STAGE_NAME(name, text) [STAGE_##name] = (text),
@@ -154,6 +155,17 @@ enum err_code upgrade_files_begin(const struct pg_paths *paths, struct err *err)
     return code == ERR_OK ? advance(paths, STAGE_PREPARED, STAGE_LINKING, err) : code;
 }
 
+static enum err_code return_slots(const struct pg_paths *paths, struct err *err)
+{
+    char removed[LIMIT_PATH], slots[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(upgrade_path(removed, paths->data, "slots"));
+    path_join(slots, paths->data, "pg_replslot");
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        code = dir_rename(path_join(from, removed, name), path_join(to, slots, name), err);
+    return code;
+}
+
 /* pg_upgrade renames the old control file before it links, and changes no linked file. The new
  * directory goes at once, because it may have filled the volume. */
 enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
@@ -164,6 +176,8 @@ enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
         code = dir_rename(path_join(disabled, paths->data, "global/pg_control.old"), control, err);
     if (code == ERR_OK)
         code = dir_fsync(path_join(control, paths->data, "global"), err);
+    if (code == ERR_OK)
+        code = return_slots(paths, err);
     return code == ERR_OK ? upgrade_files_remove(paths, STAGE_LINKING, err) : code;
 }
 
@@ -229,11 +243,23 @@ enum err_code upgrade_files_keep(const struct pg_paths *paths, struct err *err)
     return code == ERR_OK ? move_directories(paths, move_out, stages, err) : code;
 }
 
-/* The remains of a clone go first: their removal empties the WAL directory that they link to. */
+/* Must precede the return of the WAL directory that a clone links to. A finished clone is kept,
+ * because it has commits that the old data lacks. */
+static enum err_code clear_clone_away(const struct pg_paths *paths, struct err *err)
+{
+    bool empty = false;
+    enum err_code code = populate_check_empty(paths, &empty, err);
+    if (code == ERR_OK && !empty)
+        code = move_data_dir_aside(paths, err);
+    if (code == ERR_OK)
+        code = populate_remove_leftovers(paths, err);
+    return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
+}
+
 enum err_code upgrade_files_return(const struct pg_paths *paths, struct err *err)
 {
     static const enum upgrade_stage stages[] = { STAGE_KEPT, STAGE_RETURNING, STAGE_SPENT };
     bool begun = upgrade_files_read(paths).stage != STAGE_KEPT;
-    enum err_code code = begun ? ERR_OK : populate_remove_leftovers(paths, err);
+    enum err_code code = begun ? ERR_OK : clear_clone_away(paths, err);
     return code == ERR_OK ? move_directories(paths, move_back, stages, err) : code;
 }

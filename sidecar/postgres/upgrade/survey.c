@@ -58,16 +58,24 @@ static void on_programs_listed(void *arg, const struct tool_result *result)
     survey->work = loop_work(survey->server->loop, inspect, on_inspected, free, job);
 }
 
-/* The new version begins on timeline 1, and would take the old one's history files for its own.
- * pgBackRest keeps the versions apart by itself. */
+/* pgBackRest does that by itself, and a command without a placeholder stores nothing. */
+static bool keeps_versions_apart(const char *command)
+{
+    return strchr(command, '%') == NULL || strstr(command, "PG_VERSION") != NULL ||
+           strstr(command, "pgbackrest") != NULL;
+}
+
+/* The new version begins on timeline 1, and would take the old one's history files for its own. */
 static bool shares_archive(const struct upgrade_survey *survey, const struct view *view)
 {
-    if (view->pg.repository || view->pg.timeline.tli == 1 ||
-        probe_state(survey->server->probe)->facts.archive_mode == ARCHIVE_OFF)
+    if (view->pg.repository || view->pg.timeline.tli == 1)
         return false;
-    auto_free char *command = conf_parameter(survey->conf, true, "archive_command");
-    return command != NULL && strstr(command, "%p") != NULL &&
-           strstr(command, "PG_VERSION") == NULL && strstr(command, "pgbackrest") == NULL;
+    const char *archive = conf_configured_value(survey->conf, "archive_command");
+    const char *restore = conf_configured_value(survey->conf, "restore_command");
+    bool archives = probe_state(survey->server->probe)->facts.archive_mode != ARCHIVE_OFF;
+    return (archives &&
+            (archive == NULL || archive[0] == '\0' || !keeps_versions_apart(archive))) ||
+           (restore != NULL && !keeps_versions_apart(restore));
 }
 
 static void start_survey(struct upgrade_survey *survey, const struct view *view)
@@ -81,6 +89,8 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
         answer(survey, UPGRADE_FOUND_BIN_DIR);
     else if (shares_archive(survey, view))
         answer(survey, UPGRADE_FOUND_SHARED_ARCHIVE);
+    else if (server->settings->archive_ignore_before != NULL)
+        answer(survey, UPGRADE_FOUND_IGNORED_WAL);
     else if (archiver_is_behind(survey->archiver))
         answer(survey, UPGRADE_FOUND_UNARCHIVED);
     else
@@ -101,7 +111,10 @@ static void count_slots(struct upgrade_survey *survey, struct view *view)
         bool idle = !slot->physical && !slot->active;
         view->upgrade.logical_slots += !slot->physical;
         view->upgrade.idle_slots += idle;
-        if (idle && lists)
+        view->upgrade.own_slots |=
+            facts->in_recovery && !slot->physical && !slot->synced && !slot->stale &&
+            json_object_get(survey->server->settings->slots, slot->name) == NULL;
+        if (idle && lists && view->upgrade.major >= UPGRADE_KEEPS_SLOTS_FROM)
             text_addf(&survey->idle_slots, "%s\n", slot->name);
     }
 }

@@ -144,8 +144,33 @@ def obstacles(context):
     context.more.append(consumer.kill)
     slots = "select slot_name from pg_replication_slots where slot_type = 'logical'"
     wait_for("the consumer", lambda: primary.sql(f"{slots} and active"), 30)
+    primary.sql("create table obstacle (p regproc); select pg_switch_wal()")
+    upgrade.request(cluster, 18, accept=["slots"])
+    upgrade.wait_end(cluster, "failed")
+    wait_for("the consumer", lambda: primary.sql(f"{slots} and active"), 60)
+    assert primary.sql("select from pg_logical_slot_peek_changes('idle', null, 1)", timeout=30)
+    primary.sql("drop table obstacle")
     upgrade.request(cluster, 18, accept=["slots"])
     upgrade.wait_end(cluster, "done")
     assert primary.sql(slots) == [("used",)]
     upgrade.wait_whole(cluster, 18)
     context.settle(sync=False)
+
+
+@case("major-upgrade-own-archive")
+def own_archive(context):
+    """One directory for both versions is refused. With the remedy, each has its own history of timeline 2."""
+    def archive_in(directory):
+        return {"parameters": {"archive_mode": "on", "archive_command": f"mkdir -p {directory} && cp %p {directory}/"},
+                "recovery_conf": {"restore_command": f"cp {directory}/%f %p"}}
+    cluster = up(context, majors.V16_TO_17, shared=True, dcs={"postgresql": archive_in("/shared/16")})
+    cluster.wait_healthy().ctl("switchover", "--force")
+    primary = cluster.wait_healthy()
+    assert "PG_VERSION" in upgrade.ask(cluster, to=17, check=True)[1]
+    primary.rest("/config", "PATCH", {"postgresql": archive_in("/shared/$(cat PG_VERSION)")})
+    wait_for("the new commands", lambda: upgrade.ask(cluster, to=17, check=True)[0] == 200, 30, 0.5)
+    upgrade.request(cluster, 17)
+    upgrade.wait_end(cluster, "done")
+    fail_over(context)
+    histories = [f"/shared/{major}/00000002.history" for major in (16, 17)]
+    wait_for("both histories", lambda: len({primary.exec("cat", path) for path in histories}) == 2, 30)

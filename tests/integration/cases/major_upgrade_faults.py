@@ -108,7 +108,8 @@ def reverted(context):
             config["postgresql"]["basebackup"].append({"max-rate": "4M"})
     cluster = context.up(**PAIR.options(edit))
     writer = context.load(lanes=1, pause=0.02)
-    primary = cluster.leader()
+    cluster.leader().ctl("switchover", "--force")
+    primary = cluster.wait_healthy()
     standby, = (node for node in cluster.data if node is not primary)
     command = f"accept {standby} --revert-upgrade --dead {primary}"
     assert "no upgrade" in standby.ctl(*command.split(), "--force", ok=False)

@@ -57,7 +57,7 @@ static void prune_seen_slots(const struct slot_records *records, const struct sl
 void slot_tracking_update(const struct slot_records *records, const struct slot_input *input)
 {
     enum task_role role = slots_task_role(input);
-    if (input->view->pg.in_recovery)
+    if (input->view->pg.in_recovery || input->view->upgrade.files.stage == STAGE_LINKING)
         records->seen->n_slots = 0;
     if (role == TASK_ROLE_NONE)
         return;

@@ -66,10 +66,13 @@ START_TEST(a_request_is_judged_until_the_stop)
     ck_assert_int_eq(upgrade_build_txn(&view, STEP_BEGIN_UPGRADE, &txn, NULL), ERR_OK);
     view.dcs.survey_revision++;
     fails("a has not reported");
-    view.pg.walsenders[0].streaming = false;
+    text_copy(view.pg.walsenders[0].name, LIMIT_NAME, "pg_receivewal");
     fails("no standby");
     view_ask_failover(&view, "a", "b");
     fails("switchover");
+    other()->upgrade.own_slots = true;
+    fails("logical slots");
+    other()->upgrade.own_slots = false;
     view.upgrade.major = 16;
     fails("logical slots");
     view.upgrade.major = 18;
@@ -160,6 +163,14 @@ START_TEST(only_a_recent_request_reverts)
     ck_assert(strstr(upgrade_revert_objection(&view), "has a leader"));
     view.policy.pause = true;
     ck_assert(strstr(upgrade_revert_objection(&view), "paused"));
+
+    view.dcs.initialize = view.dcs.upgrade.old_system_id;
+    view.dcs.upgrade.phase = UPGRADE_REVERTED;
+    decides("upgrade", ACT_WAIT, "has the commits since");
+    view.upgrade.files = (struct upgrade_files){ STAGE_KEPT, view.dcs.initialize };
+    DECIDES(&view, "upgrade", ACT_FENCE);
+    view.guard.tree_alive = false;
+    PLANS(&view, ACT_SETTLE_UPGRADE, "return old data");
 }
 END_TEST
 

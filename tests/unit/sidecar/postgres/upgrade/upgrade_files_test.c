@@ -8,10 +8,11 @@
 
 #include "base/clean.h"
 #include "base/file.h"
+#include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/upgrade/files.h"
 #include "tests/unit/support/suite.h"
 
-enum { RENAMES_MAX = 8 };
+enum { RENAMES_MAX = 10 };
 
 static char top[] = "/tmp/pgvigil-upgrade-XXXXXX";
 static struct pg_paths paths;
@@ -43,6 +44,7 @@ static void set_up(void)
     path_join(paths.staging, top, "data.new");
     path_join(paths.staging_data, top, "data.new/data");
     path_join(paths.state_dir, top, "state");
+    path_join(paths.rewinding, top, "rewinding");
     make_cluster("data", "wal", "old data");
 }
 
@@ -111,6 +113,16 @@ START_TEST(keep_and_return)
 }
 END_TEST
 
+START_TEST(a_finished_clone_is_set_aside)
+{
+    ck_assert(upgrade_files_keep(&paths, NULL) == ERR_OK);
+    make_cluster("data", "wal", "new data");
+    interrupted(upgrade_files_return, _i);
+    ends_with("old data");
+    ck_assert(count_old_data_dirs(&paths) == 1 && file_is_absent("rewinding"));
+}
+END_TEST
+
 START_TEST(a_directory_of_the_user_is_left_alone)
 {
     const char *theirs = _i == 0 ? "data.upgrade/old" : "wal.upgrade/old";
@@ -131,6 +143,7 @@ int main(void)
     tcase_add_loop_test(tests, undo, 0, RENAMES_MAX);
     tcase_add_loop_test(tests, keep_and_return, 0, RENAMES_MAX);
     tcase_add_loop_test(tests, a_directory_of_the_user_is_left_alone, 0, 2);
+    tcase_add_loop_test(tests, a_finished_clone_is_set_aside, 0, RENAMES_MAX);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
