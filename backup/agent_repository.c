@@ -8,8 +8,10 @@
 #include "backup/output.h"
 #include "backup/pgbackrest.h"
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "cluster/backup.h"
+#include "cluster/restored.h"
 #include "cluster/timeline.h"
 #include "pgbackrest/command.h"
 #include "pgbackrest/messages.h"
@@ -147,6 +149,32 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     return read_catalog_of(agent, "role.system_id", ret_catalog, err);
 }
 
+/* A restored copy had the system identifier of its source. */
+static enum err_code check_own_repository(struct agent *agent, const json_t *catalog,
+                                          struct err *err)
+{
+    char marker[LIMIT_PATH];
+    auto_text struct text manifest =
+        text_newf(LIMIT_PATH, "backup/%s/", agent->config->backup.stanza);
+    auto_text struct text found = text_new(LIMIT_FILE);
+    path_join(marker, json_text_at_path(agent->instructions, "data_dir"), RESTORED_FILE);
+    if (!file_is_absent(marker)) {
+        enum err_code code = file_read(marker, &manifest, err);
+        manifest.data[strcspn(manifest.data, "\n")] = '\0';
+        const char *const args[] = { "repo-ls", IO_TIMEOUT, manifest.data, NULL };
+        if (code != ERR_OK || (code = pgbackrest_query_text(agent, args, &found, err)) != ERR_OK)
+            return code;
+    }
+    if (found.len == 0 &&
+        !output_is_of_other_cluster(catalog, json_string_at(agent->instructions, "cluster")))
+        return ERR_OK;
+    return err_set(
+        err, ERR_CONFLICT,
+        "its stanza was not upgraded, because it may belong to a cluster that this one "
+        "was copied from. Choose another path (the chart's backup.path, or repo1-path). "
+        "If no other cluster uses it, you can run \"pgbackrest stanza-upgrade\" on the primary instead");
+}
+
 /* After stanza-upgrade, the repository refuses its former owner's WAL. So that owner must be this
  * cluster, before an upgrade that etcd has recorded. Otherwise `err` keeps the conflict. */
 static enum err_code follow_major_upgrade(struct agent *agent, bool primary, json_t **ret_catalog,
@@ -160,9 +188,8 @@ static enum err_code follow_major_upgrade(struct agent *agent, bool primary, jso
         *err = why;
     if (code != ERR_OK)
         return code;
-    if (output_is_of_other_cluster(former, json_at_path(agent->status, "catalog"),
-                                   json_string_at(agent->instructions, "cluster")))
-        return ERR_CONFLICT;
+    if ((code = check_own_repository(agent, former, err)) != ERR_OK)
+        return code;
     if (!primary) {
         *ret_catalog = take(former);
         return ERR_OK;

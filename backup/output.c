@@ -121,7 +121,7 @@ static void note_damage(json_t *catalog, const json_t *entry)
         json_object_set(catalog, "last_sound", label);
 }
 
-/* Lists every backup. The other keys describe only the current generation. */
+/* The list and the damage cover every backup, and the other keys only the current generation. */
 static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
 {
     json_t *list = json_array(), *newest = json_object(), *item;
@@ -134,13 +134,13 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         json_array_append_new(list, entry);
         if (i >= BACKUP_LISTED_MAX)
             json_array_remove(list, 0);
+        note_damage(catalog, entry); /* an upgrade keeps damaged pages */
         earlier += !generation.current;
         if (!generation.current)
             continue;
         full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
         keep_newest_verification(catalog, item);
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
-        note_damage(catalog, entry);
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
             starts_recovery_window(item, generation.archive, archived_since, history))
@@ -181,12 +181,10 @@ bool output_must_keep_backups(const json_t *catalog)
             json_object_get(catalog, "last_sound") != NULL);
 }
 
-bool output_is_of_other_cluster(const json_t *catalog, const json_t *known, const char *cluster)
+bool output_is_of_other_cluster(const json_t *catalog, const char *cluster)
 {
     const char *owner = json_string_value(json_at_path(catalog, "latest.promotions.cluster"));
-    /* A cluster whose etcd was rebuilt has another name than in its last backup. */
-    return owner != NULL && !text_equal(owner, cluster) &&
-           !json_equal(json_at_path(catalog, "latest.label"), json_at_path(known, "latest.label"));
+    return owner != NULL && !text_equal(owner, cluster);
 }
 
 json_t *output_updated_promotions(const json_t *catalog, const char *cluster, json_t *history)

@@ -21,8 +21,8 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
  * or because the only full backup of this version is the extra one after a major upgrade. */
 bool output_must_keep_backups(const json_t *catalog);
 /* True if the catalog's latest backup is known to be of another cluster than `cluster`, such as the
- * one that it was restored from. `known` is the catalog that this member read last, or NULL. */
-bool output_is_of_other_cluster(const json_t *catalog, const json_t *known, const char *cluster);
+ * one that it was restored from. */
+bool output_is_of_other_cluster(const json_t *catalog, const char *cluster);
 /* The highest timeline that has a history file in the JSON of `pgbackrest repo-ls`; 0: none. */
 uint32_t output_newest_timeline(json_t *listing);
 /* True if the history file `text` of timeline `tli` has another fork point than the primary's

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cluster/operation_json.h"
 #include "cluster/rest.h"
 #include "ctl/operation.h"
 #include "program/subprocess.h"
@@ -211,23 +212,43 @@ static int report_refusal(const struct ctl_answer *answer)
     return ctl_fail("the leader refuses the upgrade: %s", answer->body);
 }
 
+static int wait_for_upgrade(struct ctl *ctl, const struct ctl_cluster *cluster,
+                            struct operation *operation)
+{
+    const struct ctl_wait wait = { .api_url = ctl_member_url(ctl_cluster_leader(cluster)),
+                                   .cluster = cluster,
+                                   .timeout_ms = ctl_timeout_ms(&ctl->args, DEFAULT_WAIT_S) };
+    if (!ctl_operation_wait(ctl, &wait, operation))
+        return ctl_fail("%s", operation->reason);
+    printf("Success: the cluster runs PostgreSQL %s\n", ctl->args.to);
+    return CTL_OK;
+}
+
+/* A repeated command must not succeed while the standbys are still being cloned. */
+static bool find_unfinished_upgrade(struct ctl *ctl, const char *api_url,
+                                    struct operation *ret_operation)
+{
+    auto_json json_t *records = ctl_operation_list(ctl, api_url);
+    for (size_t i = 0; i < json_array_size(records); i++)
+        if (operation_from_json(json_array_get(records, i), ret_operation, NULL) == ERR_OK &&
+            ret_operation->kind == OPERATION_UPGRADE &&
+            ret_operation->outcome == OPERATION_PENDING &&
+            text_equal(ret_operation->target, ctl->args.to))
+            return true;
+    return false;
+}
+
 static int request_and_wait(struct ctl *ctl, const struct ctl_cluster *cluster, json_t *body,
                             const json_t *afterwards)
 {
-    const char *timeout = ctl->args.timeout;
-    const struct ctl_wait wait = {
-        .api_url = ctl_member_url(ctl_cluster_leader(cluster)),
-        .cluster = cluster,
-        .timeout_ms = 1000 * (timeout != NULL ? strtol(timeout, NULL, 10) : DEFAULT_WAIT_S),
-    };
     struct operation operation;
     json_object_del(body, "check");
-    auto_answer struct ctl_answer answer = ask_leader(ctl, wait.api_url, body);
+    auto_answer struct ctl_answer answer =
+        ask_leader(ctl, ctl_member_url(ctl_cluster_leader(cluster)), body);
     if (!ctl_operation_from_answer(&answer, &operation))
         return report_refusal(&answer);
-    if (!ctl_operation_wait(ctl, &wait, &operation))
-        return ctl_fail("%s", operation.reason);
-    printf("Success: the cluster runs PostgreSQL %s\n", ctl->args.to);
+    if (wait_for_upgrade(ctl, cluster, &operation) != CTL_OK)
+        return CTL_FAILED;
     for (size_t i = 0; i < json_array_size(afterwards); i++)
         printf("To do: %s\n", json_string_value(json_array_get(afterwards, i)));
     return CTL_OK;
@@ -289,6 +310,9 @@ int ctl_cmd_upgrade(struct ctl *ctl)
     const json_t *leader = ctl_cluster_leader(&cluster);
     if (leader == NULL)
         return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
+    struct operation unfinished;
+    if (!ctl->args.check && find_unfinished_upgrade(ctl, ctl_member_url(leader), &unfinished))
+        return wait_for_upgrade(ctl, &cluster, &unfinished);
     if (ctl->args.cluster_only)
         return check_cluster_only(ctl, ctl_member_url(leader));
     long hold_s = find_hold_s(ctl, ctl_member_url(leader));

@@ -17,7 +17,22 @@
 #include "upgrade/tool.h"
 #include "json/json.h"
 
-enum { NOBODY = 65534 };
+enum { NOBODY = 65534, GROUPS_MAX = 256 };
+
+/* A client key may be readable through a group, such as Debian's ssl-cert. */
+static int join_groups_of(const char *user)
+{
+    gid_t ids[GROUPS_MAX];
+    size_t n = 0;
+    FILE *groups = fopen("/etc/group", "re");
+    for (const struct group *group; groups != NULL && (group = fgetgrent(groups)) != NULL;)
+        for (char *const *member = group->gr_mem; *member != NULL && n < GROUPS_MAX; member++)
+            if (text_equal(*member, user))
+                ids[n++] = group->gr_gid;
+    if (groups != NULL)
+        (void)fclose(groups);
+    return setgroups(n, ids);
+}
 
 /* PostgreSQL does not run as root. A static program cannot use getpwnam(). */
 static enum err_code leave_root(struct err *err)
@@ -30,7 +45,7 @@ static enum err_code leave_root(struct err *err)
         (void)fclose(users);
     }
     (void)setenv("HOME", user != NULL ? user->pw_dir : "/nonexistent", 1);
-    if (setgroups(0, NULL) != 0 || setgid(user != NULL ? user->pw_gid : NOBODY) != 0 ||
+    if (join_groups_of("postgres") != 0 || setgid(user != NULL ? user->pw_gid : NOBODY) != 0 ||
         setuid(user != NULL ? user->pw_uid : NOBODY) != 0)
         return err_errno(err, errno, "run this as PostgreSQL's user; could not change to it");
     return ERR_OK;

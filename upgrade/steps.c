@@ -128,12 +128,13 @@ static void add_path(struct text *conf, const char *name, const char *path)
 /* Both servers get the real parameters, so that one that the new version rejects fails before the
  * commit. Those files may name the old data_directory. A background worker could write to linked
  * files (U1). */
-static enum err_code add_side(const struct side *side, const char *private_dir,
-                              struct command_line *command, struct err *err)
+static enum err_code add_side(const struct side *side, const char *config_dir,
+                              const char *private_dir, struct command_line *command,
+                              struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
-    add_path(&conf, "include", path_join(path, side->data, "postgresql.conf"));
+    add_path(&conf, "include", path_join(path, config_dir, "postgresql.conf"));
     add_path(&conf, "data_directory", side->data);
     command_add(command, "--%s-bindir=%s", side->name, side->bin);
     command_add(command, "--%s-datadir=%s", side->name, side->data);
@@ -233,9 +234,9 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
     command_add(&command, "--socketdir=%s", private_dir);
     tool_set_session(old.major);
     if (code == ERR_OK)
-        code = add_side(&old, private_dir, &command, err);
+        code = add_side(&old, old.data, private_dir, &command, err);
     if (code == ERR_OK)
-        code = add_side(&new, private_dir, &command, err);
+        code = add_side(&new, old.data, private_dir, &command, err);
     if (code == ERR_OK)
         code = carry_other_files(old.data, new.data, err);
     if (code == ERR_OK)

@@ -19,7 +19,7 @@ static const char server_sql[] = BOUNDED
     "  ('shared_preload_libraries', 'dynamic_library_path', 'extension_control_path', 'wal_level',"
     "   'max_connections', 'max_locks_per_transaction', 'max_prepared_transactions',"
     "   'max_wal_senders', 'track_commit_timestamp')),"
-    " encode(pg_read_binary_file(current_setting('hba_file')), 'escape')"
+    " replace(encode(pg_read_binary_file(current_setting('hba_file')), 'escape'), '\\\\', '\\')"
     " FROM pg_database WHERE datname = current_database()";
 
 static const char cluster_findings_sql[] = BOUNDED
@@ -45,6 +45,10 @@ static const char cluster_findings_sql[] = BOUNDED
     " ELSE 'pg_upgrade refuses database %1$I. Run ALTER DATABASE %1$I ALLOW_CONNECTIONS %2$s.' END,"
     " datname, (NOT datallowconn)::text)"
     " FROM pg_database WHERE datconnlimit = -2 OR datallowconn = (datname = 'template0');"
+
+    "SELECT 'obstacle', format('%s leads out of the data directory, which has another place during"
+    " the upgrade. Set it to an absolute path.', name) FROM pg_settings"
+    " WHERE name LIKE 'ssl%' AND setting LIKE '../%' AND current_setting('ssl')::bool;"
 
     "SELECT 'slots', format('Logical slot %I will be lost, because %s.', slot_name,"
     " CASE WHEN " BEFORE_17 " THEN 'pg_upgrade keeps slots only from PostgreSQL 17 on'"
@@ -78,6 +82,18 @@ static const char origin_findings_sql[] = BOUNDED
     "SELECT 'obstacle', format('There are %s subscriptions, and the new version starts with room for"
     " 10. Drop the others, and create them again after the upgrade.', count(*))"
     " FROM pg_subscription HAVING count(*) > 10 AND NOT " BEFORE_17;
+
+/* pg_settings would show this session's own, empty lists. */
+static const char library_inventory_sql[] = BOUNDED
+    "SELECT format('INSERT INTO used_library VALUES (%L, %L);', name,"
+    " CASE WHEN name LIKE 'local%' AND library !~ '/' THEN '$libdir/plugins/' ELSE '' END || library)"
+    " FROM (SELECT lower(name), setting FROM pg_file_settings WHERE seqno IN"
+    "   (SELECT max(seqno) FROM pg_file_settings GROUP BY lower(name))"
+    "  UNION SELECT split_part(c, '=', 1), substr(c, strpos(c, '=') + 1)"
+    "   FROM pg_db_role_setting, unnest(setconfig) c"
+    "  UNION SELECT 'a logical slot', plugin FROM pg_replication_slots WHERE active) s (name, setting),"
+    " string_to_table(setting, ',') item, btrim(item, ' \"') library"
+    " WHERE name ~ '^(session|local)_preload_libraries$|^archive_library$|^a logical slot$' AND library <> ''";
 
 /* The number of tables, then the inventory. The columns for an ICU locale were renamed in 17. */
 static const char inventory_sql[] = BOUNDED
@@ -123,6 +139,12 @@ enum err_code survey_server(struct survey *survey, const char *bin, struct err *
     return ERR_OK;
 }
 
+static void add_to_inventory(struct survey *survey, const struct text *values, const char *after)
+{
+    while ((after = tool_next_value(values, after)) != NULL)
+        text_addf(&survey->inventory, "%s\n", after);
+}
+
 static enum err_code survey_database(struct survey *survey, const char *bin, int to,
                                      struct findings *findings, struct err *err)
 {
@@ -135,8 +157,7 @@ static enum err_code survey_database(struct survey *survey, const char *bin, int
     const char *value = text_str(&values);
     survey->databases++;
     survey->tables += strtol(value, NULL, 10);
-    while ((value = tool_next_value(&values, value)) != NULL)
-        text_addf(&survey->inventory, "%s\n", value);
+    add_to_inventory(survey, &values, value);
     if (survey->inventory.overflow)
         return err_set(err, ERR_LIMIT, "the list of extensions exceeds %d bytes", CONF_FILE_MAX);
     return findings_query(findings, bin, text_str(&sql), err);
@@ -145,10 +166,13 @@ static enum err_code survey_database(struct survey *survey, const char *bin, int
 enum err_code survey_databases(struct survey *survey, const char *bin, int to,
                                struct findings *findings, struct err *err)
 {
-    auto_text struct text names = text_new(CONF_FILE_MAX);
+    auto_text struct text names = text_new(CONF_FILE_MAX), libraries = text_new(CONF_FILE_MAX);
     enum err_code code = findings_query(findings, bin, cluster_findings_sql, err);
     if (code == ERR_OK && survey->major < 18 && to >= 18)
         code = findings_query(findings, bin, origin_findings_sql, err);
+    if (code == ERR_OK)
+        code = tool_query(bin, library_inventory_sql, &libraries, err);
+    add_to_inventory(survey, &libraries, NULL);
     if (code == ERR_OK)
         code = tool_query(
             bin,

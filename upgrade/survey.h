@@ -13,8 +13,8 @@ struct survey {
     const char *twin_parameters; /* the part of them that a schema can depend on */
     const char *hba;
     struct text values;
-    /* INSERT statements for the tables used_extension (database, name, version) and
-     * used_collation (provider, locale, version) */
+    /* INSERT statements for the tables used_extension (database, name, version),
+     * used_collation (provider, locale, version) and used_library (used_by, name) */
     struct text inventory;
     long tables, databases;
 };

@@ -129,6 +129,7 @@ static enum err_code check_parameters(const struct twin *twin, struct err *err)
 
 static const char inventory_tables_sql[] =
     "BEGIN;"
+    "CREATE TEMP TABLE used_library (used_by text, name text);"
     "CREATE TEMP TABLE used_extension (database text, name text, version text);"
     "CREATE TEMP TABLE used_collation (provider \"char\", locale text, version text);";
 
@@ -158,6 +159,14 @@ static const char comparison_sql[] =
     " release, or move to a new cluster by logical replication.', collcollate, collversion,"
     " coalesce(pg_collation_actual_version(oid), 'none')) FROM pg_collation"
     " WHERE oid > 1000000 AND collversion IS DISTINCT FROM pg_collation_actual_version(oid);"
+
+    /* Other errors come from a library that is there. */
+    "CREATE FUNCTION pg_temp.load_error(name text) RETURNS text LANGUAGE plpgsql AS $$BEGIN"
+    " EXECUTE format('LOAD %L', name); RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN sqlerrm; END$$;"
+    "SELECT 'obstacle', format('The new version cannot load %s for %s: %s. Install it on every data"
+    " member (Helm: in postgres.image), or stop using it.', name, used_by, error)"
+    " FROM used_library, pg_temp.load_error(name) error"
+    " WHERE error ~ '^could not (access|load)|^incompatible library';"
     "ROLLBACK";
 
 enum err_code twin_examine_new_version(struct twin *twin, struct err *err)

@@ -16,6 +16,6 @@ struct twin {
 
 /* Makes the old cluster from a dump, and prepares the new one. */
 enum err_code twin_create(struct twin *twin, const char *dump, struct err *err);
-/* Finds the parameters, authentication methods, extensions and collations that the new version
- * lacks or has changed. */
+/* Finds the parameters, authentication methods, extensions, libraries and collations that the new
+ * version lacks or has changed. */
 enum err_code twin_examine_new_version(struct twin *twin, struct err *err);

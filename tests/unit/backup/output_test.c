@@ -121,6 +121,11 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
         json_array_append_new(json_object_get(stanza, "backup"),
                               json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
     }
+    auto_json json_t *damaged = NULL;
+    for (size_t i = 3; i < 6; i++)
+        json_object_set(json_array_get(json_object_get(stanza, "backup"), i), "error", json_true());
+    ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &damaged, NULL), ERR_OK);
+    ck_assert(output_must_keep_backups(damaged));
 }
 END_TEST
 
@@ -128,9 +133,8 @@ START_TEST(a_copy_does_not_take_over_its_sources_stanza)
 {
     auto_json json_t *catalog =
         json_pack("{s:{s:s,s:{s:s}}}", "latest", "label", "a", "promotions", "cluster", "source");
-    ck_assert(output_is_of_other_cluster(catalog, NULL, "copy"));
-    ck_assert(!output_is_of_other_cluster(catalog, NULL, "source"));
-    ck_assert(!output_is_of_other_cluster(catalog, catalog, "source with a new etcd"));
+    ck_assert(output_is_of_other_cluster(catalog, "copy"));
+    ck_assert(!output_is_of_other_cluster(catalog, "source"));
 }
 END_TEST
 
