@@ -116,6 +116,17 @@ static void report_problems(struct controller *controller, const struct pod *pri
         kube_watch_doubt(controller->pods_watch);
 }
 
+static void update_overdue_terminations(struct controller *controller)
+{
+    int64_t wall_ms = clock_wall().ms;
+    struct pods *pods = &controller->pods.pods;
+    for (size_t i = 0; i < pods->n; i++) {
+        int64_t deadline_ms = pods->pod[i].deadline_ms;
+        bool over = deadline_ms != 0 && wall_ms > deadline_ms;
+        pods->pod[i].overdue_ms = over ? wall_ms - deadline_ms : 0;
+    }
+}
+
 static void on_reconcile(void *arg)
 {
     struct controller *controller = arg;
@@ -129,6 +140,7 @@ static void on_reconcile(void *arg)
     cluster->ttl_ms = 10000;
     if (controller->dcs != NULL)
         dcs_fill_cluster_view(controller->dcs, now, cluster);
+    update_overdue_terminations(controller);
     controller->dcs_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
     note_primary_change(controller, cluster, primary);

@@ -96,23 +96,11 @@ void controller_write_event(void *arg, const char *reason, bool warning, const c
         kube_events_add(controller->events, &event);
 }
 
-static void update_overdue_terminations(struct controller *controller)
-{
-    int64_t wall_ms = clock_wall().ms;
-    struct pods *pods = &controller->pods.pods;
-    for (size_t i = 0; i < pods->n; i++) {
-        int64_t deadline_ms = pods->pod[i].deadline_ms;
-        bool over = deadline_ms != 0 && wall_ms > deadline_ms;
-        pods->pod[i].overdue_ms = over ? wall_ms - deadline_ms : 0;
-    }
-}
-
 void controller_report_changes(struct controller *controller, const struct cluster_view *cluster,
                                bool holds_lease)
 {
     if (controller->events == NULL || controller->dcs == NULL)
         return;
-    update_overdue_terminations(controller);
     /* The standby controller tracks changes too, so that it does not report old ones after a
      * takeover. */
     const struct pods *pods = &controller->pods.pods;

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "controller/core/budget.h"
+#include "controller/core/removal.h"
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 #include "controller/core/recovery.h"
@@ -11,6 +13,8 @@
 #include "controller/core/replacement_evidence.h"
 #include "controller/core/scale_in.h"
 #include "controller/core/witness.h"
+
+enum { CORDON_MS = 60000 }; /* minimum interval between switchovers from cordoned nodes */
 
 void members_track(struct rollout_view *view)
 {
@@ -34,6 +38,40 @@ void members_track(struct rollout_view *view)
     const struct pod *witness = quorum_witness_pod(view->pods);
     if (witness != NULL && witness->node[0] != '\0')
         memcpy(view->witness_node, witness->node, sizeof(view->witness_node));
+    removal_track(view);
+}
+
+static void restart_recovery_delay(struct rollout_view *view)
+{
+    view->never_ready_since = view->stuck_since = (struct mono){ 0 };
+}
+
+void members_note_step(struct rollout_view *view, const struct rollout_decision *step)
+{
+    if (step->action == ROLLOUT_DELETE)
+        restart_recovery_delay(view);
+    if (step->action == ROLLOUT_SWITCHOVER)
+        view->switchovers++;
+    if (step->action == ROLLOUT_REPLACE)
+        view->switchovers = 0;
+    if (step->action == ROLLOUT_RESTART) {
+        view->restarted_at = view->now;
+        (void)text_copy(view->restarted, sizeof(view->restarted), step->pod->name);
+    }
+}
+
+void members_stand_by(struct rollout_view *view)
+{
+    restart_recovery_delay(view);
+    view->replacement_blocked_since = view->refit_stopped_since = (struct mono){ 0 };
+}
+
+bool members_need_voters(const struct rollout_view *view)
+{
+    bool needed = view->witness_outdated || !rollout_is_healthy(view) || replacement_is_wanted(view);
+    for (size_t i = 0; i < view->pods->n; i++)
+        needed |= rollout_is_outdated(view, &view->pods->pod[i]);
+    return needed && view->witness_exists;
 }
 
 static bool rule_refused(const struct rollout_view *view, struct rollout_decision *decision)
@@ -110,10 +148,21 @@ static struct rollout_decision unless_it_loses_data(const struct rollout_view *v
     };
 }
 
+static const struct pod *successor_of_cordoned_primary(const struct rollout_view *view)
+{
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    bool recent = view->cordon_switchover_at.ms != 0 &&
+                  mono_diff(view->now, view->cordon_switchover_at) < CORDON_MS;
+    if (!view->cordons_known || primary == NULL || !primary->cordoned || primary->deleting ||
+        view->cluster->paused || recent)
+        return NULL;
+    return rollout_switchover_target(view, true);
+}
+
 struct members_plan members_decide(const struct rollout_view *view)
 {
     return (struct members_plan){ .step = unless_it_loses_data(view, decide_step(view)),
                                   .stops = stops_decide(view),
                                   .budget_exempt = budget_exempt_pod(view),
-                                  .blocked = witness_blocked_pod(view) };
+                                  .blocked = witness_blocked_pod(view), .uncordoned = successor_of_cordoned_primary(view), .removed = removal_next_member(view) };
 }

@@ -20,12 +20,6 @@ static bool is_template_outdated(const struct storage_view *storage, enum claim_
     return differs(&storage->wanted[kind], template->size_bytes, template->class);
 }
 
-bool refit_templates_are_outdated(const struct storage_view *storage)
-{
-    return is_template_outdated(storage, CLAIM_DATA) || is_template_outdated(storage, CLAIM_WAL) ||
-           is_template_outdated(storage, CLAIM_ETCD);
-}
-
 /* Returns what was asked for, or NULL if somebody else created the claim. The claim itself does not
  * tell, because admission fills in the default class and may change more. */
 static const struct claim_order *order_of(const struct storage_view *storage,

@@ -26,4 +26,3 @@ bool refit_rule(const struct rollout_view *view, struct rollout_decision *decisi
 /* Returns true if this claim is about to be created again. */
 bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind kind);
 bool refit_holds_stopped_pod(const struct rollout_view *view);
-bool refit_templates_are_outdated(const struct storage_view *storage);

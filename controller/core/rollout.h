@@ -67,6 +67,13 @@ struct rollout_view {
     struct names unchecked;  /* members whose alarms have not been read since the last action */
     struct mono stuck_since; /* since when there is no primary or no bootstrap yet, or 0 */
     struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
+    bool cordons_known;               /* nodes are watched, and those of all pods have been read */
+    struct mono cordon_switchover_at; /* the last switchover away from a cordoned node, or 0 */
+    struct removal_view {             /* see core/removal.h */
+        struct names registered;      /* members with any key in etcd */
+        struct names leased;          /* those whose member key has a lease */
+        struct names seen, done;
+    } removal;
 };
 
 enum rollout_action {

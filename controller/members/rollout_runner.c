@@ -10,8 +10,7 @@
 #include "cluster/keys.h"
 #include "cluster/rest.h"
 #include "controller/core/members.h"
-#include "controller/core/refit.h"
-#include "controller/core/replacement.h"
+#include "controller/core/removal.h"
 #include "controller/dcs/stops_key.h"
 #include "controller/dcs/voters.h"
 #include "controller/kube/cordons.h"
@@ -19,8 +18,7 @@
 #include "controller/kube/pods.h"
 #include "controller/kube/retention.h"
 #include "controller/kube/workloads.h"
-#include "controller/members/disk_usage.h"
-#include "controller/members/member_alarms.h"
+#include "controller/members/member_status.h"
 #include "controller/members/replacer.h"
 #include "controller/members/resizer.h"
 #include "controller/status/warnings.h"
@@ -31,7 +29,6 @@ enum {
     PATCH_EFFECT_MS = 200, /* the same for a patch, which is harmless if it is repeated */
     FAILURE_MS = 5000,
     REQUEST_MS = 5000,
-    CORDON_MS = 60000, /* minimum interval between switchovers from cordoned nodes */
 };
 
 struct rollout_runner {
@@ -39,14 +36,13 @@ struct rollout_runner {
     const struct dcs *dcs;
     struct workloads *workloads;
     struct cordons *cordons;
-    struct member_alarms *alarms;
+    struct member_status status;
     struct voters *voters;    /* NULL while there is no etcd client */
     struct rollout_view view; /* its pointers are valid only during a step */
     struct stops_key stops;
     struct detach detach;
     struct warnings warnings;
     struct claims claims;
-    struct disk_usage disks;
     struct resizer *resizer;
     struct replacer replacer;
     struct retention retention;
@@ -54,9 +50,7 @@ struct rollout_runner {
     struct source *pause; /* delays the next action until the last one's effect is visible */
     struct http_call *call;
     const char *action;               /* name of the action, for the log; static */
-    struct mono cordon_switchover_at; /* the last switchover away from a cordoned node; 0: none */
-    struct names leaving; /* members whose pods were seen with an ordinal beyond spec.replicas */
-    char removed[LIMIT_NAME];        /* the last member removed; cleared when its pod reappears */
+    char removing[LIMIT_NAME]; /* the member whose removal was requested last */
     struct etcd_call *write;         /* write of pgvigil/rollout in flight */
     char last_written[LIMIT_REASON]; /* summary of the value last written to pgvigil/rollout */
 };
@@ -73,7 +67,6 @@ static struct log_fields begin_action(struct rollout_runner *runner, const char 
 static void finish_action(struct rollout_runner *runner, enum err_code code, const struct err *err)
 {
     runner->call = http_call_free(runner->call);
-    member_alarms_forget(runner->alarms);
     const struct log_fields fields = { .action = runner->action,
                                        .outcome = code == ERR_OK ? "completed" : "failed" };
     if (code == ERR_OK)
@@ -91,8 +84,6 @@ static void on_rest_response(void *arg, const struct http_result *result)
     finish_action(runner, rest_response_to_err_code(result, &err), &err);
 }
 
-/* Handles the response to a member's removal. A success is remembered and not requested again,
- * because a leader of an older version leaves one of the member's keys behind. */
 static void on_member_removed(void *arg, const struct http_result *result)
 {
     struct rollout_runner *runner = arg;
@@ -101,9 +92,7 @@ static void on_member_removed(void *arg, const struct http_result *result)
     bool unknown = result->code == ERR_OK && result->status == 404;
     enum err_code code = unknown ? ERR_OK : rest_response_to_err_code(result, &err);
     if (code == ERR_OK)
-        names_remove(&runner->leaving, runner->removed);
-    else
-        runner->removed[0] = '\0';
+        removal_note_done(&runner->view, runner->removing);
     finish_action(runner, code, &err);
 }
 
@@ -215,12 +204,23 @@ static void restart_member(struct rollout_runner *runner, const struct cluster_v
     auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "restart"),
              "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
-    runner->view.restarted_at = loop_now(runner->spec.loop);
-    (void)text_copy(runner->view.restarted, sizeof(runner->view.restarted), pod->name);
     const struct rest_request request = {
         .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
     };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
+}
+
+static void remove_member(struct rollout_runner *runner, const struct cluster_view *cluster,
+                          const char *member)
+{
+    auto_text struct text path = text_newf(LIMIT_PATH, REST_MEMBERS "%s", member);
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
+             "fleet: removing member %s from the cluster after scale-in", member);
+    (void)text_copy(runner->removing, sizeof(runner->removing), member);
+    const struct rest_request request = { .api_url = leader_url(cluster),
+                                          .method = "DELETE",
+                                          .path = text_str(&path) };
+    runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
 }
 
 /* ---- progress for pgvigilctl rollout --------------------------------------------------------- */
@@ -253,6 +253,19 @@ static void publish_rollout_progress(struct rollout_runner *runner,
 
 /* ---- rollout --------------------------------------------------------------------------------- */
 
+static void read_registered_members(struct rollout_runner *runner, const char *prefix)
+{
+    const struct etcd_entry *entry = NULL;
+    while ((entry = dcs_next(runner->dcs, prefix, entry ? entry->name : "")) != NULL) {
+        const char *member = entry->name + strlen(prefix);
+        if (pod_ordinal(runner->view.set, member) < 0 || strlen(member) >= LIMIT_NAME)
+            continue;
+        names_add(&runner->view.removal.registered, member);
+        if (entry->lease != 0)
+            names_add(&runner->view.removal.leased, member);
+    }
+}
+
 static void update_view(struct rollout_runner *runner, const struct cluster_view *cluster)
 {
     struct rollout_view *view = &runner->view;
@@ -261,7 +274,7 @@ static void update_view(struct rollout_runner *runner, const struct cluster_view
     view->wall = clock_wall();
     view->cluster = cluster;
     workloads_fill_view(runner->workloads, view);
-    view->pending_restarts.n = view->failed.n = view->unchecked.n = 0;
+    view->pending_restarts.n = 0;
     view->settings_current =
         cluster->known &&
         (values == NULL || values_have_taken_effect(values, view->chart_revision, view->now));
@@ -273,16 +286,14 @@ static void update_view(struct rollout_runner *runner, const struct cluster_view
     view->voters = runner->voters != NULL ? voters_current_view(runner->voters, view->now)
                                           : (struct voters_view){ .known = false };
     view->waiting = stops_key_waiting(&runner->stops, runner->dcs);
-    member_alarms_fill_rollout_view(runner->alarms, view);
+    view->removal.registered.n = view->removal.leased.n = 0;
+    if (runner->dcs != NULL) {
+        read_registered_members(runner, KEY_MEMBERS);
+        read_registered_members(runner, KEY_DATA);
+    }
     claims_update(&runner->claims, workloads_set(runner->workloads));
-    disk_usage_fill_view(&runner->disks, view->now, &runner->claims.view);
+    member_status_fill_view(&runner->status, view, &runner->claims.view);
     members_track(view);
-}
-
-/* Restarts the delay before a pod of a stuck cluster is replaced. */
-static void restart_recovery_delay(struct rollout_runner *runner)
-{
-    runner->view.never_ready_since = runner->view.stuck_since = (struct mono){ 0 };
 }
 
 /* Returns true if the decision has an action. */
@@ -290,16 +301,15 @@ static bool start_action(struct rollout_runner *runner, const struct rollout_dec
 {
     if (decision->event != NULL)
         warnings_report(&runner->warnings, decision->event, "%s", decision->reason);
+    members_note_step(&runner->view, decision);
     switch (decision->action) {
     case ROLLOUT_DONE:
     case ROLLOUT_WAIT:
         return false;
     case ROLLOUT_DELETE:
-        restart_recovery_delay(runner);
         delete_pod(runner, decision->pod, decision->reason);
         break;
     case ROLLOUT_SWITCHOVER:
-        runner->view.switchovers++;
         switch_over(runner, runner->view.cluster, decision->pod->name, decision->reason);
         break;
     case ROLLOUT_RESTART:
@@ -321,7 +331,6 @@ static bool start_action(struct rollout_runner *runner, const struct rollout_dec
         runner->call = workloads_scale_data(runner->workloads, decision->replicas);
         break;
     case ROLLOUT_REPLACE:
-        runner->view.switchovers = 0;
         runner->call = replacer_start(&runner->replacer, &runner->view, decision,
                                       workloads_set(runner->workloads));
         break;
@@ -357,149 +366,25 @@ static bool is_busy(const struct rollout_runner *runner)
     return runner->call != NULL || source_armed(runner->pause);
 }
 
-static void step_members(struct rollout_runner *runner, const struct tls_gate *tls)
+static void step_members(struct rollout_runner *runner, const struct members_plan *plan, const struct tls_gate *tls)
 {
-    runner->view.refusal = tls->refusal;
-    const struct members_plan plan = members_decide(&runner->view);
-    if (plan.blocked != NULL)
+    if (plan->blocked != NULL)
         warnings_report(
             &runner->warnings, "WitnessBlocking",
             "%s fits only on the witness's node. The witness stays, because etcd needs its vote. "
             "Uncordon or add a node that can mount the pod's volumes",
-            plan.blocked->name);
+            plan->blocked->name);
     /* A hold is renewed even while etcd is slow, which is when its vote matters most. */
-    if (runner->view.cluster->known || (runner->stops.decided && plan.stops.held != NULL))
-        stops_key_publish(&runner->stops, runner->dcs, &plan.stops, runner->view.now);
+    if (runner->view.cluster->known || (runner->stops.decided && plan->stops.held != NULL))
+        stops_key_publish(&runner->stops, runner->dcs, &plan->stops, runner->view.now);
     if (runner->view.cluster->known) {
-        const struct rollout_decision progress = overall_progress(runner, plan.step, tls);
+        const struct rollout_decision progress = overall_progress(runner, plan->step, tls);
         if (!is_busy(runner) || progress.action != ROLLOUT_DONE)
             publish_rollout_progress(runner, &progress);
     }
-    if (!is_busy(runner) && !move_budget_exemption(runner, plan.budget_exempt) &&
-        !start_action(runner, &plan.step))
+    if (!is_busy(runner) && !move_budget_exemption(runner, plan->budget_exempt) &&
+        !start_action(runner, &plan->step))
         runner->call = workloads_clean_up(runner->workloads);
-}
-
-static bool switch_over_if_cordoned(struct rollout_runner *runner,
-                                    const struct cluster_view *cluster)
-{
-    const struct pod *primary = labels_primary(cluster, runner->spec.pods);
-    struct mono now = loop_now(runner->spec.loop);
-    if (!cordons_are_complete(runner->cordons) || primary == NULL || !primary->cordoned ||
-        primary->deleting || cluster->paused ||
-        (runner->cordon_switchover_at.ms != 0 &&
-         mono_diff(now, runner->cordon_switchover_at) < CORDON_MS))
-        return false;
-    const struct pod *pod = rollout_switchover_target(&runner->view, true);
-    if (pod == NULL)
-        return false;
-    runner->cordon_switchover_at = now;
-    switch_over(runner, cluster, pod->name, "the primary's node is cordoned");
-    return true;
-}
-
-/* ---- scale-in -------------------------------------------------------------------------------- */
-
-static bool has_pod(const struct rollout_runner *runner, const char *name)
-{
-    return pods_named(runner->spec.pods, name) != NULL;
-}
-
-/* Returns true if a scale-in has deleted the member's pod and the member can be removed. Removal is
- * refused while the member is the leader or its member key's lease has not expired. */
-static bool is_scaled_in(const struct rollout_runner *runner, const struct cluster_view *cluster,
-                         const char *member)
-{
-    if (pod_ordinal(runner->spec.options->release, member) <
-            runner->view.replicas + runner->view.retained ||
-        has_pod(runner, member) || strcmp(member, runner->removed) == 0 ||
-        strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
-        return false;
-    auto_text struct text key = text_newf(LIMIT_PATH, KEY_MEMBERS "%s", member);
-    const struct etcd_entry *entry = dcs_get(runner->dcs, text_str(&key));
-    return entry == NULL || entry->lease == 0;
-}
-
-/* Removes the member's keys and replication slot. Its PVC is left to the administrator. */
-static void remove_member(struct rollout_runner *runner, const struct cluster_view *cluster,
-                          const char *member)
-{
-    auto_text struct text path = text_newf(LIMIT_PATH, REST_MEMBERS "%s", member);
-    log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
-             "fleet: removing member %s from the cluster after scale-in", member);
-    (void)text_copy(runner->removed, sizeof(runner->removed), member);
-    const struct rest_request request = { .api_url = leader_url(cluster),
-                                          .method = "DELETE",
-                                          .path = text_str(&path) };
-    runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
-}
-
-static const char *find_scaled_in_by_prefix(const struct rollout_runner *runner,
-                                            const struct cluster_view *cluster, const char *prefix)
-{
-    const struct etcd_entry *entry = NULL;
-    while ((entry = dcs_next(runner->dcs, prefix, entry ? entry->name : "")) != NULL)
-        if (is_scaled_in(runner, cluster, entry->name + strlen(prefix)))
-            return entry->name + strlen(prefix);
-    return NULL;
-}
-
-static void remember_scaled_in_pods(struct rollout_runner *runner)
-{
-    const struct pods *pods = runner->spec.pods;
-    for (size_t i = 0; i < pods->n; i++)
-        if (pod_ordinal(runner->spec.options->release, pods->pod[i].name) >= runner->view.replicas)
-            names_add(&runner->leaving, pods->pod[i].name);
-}
-
-/* Returns the next member to remove, or NULL. After its member key has expired, a member is found
- * by its key under KEY_DATA. One that reused an earlier member's volumes has no such key, and is
- * known only because its pod was seen. */
-static const char *next_scaled_in(const struct rollout_runner *runner,
-                                  const struct cluster_view *cluster)
-{
-    const char *member = find_scaled_in_by_prefix(runner, cluster, KEY_MEMBERS);
-    if (member == NULL)
-        member = find_scaled_in_by_prefix(runner, cluster, KEY_DATA);
-    for (size_t i = 0; i < runner->leaving.n && member == NULL; i++)
-        if (is_scaled_in(runner, cluster, runner->leaving.name[i]))
-            member = runner->leaving.name[i];
-    return member;
-}
-
-static void remove_next_scaled_in(struct rollout_runner *runner, const struct cluster_view *cluster)
-{
-    if (has_pod(runner, runner->removed))
-        runner->removed[0] = '\0';
-    if (!runner->view.set_known || runner->view.replicas <= 0)
-        return;
-    remember_scaled_in_pods(runner);
-    const char *member = next_scaled_in(runner, cluster);
-    if (member != NULL)
-        remove_member(runner, cluster, member);
-}
-
-/* Polls which etcd members vote. That matters only while a member is outdated or not available. */
-static void poll_etcd_voters(struct rollout_runner *runner)
-{
-    const struct rollout_view *view = &runner->view;
-    bool matters =
-        view->witness_outdated || !rollout_is_healthy(view) || replacement_is_wanted(view);
-    for (size_t i = 0; i < view->pods->n; i++)
-        matters |= rollout_is_outdated(view, &view->pods->pod[i]);
-    if (matters && view->witness_exists && runner->voters != NULL)
-        voters_poll(runner->voters, view->now);
-}
-
-static void step_volumes(struct rollout_runner *runner)
-{
-    const struct claim_wanted *wanted = runner->claims.view.wanted;
-    if (wanted[CLAIM_DATA].limit_bytes > 0 || wanted[CLAIM_WAL].limit_bytes > 0 ||
-        replacement_is_wanted(&runner->view) || !rollout_is_healthy(&runner->view) ||
-        refit_templates_are_outdated(&runner->claims.view))
-        disk_usage_poll(&runner->disks, runner->spec.rest, &runner->view);
-    resizer_step(runner->resizer, &runner->view);
-    retention_step(&runner->retention);
 }
 
 const struct rollout_view *rollout_runner_view(const struct rollout_runner *runner)
@@ -521,17 +406,34 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
         return;
     if (options->watch_nodes)
         cordons_poll(runner->cordons, runner->view.now);
+    runner->view.cordons_known = cordons_are_complete(runner->cordons);
+    runner->view.refusal = tls->refusal;
+    const struct members_plan plan = members_decide(&runner->view);
     if (options->manages_rollout) {
-        poll_etcd_voters(runner);
-        if (cluster->known && !is_busy(runner))
-            member_alarms_poll(runner->alarms, cluster, runner->view.now);
-        step_members(runner, tls);
-        step_volumes(runner);
+        if (runner->voters != NULL && members_need_voters(&runner->view))
+            voters_poll(runner->voters, runner->view.now);
+        member_status_poll(&runner->status, runner->spec.rest, &runner->view);
+        step_members(runner, &plan, tls);
+        resizer_step(runner->resizer, &runner->view);
+        retention_step(&runner->retention);
     }
-    if (is_busy(runner) || !cluster->known || switch_over_if_cordoned(runner, cluster))
+    if (is_busy(runner))
         return;
-    if (options->manages_scale && leader_url(cluster)[0] != '\0')
-        remove_next_scaled_in(runner, cluster);
+    if (plan.uncordoned != NULL) {
+        runner->view.cordon_switchover_at = runner->view.now;
+        switch_over(runner, cluster, plan.uncordoned->name, "the primary's node is cordoned");
+    } else if (options->manages_scale && plan.removed != NULL) {
+        remove_member(runner, cluster, plan.removed);
+    }
+}
+
+/* Alarms that were read before the action took effect say nothing about it. */
+static void on_pause_over(void *arg)
+{
+    struct rollout_runner *runner = arg;
+    if (take(runner->action) != NULL)
+        member_status_forget_alarms(&runner->status);
+    runner->spec.changed(runner->spec.arg);
 }
 
 static void on_workload_changed(void *arg)
@@ -567,7 +469,6 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
         .claims = &runner->claims, .warnings = &runner->warnings, .done = on_patched, .arg = runner
     };
     runner->view.storage = &runner->claims.view;
-    runner->alarms = member_alarms_new(spec->rest);
     runner->cordons = cordons_new(spec->kube, spec->pods);
     runner->workloads = workloads_new(&(struct workloads_spec){ .loop = spec->loop,
                                                                 .kube = spec->kube,
@@ -576,7 +477,7 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
                                                                 .changed = on_workload_changed,
                                                                 .patched = on_patched,
                                                                 .arg = runner });
-    runner->pause = loop_timer(spec->loop, spec->changed, spec->arg);
+    runner->pause = loop_timer(spec->loop, on_pause_over, runner);
     return runner;
 }
 
@@ -595,16 +496,14 @@ void rollout_runner_stand_by(struct rollout_runner *runner, const struct cluster
     runner->last_written[0] = '\0'; /* the other controller writes these keys meanwhile */
     stops_key_reset(&runner->stops);
     update_view(runner, cluster);
-    restart_recovery_delay(runner);
-    runner->view.replacement_blocked_since = (struct mono){ 0 }; /* it polls no evidence */
-    runner->view.refit_stopped_since = (struct mono){ 0 };
+    members_stand_by(&runner->view);
 }
 
 struct rollout_runner *rollout_runner_free(struct rollout_runner *runner)
 {
     if (runner == NULL)
         return NULL;
-    member_alarms_free(runner->alarms);
+    member_status_forget_alarms(&runner->status);
     voters_free(runner->voters);
     cordons_free(runner->cordons);
     workloads_free(runner->workloads);
@@ -612,7 +511,6 @@ struct rollout_runner *rollout_runner_free(struct rollout_runner *runner)
     http_call_free(runner->call);
     etcd_call_free(runner->write);
     resizer_free(runner->resizer);
-    disk_usage_done(&runner->disks);
     http_call_free(runner->retention.call);
     claims_done(&runner->claims);
     detach_done(&runner->detach);

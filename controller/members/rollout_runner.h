@@ -1,6 +1,5 @@
 #pragma once
-/* Carries out the decisions of core/members.h, switches over from a cordoned node, and removes the
- * keys of members after a scale-in, one action at a time. */
+/* Carries out the decisions of core/members.h, one action at a time. */
 #include "controller/config/options.h"
 #include "controller/core/rollout.h"
 #include "controller/core/tls_gate.h"

@@ -2,9 +2,7 @@
 
 #include <check.h>
 
-#include "base/clean.h"
 #include "controller/kube/quantity.h"
-#include "controller/members/disk_usage.h"
 #include "tests/unit/support/suite.h"
 
 #define GI(n) ((uint64_t)(n) << 30)
@@ -70,30 +68,6 @@ START_TEST(quantities_are_read_as_kubernetes_writes_them)
 }
 END_TEST
 
-START_TEST(usage_needs_both_samples_of_its_volume)
-{
-    static const char metrics[] = "#\npgvigil_disk_free_bytes{scope=\"db\",volume=\"wal\"} 1\n"
-                                  "pgvigil_disk_size_bytes{scope=\"db\",volume=\"data\"} 7\n"
-                                  "pgvigil_disk_size_bytes{scope=\"db\",volume=\"wal\"} 9\n";
-    const struct volume wal = disk_usage_parse(metrics, CLAIM_WAL);
-    ck_assert(wal.size == 9 && wal.free == 1);
-    ck_assert_uint_eq(disk_usage_parse(metrics, CLAIM_DATA).size, 0);
-}
-END_TEST
-
-START_TEST(only_a_standby_can_have_archived_everything)
-{
-    static const enum archive_state states[] = { ARCHIVE_CURRENT, ARCHIVE_COMPLETE, ARCHIVE_CURRENT,
-                                                 ARCHIVE_BEHIND, ARCHIVE_BEHIND };
-    auto_text struct text metrics =
-        text_newf(LIMIT_PATH,
-                  "#\npatroni_primary{} %d\npatroni_replica{} %d\n"
-                  "pgvigil_archive_pending_files{} %d\npgvigil_archive_lag_seconds{} %d\n",
-                  1 - _i % 2, _i % 2, _i / 2, _i / 4 * 60);
-    ck_assert_int_eq(disk_usage_parse_archive(text_str(&metrics)), states[_i]);
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("growth");
@@ -101,8 +75,6 @@ int main(void)
     tcase_add_loop_test(tcase, a_claim_grows_when_and_as_far_as_the_values_say, 0,
                         sizeof(rows) / sizeof(rows[0]));
     tcase_add_test(tcase, quantities_are_read_as_kubernetes_writes_them);
-    tcase_add_test(tcase, usage_needs_both_samples_of_its_volume);
-    tcase_add_loop_test(tcase, only_a_standby_can_have_archived_everything, 0, 5);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,33 @@
+#pragma once
+/* Polls the data members for what neither their pods nor their keys show: the alarms that stop a
+ * rollout, the usage of their volumes, and WAL that waits for the archive. Members of release 0.1.0
+ * report only alarms. */
+#include "controller/core/rollout.h"
+#include "controller/members/rest.h"
+
+struct member_report {
+    bool failed; /* see rollout_view.failed */
+    struct volume usage[CLAIM_KINDS];
+    enum archive_state archive;
+};
+
+struct member_status { /* start with a zeroed struct */
+    struct member_reading {
+        char pod_uid[LIMIT_UID];
+        struct http_call *call;
+        struct mono sent, alarms_valid_until, storage_valid_until;
+        struct member_report report;
+    } readings[LIMIT_MEMBERS]; /* by ordinal */
+};
+
+/* Sends the requests that are due. */
+void member_status_poll(struct member_status *status, const struct rest *rest,
+                        const struct rollout_view *view);
+/* Discards the alarms and cancels the requests. Call after an action that may have changed the
+ * alarms, and at the end. */
+void member_status_forget_alarms(struct member_status *status);
+/* Sets view->failed, view->unchecked, and each member's usage and archive state in `storage`. */
+void member_status_fill_view(const struct member_status *status, struct rollout_view *view,
+                             struct storage_view *storage);
+/* Reads the body of GET /patroni?details=1. Whatever it lacks is unknown. */
+struct member_report member_report_from_json(const json_t *body);
