@@ -137,6 +137,25 @@ static void detect_witness_replacement(struct changes *changes, const struct pod
     (void)text_copy(changes->witness, sizeof(changes->witness), pod->uid);
 }
 
+static void detect_upgrade_progress(struct changes *changes, const struct upgrade *upgrade,
+                                    struct change_list *list)
+{
+    static const char *const reasons[] = {
+        [UPGRADE_PREPARING] = "UpgradeStarted",   [UPGRADE_RUNNING] = "UpgradeRunning",
+        [UPGRADE_COMMITTED] = "UpgradeCommitted", [UPGRADE_DONE] = "UpgradeCompleted",
+        [UPGRADE_FAILED] = "UpgradeFailed",       [UPGRADE_REVERTED] = "UpgradeReverted",
+    };
+    bool changed = upgrade->phase != changes->upgrade_phase ||
+                   upgrade->requested_ms != changes->upgrade_requested_ms;
+    bool undone = upgrade->phase == UPGRADE_FAILED || upgrade->phase == UPGRADE_REVERTED;
+    if (changes->compared && changed && upgrade->phase != UPGRADE_NONE)
+        set_change_text(add_change(list, reasons[upgrade->phase], undone, ""),
+                        "PostgreSQL %d to %d: %s", upgrade->from, upgrade->to, upgrade->reason);
+    changes->compared = true;
+    changes->upgrade_phase = upgrade->phase;
+    changes->upgrade_requested_ms = upgrade->requested_ms;
+}
+
 static void forget_deleted_pods(struct changes *changes)
 {
     size_t kept = 0;
@@ -153,6 +172,7 @@ struct change_list changes_detect(struct changes *changes, const struct changes_
     const struct pods *pods = view->pods;
     if (!cluster->known)
         return list;
+    detect_upgrade_progress(changes, &cluster->upgrade, &list);
     const struct pod *primary = labels_primary(cluster, pods);
     for (size_t i = 0; i < changes->n; i++)
         changes->pods[i].seen = false;

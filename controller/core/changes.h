@@ -37,10 +37,13 @@ struct changes_view {
 /* State kept between comparisons. Start with a zeroed struct, which has no history. */
 struct changes {
     char witness[LIMIT_UID];
+    bool compared; /* the next two are known */
+    enum upgrade_phase upgrade_phase;
+    int64_t upgrade_requested_ms;
     size_t n;
     struct watched_pod pods[LIMIT_PODS];
 };
 
-/* Returns the new StandbyLost, StandbyBack, WitnessReplaced and NodeLost events. Returns none while
- * the cluster state is unknown. */
+/* Returns the new StandbyLost, StandbyBack, WitnessReplaced, NodeLost and Upgrade* events. Returns
+ * none while the cluster state is unknown. */
 struct change_list changes_detect(struct changes *changes, const struct changes_view *view);

@@ -4,11 +4,12 @@
 
 #include "base/text.h"
 #include "controller/core/budget.h"
-#include "controller/core/removal.h"
 #include "controller/core/labels.h"
+#include "controller/core/major_upgrade.h"
 #include "controller/core/quorum.h"
 #include "controller/core/recovery.h"
 #include "controller/core/refit.h"
+#include "controller/core/removal.h"
 #include "controller/core/replacement.h"
 #include "controller/core/replacement_evidence.h"
 #include "controller/core/scale_in.h"
@@ -38,6 +39,7 @@ void members_track(struct rollout_view *view)
     const struct pod *witness = quorum_witness_pod(view->pods);
     if (witness != NULL && witness->node[0] != '\0')
         memcpy(view->witness_node, witness->node, sizeof(view->witness_node));
+    quorum_track(view);
     removal_track(view);
 }
 
@@ -48,8 +50,11 @@ static void restart_recovery_delay(struct rollout_view *view)
 
 void members_note_step(struct rollout_view *view, const struct rollout_decision *step)
 {
-    if (step->action == ROLLOUT_DELETE)
+    if (step->action == ROLLOUT_DELETE) {
         restart_recovery_delay(view);
+        memcpy(view->deleted_uid, step->pod->uid, LIMIT_UID);
+        view->deleted_until = mono_add(view->now, QUORUM_DOUBT_MS);
+    }
     if (step->action == ROLLOUT_SWITCHOVER)
         view->switchovers++;
     if (step->action == ROLLOUT_REPLACE)
@@ -63,15 +68,8 @@ void members_note_step(struct rollout_view *view, const struct rollout_decision 
 void members_stand_by(struct rollout_view *view)
 {
     restart_recovery_delay(view);
+    memset(view->unconfirmed_since, 0, sizeof(view->unconfirmed_since));
     view->replacement_blocked_since = view->refit_stopped_since = (struct mono){ 0 };
-}
-
-bool members_need_voters(const struct rollout_view *view)
-{
-    bool needed = view->witness_outdated || !rollout_is_healthy(view) || replacement_is_wanted(view);
-    for (size_t i = 0; i < view->pods->n; i++)
-        needed |= rollout_is_outdated(view, &view->pods->pod[i]);
-    return needed && view->witness_exists;
 }
 
 static bool rule_refused(const struct rollout_view *view, struct rollout_decision *decision)
@@ -154,15 +152,18 @@ static const struct pod *successor_of_cordoned_primary(const struct rollout_view
     bool recent = view->cordon_switchover_at.ms != 0 &&
                   mono_diff(view->now, view->cordon_switchover_at) < CORDON_MS;
     if (!view->cordons_known || primary == NULL || !primary->cordoned || primary->deleting ||
-        view->cluster->paused || recent)
+        view->cluster->paused || recent || major_upgrade_is_running(view))
         return NULL;
     return rollout_switchover_target(view, true);
 }
 
 struct members_plan members_decide(const struct rollout_view *view)
 {
-    return (struct members_plan){ .step = unless_it_loses_data(view, decide_step(view)),
+    return (struct members_plan){ .step = unless_it_loses_data(
+                                      view, major_upgrade_review(view, decide_step(view))),
                                   .stops = stops_decide(view),
                                   .budget_exempt = budget_exempt_pod(view),
-                                  .blocked = witness_blocked_pod(view), .uncordoned = successor_of_cordoned_primary(view), .removed = removal_next_member(view) };
+                                  .blocked = witness_blocked_pod(view),
+                                  .uncordoned = successor_of_cordoned_primary(view),
+                                  .removed = removal_next_member(view) };
 }

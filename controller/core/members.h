@@ -22,5 +22,3 @@ struct members_plan members_decide(const struct rollout_view *view);
 void members_note_step(struct rollout_view *view, const struct rollout_decision *step);
 /* Call instead of acting. A controller that polls no evidence must not run out of patience. */
 void members_stand_by(struct rollout_view *view);
-/* Returns true if a decision may depend on view->voters, which must then be polled. */
-bool members_need_voters(const struct rollout_view *view);

@@ -108,3 +108,38 @@ bool quorum_allows_pod_deletion(const struct rollout_view *view, const struct po
     return no_quorum && !is_witness_terminating(view) &&
            !is_other_data_voter_terminating(view, pod);
 }
+
+static const struct pod *voter_pod(const struct rollout_view *view, int voter)
+{
+    for (size_t i = 0; voter < QUORUM_DATA_VOTERS && i < view->pods->n; i++)
+        if (pod_ordinal(view->set, view->pods->pod[i].name) == voter)
+            return &view->pods->pod[i];
+    return voter == QUORUM_DATA_VOTERS ? quorum_witness_pod(view->pods) : NULL;
+}
+
+void quorum_track(struct rollout_view *view)
+{
+    for (int voter = 0; voter <= QUORUM_DATA_VOTERS; voter++) {
+        const struct pod *pod = voter_pod(view, voter);
+        mono_track_since(&view->unconfirmed_since[voter],
+                         view->witness_exists && pod != NULL && pod->ready &&
+                             (!view->voters.known || quorum_is_not_voting(view, pod)),
+                         view->now);
+    }
+}
+
+bool quorum_doubts_vote(const struct rollout_view *view, const struct pod *pod)
+{
+    for (int voter = 0; voter <= QUORUM_DATA_VOTERS; voter++)
+        if (view->unconfirmed_since[voter].ms != 0 && voter_pod(view, voter) == pod)
+            return !mono_true_for(view->unconfirmed_since[voter], view->now, QUORUM_DOUBT_MS);
+    return false;
+}
+
+bool quorum_doubts_other_vote(const struct rollout_view *view, const struct pod *pod)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (&view->pods->pod[i] != pod && quorum_doubts_vote(view, &view->pods->pod[i]))
+            return true;
+    return false;
+}

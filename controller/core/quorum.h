@@ -3,7 +3,7 @@
  * are the first two data pods and the witness. No I/O. */
 #include "controller/core/rollout.h"
 
-enum { QUORUM_DATA_VOTERS = 2, QUORUM_MAJORITY = 2 };
+enum { QUORUM_DATA_VOTERS = 2, QUORUM_MAJORITY = 2, QUORUM_DOUBT_MS = 150000 };
 
 struct member_name {
     char text[LIMIT_KUBE_NAME];
@@ -25,3 +25,10 @@ bool quorum_survives_without_pod(const struct rollout_view *view, const struct p
 /* Returns true if deleting the pod neither breaks the quorum nor delays its return once a
  * terminating voter has been replaced. */
 bool quorum_allows_pod_deletion(const struct rollout_view *view, const struct pod *pod);
+
+/* A pod stays ready for a minute after its node is lost, and for longer if a watch hangs. These
+ * return true if etcd does not confirm the vote of that ready pod, or of any other. After
+ * QUORUM_DOUBT_MS its readiness counts again, because the fault must be on the controller's side. */
+bool quorum_doubts_vote(const struct rollout_view *view, const struct pod *pod);
+bool quorum_doubts_other_vote(const struct rollout_view *view, const struct pod *pod);
+void quorum_track(struct rollout_view *view);

@@ -53,10 +53,10 @@ static bool is_bootstrapping(const struct rollout_view *view)
 
 bool recovery_is_stuck(const struct rollout_view *view)
 {
-    if (view->cluster->paused)
-        return false;
     if (!view->cluster->known)
         return count_data_pods(view).ready == 0;
+    if (view->cluster->paused)
+        return false;
     return is_bootstrapping(view) || labels_primary(view->cluster, view->pods) == NULL;
 }
 
@@ -74,6 +74,9 @@ static bool may_disturb_primary(const struct rollout_view *view)
 static bool needs_replacement(const struct rollout_view *view, const struct pod *pod)
 {
     if (pod->component != COMPONENT_DATA || pod->deleting || pod->node_unreachable)
+        return false;
+    /* Only etcd can end a pause, and a pod that has never run may be what etcd lacks. */
+    if (view->cluster->paused && (pod->has_running_container || pod->was_ready))
         return false;
     /* Until /config exists, a member uses the settings that it read when it started. */
     if (is_bootstrapping(view))

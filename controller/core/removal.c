@@ -11,6 +11,8 @@ static bool knows_replicas(const struct rollout_view *view)
 
 void removal_track(struct rollout_view *view)
 {
+    for (size_t i = 0; i < view->removal.leased.n; i++)
+        names_remove(&view->removal.done, view->removal.leased.name[i]);
     for (size_t i = 0; i < view->pods->n; i++) {
         const char *name = view->pods->pod[i].name;
         names_remove(&view->removal.done, name);
@@ -37,7 +39,8 @@ static const char *first_scaled_in(const struct rollout_view *view, const struct
 const char *removal_next_member(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
-    if (!knows_replicas(view) || !cluster->known || cluster_member(cluster, cluster->leader) == NULL)
+    if (!knows_replicas(view) || !cluster->known || upgrade_is_pending(&cluster->upgrade) ||
+        cluster_member(cluster, cluster->leader) == NULL)
         return NULL;
     const char *member = first_scaled_in(view, &view->removal.registered);
     return member != NULL ? member : first_scaled_in(view, &view->removal.seen);

@@ -132,6 +132,15 @@ static struct rollout_decision continue_with(const struct rollout_view *view, co
         return step(view, ordinal, REPLACEMENT_RELEASE_POD);
     if (!is_known(view))
         return wait_for(in_progress);
+    /* Somebody else has deleted the claim, and only the held pod still keeps its volume. */
+    if (stopped && data_claim(view, ordinal)->deleting &&
+        strcmp(view->cluster->last_leader, pod->name) == 0)
+        return (struct rollout_decision){
+            .action = ROLLOUT_WAIT,
+            .event = "ClaimDeleted",
+            .reason =
+                "the deleted claim of the last primary is kept, because no other member has taken over; set the reclaim policy of its volume to Retain, and see docs/operate/volumes.md"
+        };
     if (stopped && !is_untouched(data_claim(view, ordinal), pod))
         return swap_claims(view, pod, ordinal);
     struct obstacle obstacle = replacement_obstacle(view, pod);

@@ -126,7 +126,8 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
             scale_in_is_surplus(view, pod->name) || member == NULL || !member->streaming ||
             member->tags.nofailover)
             continue;
-        if (avoid_cordoned && pod->cordoned)
+        if ((avoid_cordoned && pod->cordoned) || (mono_before(view->now, view->deleted_until) &&
+                                                  strcmp(pod->uid, view->deleted_uid) == 0))
             continue;
         if (!sync_mode_is_active(sync) || names_has(&sync->standbys, pod->name))
             return pod;
@@ -359,6 +360,8 @@ struct rollout_decision rollout_decide(const struct rollout_view *view)
     if (why != NULL)
         return decide_wait(why);
     pod = next_standby_to_delete(view);
+    if (pod != NULL && quorum_doubts_other_vote(view, pod))
+        return decide_wait("etcd has not confirmed that the other members vote");
     if (pod != NULL && pod->cordoned && !is_broken_pod(view, pod))
         return decide_wait("the next standby's node is cordoned");
     if (pod != NULL)

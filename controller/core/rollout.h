@@ -43,8 +43,9 @@ struct rollout_view {
     char witness_node[LIMIT_KUBE_NAME];  /* where a witness was last seen, or "" */
     struct names waiting; /* members that have not been allowed to stop (core/stops.h) */
     struct voters_view voters;
-    struct mono healthy_since;     /* since when all pods have been ready, or 0 */
-    struct mono never_ready_since; /* since when no data pod is known to have worked, or 0 */
+    struct mono unconfirmed_since[3]; /* of each voter; see quorum_doubts_vote */
+    struct mono healthy_since;        /* since when all pods have been ready, or 0 */
+    struct mono never_ready_since;    /* since when no data pod is known to have worked, or 0 */
     struct mono no_primary_since;
     struct mono witness_blocking_since;    /* see witness_may_block_data_pod */
     struct mono witness_stopped_since;     /* while data pods are wanted */
@@ -62,18 +63,27 @@ struct rollout_view {
     struct names pending_restarts;
     char restarted[LIMIT_NAME]; /* the member that was last asked to restart, or "" */
     struct mono restarted_at;
+    char deleted_uid[LIMIT_UID]; /* the last pod deleted, which a watch that hangs does not show */
+    struct mono deleted_until;
     /* Members whose PostgreSQL failed to start or runs on its fallback configuration. */
     struct names failed;
     struct names unchecked;  /* members whose alarms have not been read since the last action */
     struct mono stuck_since; /* since when there is no primary or no bootstrap yet, or 0 */
     struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
-    bool cordons_known;               /* nodes are watched, and those of all pods have been read */
+    bool cordons_known;            /* nodes are watched, and those of all pods have been read */
     struct mono cordon_switchover_at; /* the last switchover away from a cordoned node, or 0 */
     struct removal_view {             /* see core/removal.h */
         struct names registered;      /* members with any key in etcd */
         struct names leased;          /* those whose member key has a lease */
         struct names seen, done;
     } removal;
+    char image[LIMIT_IMAGE];          /* PostgreSQL's, in the StatefulSet */
+    int leader_major;                 /* the version that the leader runs; 0 if unknown */
+    struct upgrade_request {          /* see core/major_upgrade.h */
+        char id[LIMIT_NAME];          /* "": the values ask for none */
+        char obstacle[LIMIT_PENDING]; /* the leader's last answer */
+        struct mono retry_at;
+    } upgrade;
 };
 
 enum rollout_action {
@@ -89,6 +99,7 @@ enum rollout_action {
     ROLLOUT_DETACH,         /* take `pod` out of the StatefulSet */
     ROLLOUT_ATTACH,         /* return it */
     ROLLOUT_REPLACE,        /* carry out `replacement` */
+    ROLLOUT_UPGRADE,        /* request the major upgrade */
 };
 
 struct replacement_step { /* see core/replacement.h */
@@ -114,7 +125,7 @@ struct rollout_decision {
     int replicas;
     struct replacement_step replacement;
     const char *event;  /* the reason of a Warning Event to write, or NULL */
-    const char *reason; /* for the log; a static string */
+    const char *reason; /* for the log; static, or borrowed from the view */
 };
 
 /* Returns true if all data pods and the witness exist and are ready; readiness of an etcd member

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "controller/core/labels.h"
+#include "controller/core/major_upgrade.h"
 #include "controller/core/scale_in.h"
 
 bool scale_in_rule_switch_over(const struct rollout_view *view, struct rollout_decision *decision)
@@ -33,7 +34,8 @@ bool scale_in_rule_retain(const struct rollout_view *view, struct rollout_decisi
 
 static bool can_continue(const struct rollout_view *view)
 {
-    return !view->cluster->paused && labels_primary(view->cluster, view->pods) != NULL &&
+    return !view->cluster->paused && !major_upgrade_is_running(view) &&
+           labels_primary(view->cluster, view->pods) != NULL &&
            scale_in_has_remaining_standby(view) && !rollout_has_terminating_data_pod(view);
 }
 

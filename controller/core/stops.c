@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/core/labels.h"
+#include "controller/core/major_upgrade.h"
 #include "controller/core/quorum.h"
 #include "controller/core/scale_in.h"
 
@@ -40,7 +41,7 @@ static bool is_vote_needed(const struct rollout_view *view, const struct names *
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *other = &view->pods->pod[i];
         others += other != pod && quorum_pod_votes(view, other) &&
-                  !stops_is_leaving(view, waiting, other);
+                  !quorum_doubts_vote(view, other) && !stops_is_leaving(view, waiting, other);
     }
     return quorum_pod_votes(view, pod) && others < QUORUM_MAJORITY;
 }
@@ -107,8 +108,11 @@ static const char *wait_reason(const struct rollout_view *view, const struct nam
 {
     int64_t reserve_ms = pod->grace_ms / (turn_of(view, pod) == TURN_LEADER ? 2 : 4);
     if (!pod->has_running_container || pod->node_unreachable || is_shutdown(view) ||
-        pod->deadline_ms - view->wall.ms <= reserve_ms ||
-        mono_true_for(view->no_primary_since, view->now, STOPS_NO_PRIMARY_MS))
+        pod->deadline_ms - view->wall.ms <= reserve_ms)
+        return NULL;
+    if (major_upgrade_is_running(view) && upgrade_is_pending(&view->cluster->upgrade))
+        return "a major upgrade is in progress";
+    if (mono_true_for(view->no_primary_since, view->now, STOPS_NO_PRIMARY_MS))
         return NULL;
     if (is_vote_needed(view, waiting, pod))
         return "etcd needs its vote until another voter is back";

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "cluster/member.h"
 #include "cluster/sync_state.h"
+#include "cluster/upgrade.h"
 
 enum {
     LIMIT_PODS = 32,       /* per release: data, witness, controller and terminating pods */
@@ -18,6 +19,7 @@ enum {
     LIMIT_LABEL = 64, /* bytes of a label value, including the NUL */
     LIMIT_CLAIMS = 256,
     LIMIT_PENDING = 512,
+    LIMIT_IMAGE = 512,
 };
 
 enum component { COMPONENT_OTHER, COMPONENT_DATA, COMPONENT_WITNESS, COMPONENT_CONTROLLER };
@@ -51,6 +53,10 @@ struct pod {
         char detail[LIMIT_REASON];
         bool exited;
     } fault;
+    struct pod_upgrade { /* of a pod with the value upgrade.from */
+        int from, to;    /* the major versions that it has; 0 until it has reported them */
+        char old_image[LIMIT_IMAGE];
+    } upgrade;
     bool ready;
     bool was_ready;             /* it is ready, or has been */
     bool has_running_container; /* a container is running; until then the pod has no etcd vote */
@@ -79,6 +85,7 @@ struct cluster_view {
     char leader[LIMIT_NAME];      /* holder of the leader key, or "" */
     char last_leader[LIMIT_NAME]; /* from the holder record, which outlasts the leader key */
     struct sync_state sync;
+    struct upgrade upgrade;
     lsn_t optime;        /* the leader's WAL position half a ttl ago, or LSN_NONE */
     int64_t maximum_lag; /* maximum_lag_on_failover, bytes */
     int64_t ttl_ms;

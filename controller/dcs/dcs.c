@@ -11,6 +11,7 @@
 #include "cluster/member_json.h"
 #include "cluster/status.h"
 #include "cluster/sync_state_json.h"
+#include "cluster/upgrade_json.h"
 #include "etcd/feed.h"
 #include "settings/option.h"
 #include "settings/repair.h"
@@ -173,6 +174,9 @@ static void on_keys_changed(void *arg)
     const struct etcd_entry *leader = etcd_table_find(table, KEY_LEADER);
     if (leader != NULL)
         (void)text_copy(view.leader, sizeof(view.leader), leader->value);
+    const struct etcd_entry *upgrade = etcd_table_find(table, KEY_UPGRADE);
+    if (upgrade != NULL)
+        view.upgrade = upgrade_from_json(upgrade->value, upgrade->mod_revision);
     read_members(table, &view);
     read_config(table, &view);
     read_sync(table, &view);

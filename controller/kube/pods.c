@@ -9,6 +9,7 @@
 #include "cluster/failover.h"
 
 enum { TIMESTAMP_RESOLUTION_MS = 1000 }; /* Kubernetes timestamps have a resolution of one second */
+enum { MAJOR_MAX = 99 };
 
 /* ---- parsing --------------------------------------------------------------------------------- */
 
@@ -93,6 +94,26 @@ static void read_containers(const json_t *containers, struct pod *pod)
         if (iso_parse(json_string_or_empty(running, "startedAt"), &started) == ISO_OK &&
             (pod->started_ms == 0 || started.ms < pod->started_ms))
             pod->started_ms = started.ms;
+    }
+}
+
+/* An init container ends with the message "17 18" (the chart's files/upgrade.sh). */
+static void read_upgrade(const json_t *object, struct pod_upgrade *upgrade)
+{
+    (void)text_copy(upgrade->old_image, sizeof(upgrade->old_image),
+                    json_text_at_path(object, "metadata.annotations.pgvigil/upgrade-from"));
+    size_t at;
+    const json_t *container;
+    json_array_foreach (json_at_path(object, "status.initContainerStatuses"), at, container) {
+        if (!text_equal(json_string_at(container, "name"), "pgvigil-new-version"))
+            continue;
+        char *end;
+        long from = strtol(json_text_at_path(container, "state.terminated.message"), &end, 10);
+        long to = strtol(end, NULL, 10);
+        if (from > 0 && from <= MAJOR_MAX && to > 0 && to <= MAJOR_MAX) {
+            upgrade->from = (int)from;
+            upgrade->to = (int)to;
+        }
     }
 }
 
@@ -196,6 +217,8 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     pod.budget_exempt = json_object_get(labels, POD_BUDGET_EXEMPT_LABEL) != NULL;
     pod.detached = json_object_get(labels, POD_DETACHED_LABEL) != NULL;
     read_finalizers(metadata, &pod);
+    if (pod.component == COMPONENT_DATA)
+        read_upgrade(object, &pod.upgrade);
     read_volumes(spec, &pod);
     read_addresses(status, &pod);
     read_conditions(status, &pod);

@@ -1,6 +1,7 @@
 #include "controller/kube/workloads.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/clean.h"
 #include "base/mem.h"
@@ -119,6 +120,28 @@ bool workloads_are_listed(const struct workloads *workloads)
     return workloads->data.source.listed && workloads->witness.source.listed;
 }
 
+json_t *workloads_upgrade_request(const struct workloads *workloads)
+{
+    const char *text = json_text_at_path(workloads->data.object, ANNOTATIONS "pgvigil/upgrade");
+    return json_parse_or_null(text, strlen(text));
+}
+
+static void read_upgrade(const struct workloads *workloads, struct rollout_view *view)
+{
+    auto_json json_t *request = workloads_upgrade_request(workloads);
+    if (!text_equal(view->upgrade.id, json_string_or_empty(request, "id")))
+        view->upgrade.retry_at = (struct mono){ 0 };
+    (void)text_copy(view->upgrade.id, sizeof(view->upgrade.id),
+                    json_string_or_empty(request, "id"));
+    size_t at;
+    const json_t *container;
+    json_array_foreach (json_at_path(workloads->data.object, "spec.template.spec.containers"), at,
+                        container)
+        if (text_equal(json_string_at(container, "name"), "postgres"))
+            (void)text_copy(view->image, sizeof(view->image),
+                            json_string_or_empty(container, "image"));
+}
+
 void workloads_fill_view(const struct workloads *workloads, struct rollout_view *view)
 {
     const json_t *set = workloads->data.object, *witness = workloads->witness.object;
@@ -130,6 +153,7 @@ void workloads_fill_view(const struct workloads *workloads, struct rollout_view 
                     json_text_at_path(set, "status.updateRevision"));
     (void)text_copy(view->chart_revision, sizeof(view->chart_revision),
                     json_text_at_path(set, ANNOTATIONS "pgvigil/revision"));
+    read_upgrade(workloads, view);
     /* Pods are compared with updateRevision, so nothing can be decided without it. */
     view->set_known = is_current(&workloads->data) && view->revision[0] != '\0';
 

@@ -23,6 +23,8 @@ struct workloads *workloads_free(struct workloads *workloads);
 bool workloads_are_listed(const struct workloads *workloads);
 void workloads_fill_view(const struct workloads *workloads, struct rollout_view *view);
 const json_t *workloads_set(const struct workloads *workloads); /* NULL without a StatefulSet */
+/* Returns the chart's request for a major upgrade as a new reference, or NULL. */
+json_t *workloads_upgrade_request(const struct workloads *workloads);
 
 /* These requests fail with a conflict if the object has changed since it was read. */
 struct http_call *workloads_scale_witness(struct workloads *workloads, int replicas);

@@ -53,7 +53,9 @@ static enum archive_state read_archive(const json_t *body)
 
 struct member_report member_report_from_json(const json_t *body)
 {
-    struct member_report report = { .failed = has_rollout_blocking_alarm(body), .archive = read_archive(body) };
+    struct member_report report = { .failed = has_rollout_blocking_alarm(body),
+                                    .major = (int)(json_int_at(body, "server_version") / 10000),
+                                    .archive = read_archive(body) };
     const json_t *volumes = json_at_path(body, "details.volumes");
     for (enum claim_kind kind = CLAIM_DATA; kind < CLAIM_KINDS; kind++)
         report.usage[kind] = read_volume(json_object_get(volumes, claim_kind_name(kind)));
@@ -90,7 +92,8 @@ void member_status_poll(struct member_status *status, const struct rest *rest,
             memcpy(reading->pod_uid, pod->uid, sizeof(reading->pod_uid));
         }
         const struct member *member = cluster_member(view->cluster, pod->name);
-        if (member == NULL || reading->call != NULL || mono_diff(view->now, reading->sent) < POLL_MS)
+        if (member == NULL || reading->call != NULL ||
+            mono_diff(view->now, reading->sent) < POLL_MS)
             continue;
         const struct rest_request request = { .api_url = member->api_url,
                                               .method = "GET",
@@ -115,6 +118,7 @@ void member_status_fill_view(const struct member_status *status, struct rollout_
 {
     static const struct member_report unknown = { .archive = ARCHIVE_UNKNOWN };
     view->failed.n = view->unchecked.n = 0;
+    view->leader_major = 0;
     for (int i = 0; i < LIMIT_MEMBERS; i++) {
         const struct member_reading *reading = &status->readings[i];
         const struct pod *pod = rollout_pod_at(view, i);
@@ -126,6 +130,8 @@ void member_status_fill_view(const struct member_status *status, struct rollout_
         memcpy(storage->members[i].usage, report->usage, sizeof(report->usage));
         if (pod == NULL || cluster_member(view->cluster, pod->name) == NULL)
             continue;
+        if (strcmp(pod->name, view->cluster->leader) == 0)
+            view->leader_major = report->major;
         if (!valid || !mono_before(view->now, reading->alarms_valid_until))
             names_add(&view->unchecked, pod->name);
         else if (report->failed)

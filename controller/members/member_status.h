@@ -7,6 +7,7 @@
 
 struct member_report {
     bool failed; /* see rollout_view.failed */
+    int major;   /* of the running server, or 0 */
     struct volume usage[CLAIM_KINDS];
     enum archive_state archive;
 };
@@ -26,7 +27,7 @@ void member_status_poll(struct member_status *status, const struct rest *rest,
 /* Discards the alarms and cancels the requests. Call after an action that may have changed the
  * alarms, and at the end. */
 void member_status_forget_alarms(struct member_status *status);
-/* Sets view->failed, view->unchecked, and each member's usage and archive state in `storage`. */
+/* Sets failed, unchecked and leader_major in `view`, and the usage and archive states in `storage`. */
 void member_status_fill_view(const struct member_status *status, struct rollout_view *view,
                              struct storage_view *storage);
 /* Reads the body of GET /patroni?details=1. Whatever it lacks is unknown. */

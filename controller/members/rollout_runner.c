@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "cluster/keys.h"
 #include "cluster/rest.h"
+#include "controller/core/major_upgrade.h"
 #include "controller/core/members.h"
 #include "controller/core/removal.h"
 #include "controller/dcs/stops_key.h"
@@ -28,6 +29,7 @@ enum {
     EFFECT_MS = 2000,      /* time for an action's effect to become visible */
     PATCH_EFFECT_MS = 200, /* the same for a patch, which is harmless if it is repeated */
     FAILURE_MS = 5000,
+    REFUSED_MS = 30000,
     REQUEST_MS = 5000,
 };
 
@@ -49,10 +51,10 @@ struct rollout_runner {
 
     struct source *pause; /* delays the next action until the last one's effect is visible */
     struct http_call *call;
-    const char *action;               /* name of the action, for the log; static */
-    char removing[LIMIT_NAME]; /* the member whose removal was requested last */
-    struct etcd_call *write;         /* write of pgvigil/rollout in flight */
-    char last_written[LIMIT_REASON]; /* summary of the value last written to pgvigil/rollout */
+    const char *action;                /* name of the action, for the log; static */
+    char removing[LIMIT_NAME];         /* the member whose removal was requested last */
+    struct etcd_call *write;           /* write of pgvigil/rollout in flight */
+    char last_written[LIMIT_LOG_LINE]; /* summary of the value last written to pgvigil/rollout */
 };
 
 /* ---- actions --------------------------------------------------------------------------------- */
@@ -223,6 +225,41 @@ static void remove_member(struct rollout_runner *runner, const struct cluster_vi
     runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
 }
 
+/* A refusal has changed nothing, so the request stands until the values withdraw it. */
+static void on_upgrade_response(void *arg, const struct http_result *result)
+{
+    struct rollout_runner *runner = arg;
+    struct upgrade_request *upgrade = &runner->view.upgrade;
+    struct err err;
+    enum err_code code = rest_response_to_err_code(result, &err);
+    if (code != ERR_OK) {
+        (void)text_copy(upgrade->obstacle, sizeof(upgrade->obstacle),
+                        result->code == ERR_OK && result->body_len > 0 ? result->body : err.text);
+        text_make_printable(upgrade->obstacle);
+        upgrade->retry_at =
+            mono_add(loop_now(runner->spec.loop), code == ERR_REFUSED ? REFUSED_MS : FAILURE_MS);
+    }
+    if (code == ERR_REFUSED)
+        warnings_report(&runner->warnings, "UpgradeRefused",
+                        "the major upgrade starts once this is resolved, unless you roll back: %s",
+                        upgrade->obstacle);
+    finish_action(runner, code, &err);
+}
+
+static void request_upgrade(struct rollout_runner *runner)
+{
+    int major = major_upgrade_versions(&runner->view)->to;
+    auto_json json_t *body = workloads_upgrade_request(runner->workloads);
+    json_object_set_new(body, "to", json_integer(major));
+    log_with(LOG_LEVEL_INFO, begin_action(runner, "upgrade request"),
+             "fleet: requesting the upgrade to PostgreSQL %d", major);
+    const struct rest_request request = { .api_url = leader_url(runner->view.cluster),
+                                          .method = "POST",
+                                          .path = REST_UPGRADE,
+                                          .body = body };
+    runner->call = rest_send(runner->spec.rest, &request, on_upgrade_response, runner);
+}
+
 /* ---- progress for pgvigilctl rollout --------------------------------------------------------- */
 
 static void on_progress_written(void *arg, const struct etcd_write_result *result)
@@ -334,6 +371,9 @@ static bool start_action(struct rollout_runner *runner, const struct rollout_dec
         runner->call = replacer_start(&runner->replacer, &runner->view, decision,
                                       workloads_set(runner->workloads));
         break;
+    case ROLLOUT_UPGRADE:
+        request_upgrade(runner);
+        break;
     case ROLLOUT_DETACH:
         log_info("fleet: detaching %s from the StatefulSet: %s", decision->pod->name,
                  decision->reason);
@@ -366,7 +406,8 @@ static bool is_busy(const struct rollout_runner *runner)
     return runner->call != NULL || source_armed(runner->pause);
 }
 
-static void step_members(struct rollout_runner *runner, const struct members_plan *plan, const struct tls_gate *tls)
+static void step_members(struct rollout_runner *runner, const struct members_plan *plan,
+                         const struct tls_gate *tls)
 {
     if (plan->blocked != NULL)
         warnings_report(
@@ -410,7 +451,7 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
     runner->view.refusal = tls->refusal;
     const struct members_plan plan = members_decide(&runner->view);
     if (options->manages_rollout) {
-        if (runner->voters != NULL && members_need_voters(&runner->view))
+        if (runner->voters != NULL && runner->view.witness_exists)
             voters_poll(runner->voters, runner->view.now);
         member_status_poll(&runner->status, runner->spec.rest, &runner->view);
         step_members(runner, &plan, tls);

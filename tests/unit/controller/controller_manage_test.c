@@ -128,6 +128,10 @@ static bool is_gone(void *arg)
 START_TEST(the_roll_and_what_is_scaled_in)
 {
     setenv("PGVIGIL_MANAGE", "roll,scale", 1);
+    const char *port = strrchr(world.dcs.urls[0], ':');
+    auto_text struct text voters = text_newf(
+        LIMIT_PATH, "db-0.localhost%s,db-1.localhost%s,db-witness.localhost%s", port, port, port);
+    setenv("PGVIGIL_ETCD3_HOSTS", text_str(&voters), 1);
     world_key(&world, "members/db-2", "{\"state\":\"stopped\",\"role\":\"replica\"}");
     kube_api_put(world.api, "/pgvigil/members/db-2", json_object());
     world_pod(&world, "db-3", "data", "n3"); /* never joined: the leader knows nothing of it */

@@ -500,6 +500,16 @@ START_TEST(a_witness_at_zero_is_started_unless_the_cluster_is_being_stopped)
 }
 END_TEST
 
+START_TEST(a_vote_that_etcd_does_not_confirm_delays_a_rollout_for_a_while)
+{
+    install(2);
+    view.revision[0] = 'x';
+    names_remove(&view.voters.voting, "db-witness");
+    ck_assert_int_eq(after(QUORUM_DOUBT_MS - 1).step.action, ROLLOUT_WAIT);
+    ck_assert_int_eq(after(1).step.action, ROLLOUT_DELETE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("members");
@@ -541,6 +551,7 @@ int main(void)
     tcase_add_loop_test(tcase, of_two_witness_pods_the_ready_one_that_stays_is_the_voter, 0, 2);
     tcase_add_test(tcase, an_asynchronous_scale_in_keeps_the_last_leader);
     tcase_add_test(tcase, a_witness_at_zero_is_started_unless_the_cluster_is_being_stopped);
+    tcase_add_test(tcase, a_vote_that_etcd_does_not_confirm_delays_a_rollout_for_a_while);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -11,7 +11,8 @@
 
 enum { POLL_MS = 3000, VALID_MS = 20000 };
 
-static const char current[] = "{\"role\":\"replica\",\"details\":{\"archive_pending\":0,"
+static const char current[] =
+    "{\"role\":\"replica\",\"details\":{\"archive_pending\":0,"
     "\"archive_lag_seconds\":0,\"volumes\":{\"data\":{\"size\":9,\"free\":4}}}}";
 
 static struct kube_world world; /* its API stands in for the member's */
@@ -126,7 +127,8 @@ START_TEST(only_a_standby_can_have_archived_everything)
 {
     static const enum archive_state states[] = { ARCHIVE_CURRENT, ARCHIVE_COMPLETE, ARCHIVE_CURRENT,
                                                  ARCHIVE_BEHIND, ARCHIVE_BEHIND };
-    auto_json json_t *json = json_pack("{s:s,s:{s:i,s:i}}", "role", _i % 2 ? "replica" : "primary", "details",
+    auto_json json_t *json =
+        json_pack("{s:s,s:{s:i,s:i}}", "role", _i % 2 ? "replica" : "primary", "details",
                   "archive_pending", _i / 2, "archive_lag_seconds", _i / 4 * 60);
     ck_assert_int_eq(member_report_from_json(json).archive, states[_i]);
 }
@@ -134,7 +136,8 @@ END_TEST
 
 START_TEST(usage_needs_the_size_and_the_free_space)
 {
-    auto_json json_t *json = json_pack("{s:{s:{s:{s:i}}}}", "details", "volumes", "data", "size", 7);
+    auto_json json_t *json =
+        json_pack("{s:{s:{s:{s:i}}}}", "details", "volumes", "data", "size", 7);
     ck_assert_uint_eq(member_report_from_json(json).usage[CLAIM_DATA].size, 0);
 }
 END_TEST
@@ -149,9 +152,9 @@ int main(void)
     tcase_add_test(tcase, a_report_expires_when_the_member_stops_answering);
     tcase_add_test(tcase, a_report_does_not_count_for_the_next_pod_of_that_name);
     tcase_add_test(tcase, a_member_without_details_reports_its_alarms);
-tcase_add_test(tcase, an_action_outdates_only_the_alarms);
-tcase_add_loop_test(tcase, only_a_standby_can_have_archived_everything, 0, 5);
-tcase_add_test(tcase, usage_needs_the_size_and_the_free_space);
+    tcase_add_test(tcase, an_action_outdates_only_the_alarms);
+    tcase_add_loop_test(tcase, only_a_standby_can_have_archived_everything, 0, 5);
+    tcase_add_test(tcase, usage_needs_the_size_and_the_free_space);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

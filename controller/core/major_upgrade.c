@@ -1,0 +1,116 @@
+#include "controller/core/major_upgrade.h"
+
+#include <string.h>
+
+#include "controller/core/labels.h"
+#include "controller/core/quorum.h"
+
+bool major_upgrade_is_running(const struct rollout_view *view)
+{
+    const struct cluster_view *cluster = view->cluster;
+    return cluster->known && upgrade_is_active(&cluster->upgrade) &&
+           strcmp(cluster->leader, cluster->upgrade.leader) == 0;
+}
+
+const struct pod_upgrade *major_upgrade_versions(const struct rollout_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *pod = &view->pods->pod[i];
+        if (pod->upgrade.to != 0 && strcmp(pod->revision, view->revision) == 0)
+            return &pod->upgrade;
+    }
+    return NULL;
+}
+
+/* Returns 0 if it is unknown. The record is newer than a poll, but does not outlast a rebuilt etcd. */
+static int data_major(const struct rollout_view *view)
+{
+    const struct upgrade *record = &view->cluster->upgrade;
+    if (upgrade_is_committed(record) && record->to > view->leader_major)
+        return record->to;
+    return view->leader_major;
+}
+
+/* Returns true if new pods would get the image that the data has been upgraded from. */
+static bool is_rolled_back(const struct rollout_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
+        if (pod->from < pod->to && pod->to <= data_major(view) &&
+            strcmp(pod->old_image, view->image) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool recreates_data_pod(const struct rollout_decision *step)
+{
+    return step->action == ROLLOUT_DELETE ||
+           (step->action == ROLLOUT_REPLACE && step->replacement.action == REPLACEMENT_HOLD_POD);
+}
+
+/* After the commit, the upgrade may be waiting for the repair of a member that does not work. */
+static bool is_repair(const struct rollout_view *view, const struct rollout_decision *step)
+{
+    const struct member *member = cluster_member(view->cluster, step->pod->name);
+    if (upgrade_is_pending(&view->cluster->upgrade))
+        return false;
+    if (strcmp(step->pod->name, view->cluster->leader) == 0)
+        return labels_primary(view->cluster, view->pods) == NULL &&
+               names_has(&view->failed, step->pod->name);
+    bool new_claims =
+        step->action == ROLLOUT_REPLACE || step->pod->replacing || step->pod->refitting;
+    return !step->pod->ready &&
+           (new_claims || member == NULL || member->state != MEMBER_CREATING_REPLICA);
+}
+
+static bool disturbs_upgrade(const struct rollout_view *view, const struct rollout_decision *step)
+{
+    if (recreates_data_pod(step))
+        return !is_repair(view, step);
+    const struct pod *witness = quorum_witness_pod(view->pods);
+    if (step->action == ROLLOUT_REMOVE_WITNESS)
+        return witness != NULL && !witness->deleting && quorum_pod_votes(view, witness);
+    return step->action == ROLLOUT_SWITCHOVER || step->action == ROLLOUT_RESTART;
+}
+
+static struct rollout_decision wait_for(const char *event, const char *reason)
+{
+    return (struct rollout_decision){ .action = ROLLOUT_WAIT, .event = event, .reason = reason };
+}
+
+static struct rollout_decision request_if_due(const struct rollout_view *view,
+                                              struct rollout_decision done)
+{
+    const struct pod_upgrade *versions = major_upgrade_versions(view);
+    if (versions == NULL || data_major(view) == 0)
+        return wait_for(NULL, "waiting for the pods to report their versions of PostgreSQL");
+    if (data_major(view) >= versions->to)
+        return done;
+    if (strcmp(view->cluster->upgrade.id, view->upgrade.id) == 0)
+        return wait_for(
+            "UpgradeFailed",
+            "the major upgrade was undone, and the old version serves. Remove the cause and "
+            "run helm upgrade again (Argo CD, Flux: raise upgrade.attempt), or roll back");
+    if (mono_before(view->now, view->upgrade.retry_at))
+        return wait_for(NULL, view->upgrade.obstacle);
+    return (struct rollout_decision){ .action = ROLLOUT_UPGRADE,
+                                      .reason = "requesting the major upgrade" };
+}
+
+struct rollout_decision major_upgrade_review(const struct rollout_view *view,
+                                             struct rollout_decision step)
+{
+    bool idle = step.action == ROLLOUT_DONE || step.action == ROLLOUT_WAIT;
+    if (is_rolled_back(view) && (idle || recreates_data_pod(&step)))
+        return wait_for(
+            "UpgradeIrreversible",
+            "postgres.image cannot read the data, which has been upgraded to a newer major version. The "
+            "running pods are kept, but a recreated pod cannot start PostgreSQL. Restore the new "
+            "image now, for example with another helm rollback");
+    if ((upgrade_is_active(&view->cluster->upgrade) && step.action == ROLLOUT_DONE) ||
+        (major_upgrade_is_running(view) && (idle || disturbs_upgrade(view, &step))))
+        return wait_for(NULL, "a major upgrade is in progress");
+    return step.action == ROLLOUT_DONE && view->upgrade.id[0] != '\0' ? request_if_due(view, step)
+                                                                      : step;
+}

@@ -1,0 +1,13 @@
+#pragma once
+/* The controller's part in a major upgrade. An ordinary rollout gives every pod both versions. The
+ * controller then asks the leader, which does the rest (cluster/upgrade.h), and keeps out of its
+ * way. No I/O. */
+#include "controller/core/rollout.h"
+
+/* Returns true while the member that began an upgrade leads and has not finished it. */
+bool major_upgrade_is_running(const struct rollout_view *view);
+/* Returns the versions that the pods of the newest revision have, or NULL. */
+const struct pod_upgrade *major_upgrade_versions(const struct rollout_view *view);
+/* Returns what to do instead of `step`, which the other rules have chosen, or `step` itself. */
+struct rollout_decision major_upgrade_review(const struct rollout_view *view,
+                                             struct rollout_decision step);

@@ -1,0 +1,88 @@
+#include "controller/core/major_upgrade.h"
+
+#include "controller/core/changes.h"
+#include "tests/unit/controller/core/members_fixture.h"
+#include "tests/unit/support/suite.h"
+
+static void setup(void)
+{
+    install(2);
+    db[0].upgrade = db[1].upgrade = (struct pod_upgrade){ 17, 18, "old" };
+    view.upgrade = (struct upgrade_request){ .id = "a", .obstacle = "strict mode" };
+    view.leader_major = 17;
+}
+
+static void enter(enum upgrade_phase phase)
+{
+    cluster.upgrade = (struct upgrade){
+        .phase = phase, .id = "a", .from = 17, .to = 18, .leader = "db-0", .reason = "why"
+    };
+}
+
+START_TEST(the_value_is_harmless_on_new_data_without_a_record)
+{
+    view.leader_major = 18;
+    ck_assert_int_eq(action(), ROLLOUT_DONE);
+    view.revision[0] = 'x';
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+}
+END_TEST
+
+START_TEST(a_refusal_is_shown_until_the_next_request)
+{
+    view.upgrade.retry_at = mono_add(view.now, 1000);
+    ck_assert_str_eq(after(999).step.reason, "strict mode");
+    ck_assert_int_eq(after(1).step.action, ROLLOUT_UPGRADE);
+}
+END_TEST
+
+START_TEST(only_a_rollback_after_the_commit_is_held)
+{
+    view.revision[0] = 'x';
+    (void)text_copy(view.image, sizeof(view.image), "old");
+    enter(UPGRADE_FAILED);
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    enter(UPGRADE_DONE);
+    ck_assert_str_eq(after(0).step.event, "UpgradeIrreversible");
+    enter(UPGRADE_REVERTED);
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+}
+END_TEST
+
+START_TEST(a_terminating_member_waits_for_the_commit)
+{
+    enter(UPGRADE_RUNNING);
+    terminate(&db[1]);
+    ck_assert_ptr_eq(after(30000).stops.held, &db[1]);
+    enter(UPGRADE_COMMITTED);
+    ck_assert_ptr_null(after(0).stops.held);
+}
+END_TEST
+
+START_TEST(each_phase_is_reported_once)
+{
+    struct changes changes = { 0 };
+    const struct changes_view seen = { .cluster = &cluster, .pods = &pods };
+    enter(UPGRADE_DONE);
+    ck_assert_uint_eq(changes_detect(&changes, &seen).n, 0);
+    enter(UPGRADE_FAILED);
+    const struct change_list list = changes_detect(&changes, &seen);
+    ck_assert(list.n == 1 && list.change[0].warning);
+    ck_assert_str_eq(list.change[0].text, "PostgreSQL 17 to 18: why");
+    ck_assert_uint_eq(changes_detect(&changes, &seen).n, 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("major_upgrade");
+    TCase *tcase = tcase_create("major_upgrade");
+    tcase_add_checked_fixture(tcase, setup, NULL);
+    tcase_add_test(tcase, the_value_is_harmless_on_new_data_without_a_record);
+    tcase_add_test(tcase, a_refusal_is_shown_until_the_next_request);
+    tcase_add_test(tcase, only_a_rollback_after_the_commit_is_held);
+    tcase_add_test(tcase, a_terminating_member_waits_for_the_commit);
+    tcase_add_test(tcase, each_phase_is_reported_once);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
