@@ -79,7 +79,7 @@ databases: []
 #  - {name: shop, owner: shop, extensions: [pg_trgm, {name: hstore, schema: extensions}]}
 
 postgres:
-  # Any PostgreSQL 16, 17 or 18 image; an installed cluster cannot change its major version. Use an exact tag or a
+  # Any PostgreSQL 16, 17 or 18 image; another major version also needs upgrade.from. Use an exact tag or a
   # digest: a different C library can change the sort order and corrupt indexes.
   image: postgres:17.12-trixie
   # Directory of the PostgreSQL programs in that image. Empty: found at run time.
@@ -92,6 +92,23 @@ postgres:
   tmp: 1Gi
   extraEnv: []
   extraVolumeMounts: []
+
+# A major upgrade of PostgreSQL (docs/operate/major-upgrade.md).
+upgrade:
+  # The present postgres.image. Set it together with the new postgres.image to upgrade the data. That cannot be rolled
+  # back, and there is only one copy of new commits until a standby has been cloned.
+  from: ""
+  # pause: a pause beyond pooler.holdTimeout. slots: the loss of logical slots. space: a standby without room for both copies.
+  accept: []
+  # Every `helm upgrade` tries a failed upgrade again. With Argo CD or Flux, raise this instead.
+  attempt: 1
+  check:
+    # Rehearse in a pre-upgrade hook.
+    enabled: true
+    # Only rehearse the upgrade to this image.
+    image: ""
+    resources:
+      requests: {cpu: 100m, memory: 256Mi}
 
 sidecar:
   image: pgvigil/sidecar:0.5.0

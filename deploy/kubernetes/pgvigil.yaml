@@ -99,7 +99,7 @@ spec:
         - {port: 16443}
 ---
 # Source: pgvigil/templates/policy.yaml
-# `helm test`, and the pods that wait for a rollout.
+# `helm test`, the rehearsal of a major upgrade, and the pods that wait for a rollout.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -116,7 +116,7 @@ spec:
       app.kubernetes.io/name: pgvigil
       app.kubernetes.io/instance: db
     matchExpressions:
-      - {key: app.kubernetes.io/component, operator: In, values: ["test","rollout","ready"]}
+      - {key: app.kubernetes.io/component, operator: In, values: ["test","rollout","ready","upgrade-check"]}
   policyTypes: [Ingress, Egress]
   egress: 
     - to:

@@ -1,7 +1,9 @@
 """Checks of the rendered objects for what depends on postgres.image. tests/kube/render runs them."""
 
+import json
+
 import yaml
-from chart_values import check, render
+from chart_values import check, one, refused, render
 
 OLD_BIN_DIR = "/usr/lib/postgresql/17/bin"
 DIGEST = "@sha256:" + "18" * 32
@@ -63,3 +65,27 @@ def home_mount(release):
     assert (
         mounts(image="postgres:18.0-trixie", extraVolumeMounts=[{"name": "a", "mountPath": "/var/lib/postgresql"}]) == 1
     )
+
+
+@check
+def major_upgrade(release):
+    old, new = "postgres:17.12-trixie", "postgres:18.6-trixie"
+
+    def request(**upgrade):
+        objects = render(release, {"postgres": {"image": new}, "pooler": {"enabled": True},
+                                   "global": {"imageRegistry": "mirror.test"}, "upgrade": {"from": old, **upgrade}})
+        pods = one(objects, "StatefulSet", "shop")
+        assert pods["spec"]["template"]["metadata"]["annotations"]["pgvigil/upgrade-from"] == f"mirror.test/{old}"
+        assert one(objects, "Job", "shop-upgrade-check")["metadata"]["annotations"]["helm.sh/hook"] == "pre-upgrade"
+        return json.loads(pods["metadata"]["annotations"]["pgvigil/upgrade"])
+
+    first, consenting = request(), request(accept=["pause", "slots"])
+    assert (first["max_pause"], first["accept"]) == (30, [])
+    assert (consenting["max_pause"], consenting["accept"]) == (3600, ["slots"])
+    assert len({first["id"], consenting["id"], request(attempt=2)["id"]}) == 3
+    rehearsing = render(release, {"upgrade": {"check": {"image": new}}})
+    job = one(rehearsing, "Job", "shop-upgrade-check")["spec"]["template"]["spec"]
+    assert (job["initContainers"][1]["image"], job["containers"][0]["image"]) == (old, new)
+    assert one(rehearsing, "StatefulSet", "shop") == one(render(release, {"upgrade": None}), "StatefulSet", "shop")
+    refused(release, {"upgrade": {"from": old}, "postgres": {"image": new, "binDir": "/opt/bin"}}, "postgres.binDir")
+    refused(release, {"upgrade": {"accept": ["all"]}}, "accept")

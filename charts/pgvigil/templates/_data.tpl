@@ -59,6 +59,7 @@ pgvigil:
 
 {{- define "pgvigil.dataTemplate" -}}
 {{- $tuned := include "pgvigil.podParameters" . | fromJson -}}
+{{- $from := (.Values.upgrade).from -}}
 metadata:
   labels:
     {{- include "pgvigil.basePodLabels" . | nindent 4 }}
@@ -73,6 +74,9 @@ metadata:
     {{- /* Not in the ConfigMap, whose new content would reach an old pod when its container restarts. */}}
     {{- with $tuned }}
     pgvigil/tuning: {{ dict "postgresql" (dict "parameters" .) | toJson | quote }}
+    {{- end }}
+    {{- with $from }}
+    pgvigil/upgrade-from: {{ include "pgvigil.image" (dict "root" $ "image" .) | quote }}
     {{- end }}
     {{- /* Webhooks for workload identity read the ServiceAccount only when a pod is created. */}}
     {{- with and (include "pgvigil.usesPgbackrest" .) ((.Values.backup).serviceAccount).annotations }}
@@ -95,7 +99,10 @@ spec:
   tolerations: {{ toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
-    {{- include "pgvigil.prepareContainer" . | nindent 4 }}
+    {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" $from) | nindent 4 }}
+    {{- if $from }}
+    {{- include "pgvigil.upgradeInit" (dict "root" . "old" $from "new" .Values.postgres.image "data" true) | trim | nindent 4 }}
+    {{- end }}
     {{- if include "pgvigil.usesPgbackrest" . }}
     {{- include "pgvigil.pgbackrestInit" . | nindent 4 }}
     {{- end }}
@@ -119,6 +126,9 @@ spec:
         {{- include "pgvigil.passwordEnv" (dict "root" . "roles" (list "superuser" "replication" "rewind" "restapi")) | trim | nindent 8 }}
         {{- if include "pgvigil.pooler" . }}
         - {name: PGVIGIL_POOLER_PASSWORD_FILE, value: /etc/pgvigil/pooler-password/password}
+        {{- end }}
+        {{- if $from }}
+        - {name: PGVIGIL_UPGRADE_PROGRAM, value: /run/pgvigil/pgvigil-upgrade}
         {{- end }}
         {{- include "pgvigil.externalEnv" . | nindent 8 }}
       ports:
@@ -166,6 +176,9 @@ spec:
       volumeMounts:
         - {name: run, mountPath: /run/pgvigil}
         - {name: tmp, mountPath: /tmp, subPath: postgres}
+        {{- if $from }}
+        - {name: tmp, mountPath: /usr/pgsql-previous, subPath: previous, readOnly: true}
+        {{- end }}
         - {name: shm, mountPath: /dev/shm}
         {{- with include "pgvigil.homeMount" . }}
         {{ . }}

@@ -311,6 +311,9 @@ matchExpressions:
     - -ec
     - |
       cp /usr/local/bin/pgvigil-guard /run/pgvigil/guard
+      {{- if .upgrades }}
+      cp /usr/local/bin/pgvigil-upgrade /run/pgvigil/
+      {{- end }}
       printf 'root:x:0:0:root:/root:/bin/sh\npostgres:x:%s:%s:PostgreSQL:/var/lib/postgresql:/bin/sh\n' "$(id -u)" "$(id -g)" >/run/pgvigil/passwd
       printf 'root:x:0:\npostgres:x:%s:\n' "$(id -g)" >/run/pgvigil/group
   securityContext: {{ include "pgvigil.security" . | nindent 4 }}

@@ -59,6 +59,9 @@ export PATH="$pg_bin:$PATH"
 
 {{/* Only a ready pod shows the version of the data: the StatefulSet may hold the very mistake that is being undone. */}}
 {{- define "pgvigil.refuseMajorChange" -}}
+{{- if and (include "pgvigil.rehearsedImages" .) (include "pgvigil.binDir" .) }}
+{{- fail "postgres.binDir: a major upgrade needs the programs of two versions; set it to \"\", so that they are found at run time" }}
+{{- end }}
 {{- $wanted := include "pgvigil.certainMajor" .Values.postgres.image }}
 {{- $repository := regexReplaceAll ":[^:]*$" (include "pgvigil.image" (dict "root" . "image" .Values.postgres.image)) ":" }}
 {{- range $ordinal := until (ternary (int .Values.replicas) 0 (ne $wanted "")) }}
@@ -70,8 +73,12 @@ export PATH="$pg_bin:$PATH"
 {{- range dig "spec" "containers" list $pod }}
 {{- if and $ready (eq .name "postgres") }}
 {{- $running := include "pgvigil.certainMajor" (ternary (print "postgres:" (trimPrefix $repository .image)) .image (hasPrefix $repository .image)) }}
-{{- if and $running (ne $running $wanted) }}
-{{- fail (printf "postgres.image=%s: %s runs PostgreSQL %s, whose data PostgreSQL %s cannot read. Keep an image of version %s; to change the major version, install a new release and move the data there" $.Values.postgres.image $pod.metadata.name $running $wanted $running) }}
+{{- /* A pod with two versions does not show which one the data has. The controller knows. */}}
+{{- $both := dig "metadata" "annotations" "pgvigil/upgrade-from" "" $pod }}
+{{- $from := ($.Values.upgrade).from | default "" }}
+{{- $consent := and $from (has (include "pgvigil.certainMajor" $from) (list "" $running)) }}
+{{- if and $running (ne $running $wanted) (not (ternary $consent $both (lt $running $wanted))) }}
+{{- fail (printf "postgres.image=%s: %s runs PostgreSQL %s, whose data PostgreSQL %s cannot read. Keep an image of version %s; to upgrade the data to a newer one, also set upgrade.from=%s (docs/operate/major-upgrade.md)" $.Values.postgres.image $pod.metadata.name $running $wanted $running .image) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -22,15 +22,20 @@ securityContext: {{ include "pgvigil.security" . | nindent 2 }}
 resources: {{ toYaml .Values.rolloutHook.resources | nindent 2 }}
 {{- end }}
 
+{{- define "pgvigil.waiterEnv" -}}
+- {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-0}
+- {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:8008"}
+- {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:5432"}
+{{- range $name := list "SUPERUSER" "REPLICATION" "REWIND" }}
+- {name: PGVIGIL_{{ $name }}_PASSWORD, value: unused}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.waiterAccess" -}}
 # It reads etcd, by the file of a data pod, and needs none of the passwords that such a pod has.
 env:
-  - {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-0}
-  - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:8008"}
-  - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "{{ include "pgvigil.fullname" . }}-0.{{ include "pgvigil.domain" . }}:5432"}
-  {{- range $name := list "SUPERUSER" "REPLICATION" "REWIND" "RESTAPI" }}
-  - {name: PGVIGIL_{{ $name }}_PASSWORD, value: unused}
-  {{- end }}
+  {{- include "pgvigil.waiterEnv" . | nindent 2 }}
+  - {name: PGVIGIL_RESTAPI_PASSWORD, value: unused}
   {{- include "pgvigil.externalEnv" . | nindent 2 }}
 volumeMounts:
   - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}

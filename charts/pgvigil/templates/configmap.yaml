@@ -12,6 +12,9 @@ data:
   {{- if include "pgvigil.hasBootstrapScript" . }}
   {{- include "pgvigil.bootstrapFiles" . | nindent 2 }}
   {{- end }}
+  {{- with include "pgvigil.rehearsedImages" . }}
+  upgrade: {{ quote . }}
+  {{- end }}
 ---
 apiVersion: v1
 kind: ConfigMap

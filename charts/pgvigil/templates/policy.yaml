@@ -112,14 +112,14 @@ spec:
         - {port: 8443}
         - {port: 16443}
 ---
-# `helm test`, and the pods that wait for a rollout.
+# `helm test`, the rehearsal of a major upgrade, and the pods that wait for a rollout.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "pgvigil.fullname" . }}-jobs
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
-  podSelector: {{ include "pgvigil.components" (dict "root" . "components" (concat (list "test" "rollout" "ready") (ternary (list "verify") list (not (empty ((.Values.backup).verify).schedule))))) | nindent 4 }}
+  podSelector: {{ include "pgvigil.components" (dict "root" . "components" (concat (list "test" "rollout" "ready" "upgrade-check") (ternary (list "verify") list (not (empty ((.Values.backup).verify).schedule))))) | nindent 4 }}
   policyTypes: [Ingress, Egress]
   egress: {{ include "pgvigil.egress" . | nindent 4 }}
 {{- end }}

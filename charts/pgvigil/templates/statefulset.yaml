@@ -9,6 +9,9 @@ metadata:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
     pgvigil/replicas: {{ .Values.replicas | quote }}
     pgvigil/storage: {{ include "pgvigil.wantedVolumes" . | quote }}
+    {{- if (.Values.upgrade).from }}
+    pgvigil/upgrade: {{ include "pgvigil.upgradeRequest" . | quote }}
+    {{- end }}
 spec:
   serviceName: {{ include "pgvigil.fullname" . }}
   replicas: {{ .Values.replicas }}

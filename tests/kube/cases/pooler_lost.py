@@ -22,7 +22,7 @@ def node_lost(context):
             switch_over(release)
             release.wait_healthy()
         node = release.node_of(release.sync_standby())
-        release.sql(f"set role app; {TABLE}", database="app")
+        release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
         login = {"PGHOST": release.get("service", "db-pooler")["spec"]["clusterIP"], "PGPORT": "5432", "PGUSER": "app",
                  "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app", "RECYCLE": "1"}
         # The Service's affinity keeps the applications on the pooler that they reach first.

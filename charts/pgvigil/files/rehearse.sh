@@ -1,0 +1,31 @@
+# shellcheck shell=sh
+# The rehearsal of a major upgrade. Its arguments go to "pgvigil-upgrade check".
+read -r _ new </usr/pgsql-previous/majors
+PGPASSWORD=$(printf %s "${PGPASSWORD:-}" | tr -d '\r\n')
+if [ -z "$PGPASSWORD" ]; then # Argo CD also runs the hook before an installation
+  echo "There is no database to upgrade yet."
+  exit
+fi
+# A NetworkPolicy can take a moment to admit a new pod.
+for _ in 1 2 3 4 5; do pg_isready -q && break || sleep 2; done
+if ! version=$(psql -XAt -U postgres -d postgres -c 'SHOW server_version_num'); then
+  if [ "${INSTALLED:-}" = "$WANTED" ]; then # this helm upgrade may be the repair
+    echo "The primary is not available, but the release already has these upgrade values."
+    exit
+  fi
+  echo "Obstacle: the rehearsal cannot log in to $PGHOST as postgres. Repair the cluster, or allow that in" \
+    "postgresql.hba. Set upgrade.check.enabled=false to go on without a rehearsal."
+  exit 1
+fi
+if [ $((version / 10000)) = "$new" ]; then
+  echo "The cluster already runs PostgreSQL $new."
+  exit
+fi
+status=0
+/run/pgvigil/pgvigil-upgrade check --to="$new" "$@" || status=$?
+if [ -s /usr/pgsql-previous/obstacles ]; then
+  echo "The upgrade is refused:"
+  cat /usr/pgsql-previous/obstacles
+  status=1
+fi
+exit $status

@@ -1,0 +1,41 @@
+{{/* Init containers that put the programs of the image `old` where the sidecar finds them in the image `new`.
+     The second reports both major versions to the controller. `data`: the pod has the data volume. */}}
+{{- define "pgvigil.upgradeInit" -}}
+{{- range $step := list "old" "new" }}
+- name: pgvigil-{{ $step }}-version
+  image: {{ include "pgvigil.image" (dict "root" $.root "image" (get $ $step)) }}
+  imagePullPolicy: {{ $.root.Values.imagePullPolicy }}
+  command:
+    - /bin/sh
+    - -ec
+    - |
+      {{- print (include "pgvigil.findPrograms" $.root) "\n" ($.root.Files.Get "files/upgrade.sh") | replace "$" "$$" | trim | nindent 6 }}
+    - upgrade
+    - {{ $step }}
+  terminationMessagePolicy: FallbackToLogsOnError
+  securityContext: {{ include "pgvigil.security" $.root | nindent 4 }}
+  resources: {{ toYaml $.root.Values.sidecar.resources | nindent 4 }}
+  volumeMounts:
+    - {name: tmp, mountPath: /previous, subPath: previous}
+    {{- if and $.data (eq $step "new") }}
+    - {name: data, mountPath: /data, readOnly: true}
+    {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The controller's POST /pgvigil/upgrade, without the version. Each id is attempted once. */}}
+{{- define "pgvigil.upgradeRequest" -}}
+{{- $accept := .Values.upgrade.accept | default list }}
+{{- $pause := 3600 }}
+{{- if and (include "pgvigil.pooler" .) (not (has "pause" $accept)) }}{{ $pause = .Values.pooler.holdTimeout | default 30 | int }}{{ end }}
+{{- $id := list (include "pgvigil.revision" .) .Release.Revision .Values.upgrade.attempt $accept $pause | toJson | sha256sum | trunc 16 }}
+{{- toJson (dict "id" $id "max_pause" $pause "accept" (without $accept "pause")) }}
+{{- end }}
+
+{{/* The old and the new image of the rehearsal, or "". */}}
+{{- define "pgvigil.rehearsedImages" -}}
+{{- $next := ((.Values.upgrade).check).image }}
+{{- if and $next (ne $next .Values.postgres.image) }}{{ .Values.postgres.image }} {{ $next }}
+{{- else if (.Values.upgrade).from }}{{ .Values.upgrade.from }} {{ .Values.postgres.image }}
+{{- end }}
+{{- end }}

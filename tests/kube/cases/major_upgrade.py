@@ -1,0 +1,141 @@
+"""Major upgrades by `helm upgrade`."""
+
+import contextlib
+
+import pytest
+
+from kubelab import images
+from kubelab import s3 as s3_server
+from kubelab.cluster import wait_for
+from kubelab.release import CHART
+from lab.docker import CommandFailed, docker, run
+
+from . import case
+from .backup import listed, secret
+from .generated_secrets import wait_event
+from .getting_started import ROOT
+from .mistakes import alarms, check_failover, wait_rolled_out
+from .pooler import POOLER, PooledWriter, postgres_image
+from .pooler_nodes import applications
+from .versions import MAJOR
+
+OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-next"
+UPGRADE = f"--set=postgres.image={NEW},upgrade.from={OLD}"
+
+
+def provide_images():
+    """conda-forge's programs expect the time zones in their own prefix, where Debian's use those of the system."""
+    setup, plain = ROOT / "scripts/setup", NEW.removesuffix("-next")
+    run(str(setup / "postgres_image.sh"), "17.10", OLD, timeout=600)
+    run(str(setup / "postgres_image.sh"), "18.6", plain, timeout=600)
+    prefix = run(str(setup / "conda.sh"), "postgresql=17.10")
+    docker("build", "-t", NEW, "-", timeout=300, stdin=f"""FROM {plain}
+        RUN mkdir -p '{prefix}/share' && ln -s /usr/lib/postgresql/18/share/zoneinfo '{prefix}/share/'""")
+    images.load([OLD, NEW])
+
+
+def upgrade(release, *options):
+    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *options, timeout=660)
+
+
+def rehearsal(release):
+    return release.kubectl("logs", "job/db-upgrade-check")
+
+
+def assert_refused(release, option, cause):
+    before = release.uids(), release.get("statefulset/db")["metadata"]["generation"]
+    with pytest.raises(CommandFailed) as refusal:
+        upgrade(release, option)
+    assert cause in rehearsal(release), rehearsal(release)
+    assert cause in refusal.value.said, refusal.value.said
+    assert (release.uids(), release.get("statefulset/db")["metadata"]["generation"]) == before
+
+
+def assert_upgraded(release):
+    assert [release.sql(MAJOR, pod) for pod in ("db-0", "db-1")] == [["18"], ["18"]]
+    wait_event(release, "UpgradeCompleted", "17 to 18")
+
+
+def roll_back_and_forward(context):
+    """A standby that is recreated with the old image stays down, and returns with its data."""
+    release = context.release
+    primary = release.wait_healthy()
+    standby, before = release.sync_standby(), release.uids()
+    inode = ("stat", "-c", "%i %W", "/var/lib/postgresql/data/pgdata/PG_VERSION")
+    directory = release.in_container(standby, "postgres", *inode)
+    context.begin_watch()
+    began = context.load().now()
+    release.helm("rollback", release.name, "1", timeout=120)
+    wait_event(release, "UpgradeIrreversible", "helm rollback")
+    assert release.uids() == before
+    release.kubectl("delete", "pod", standby, timeout=150)
+    wait_for("the standby's alarm", lambda: "version-mismatch" in (alarms(release, standby) or []), 120, 1)
+    release.helm("rollback", release.name, timeout=120)
+    wait_rolled_out(release)
+    assert release.pod(primary)["metadata"]["uid"] in before
+    assert release.in_container(standby, "postgres", *inode) == directory
+    context.settle(began, moves=0)
+
+
+@case("major-upgrade", own=True, **POOLER, **{"postgres.image": OLD})
+def major_upgrade(context):
+    """17 to 18 fails no transaction of any driver. The same values again, a rollback and a failover lose nothing."""
+    provide_images()
+    release, _ = context.up()
+    context.installed = None
+    with applications(context) as pools:
+        upgrade(release, UPGRADE)
+        assert_upgraded(release)
+        pools.assert_no_failure("the upgrade")
+        gap = max(pools.gaps().values())
+    standby = wait_for("a synchronous standby", release.sync_standby, 30, 1)
+    assert pools.acknowledged <= set(release.sql("select id from driven", standby, "app"))
+    before = release.uids()
+    upgrade(release, UPGRADE)
+    assert "already runs" in rehearsal(release) and release.uids() == before
+    roll_back_and_forward(context)
+    return f"{len(pools.acknowledged)} transactions, none failed, pause {gap} s; failover: {check_failover(context)}"
+
+
+@case("major-upgrade-refused", own=True, synchronousMode="strict", **{"tls.mode": "make"})
+def refused(context):
+    """Helm shows why Debian's 17.12 cannot become 18.6, and the leader's obstacle too. No pod is touched."""
+    provide_images()
+    release, _ = context.up()
+    context.installed = None
+    release.sql("create table orders(id int)", database="app")
+    assert_refused(release, f"--set=postgres.image={NEW},upgrade.from={postgres_image()}", "pg_attver")
+    assert "strict" in rehearsal(release), rehearsal(release)
+
+
+@case("major-upgrade-production", own=True)
+def production(context):
+    """values-production.yaml with a WAL volume is rehearsed, upgraded without `lookup`, and backed up again."""
+    provide_images()
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    release.values = {}
+    with contextlib.ExitStack() as cleanup:
+        s3 = s3_server.start(release)
+        cleanup.callback(s3.remove)
+        secret(release, "s3-login", AWS_ACCESS_KEY_ID=s3.key, AWS_SECRET_ACCESS_KEY=s3.secret)
+        secret(release, "s3-ca", **{"ca.crt": s3.certificate})
+        chart = (release.name, CHART, "-f", f"{CHART}/values-production.yaml",
+                 f"--set=backup.s3.bucket={s3.bucket},backup.s3.endpoint={s3.endpoint},backup.s3.caSecret=s3-ca",
+                 "--set=monitoring.podMonitor=false,monitoring.prometheusRule=false,storage.wal.size=10Gi")
+        release.helm("install", *chart, f"--set=postgres.image={OLD}", "--wait", timeout=330)
+        wait_for("the first backup", lambda: listed(release) == ["full"], 180, 3)
+        before = release.uids()
+        upgrade(release, f"--set=upgrade.check.image={NEW}")
+        assert "pause" in rehearsal(release) and release.uids() == before and release.sql(MAJOR) == ["17"]
+        context.begin_watch()
+        writer = context.writer = PooledWriter(release).start()
+        began = writer.now()
+        release.kubectl("apply", "--server-side", "--force-conflicts", "--field-manager=helm", "-f", "-",
+                        stdin=release.helm("template", *chart, UPGRADE, "--no-hooks"))
+        release.kubectl("rollout", "status", "deployment/db-ready", "--timeout=600s", timeout=610)
+        assert_upgraded(release)
+        wait_for("a backup of the new version", lambda: listed(release) == ["full", "full"], 180, 3)
+        assert not [line for line in writer.lines(began) if line[0] in ("E", "W")]
+        return context.settle(began, bound=30, moves=None)
