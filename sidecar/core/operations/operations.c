@@ -7,7 +7,7 @@
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/operations/switchover.h"
 
-enum { CHECK_POLL_MS = 50 };
+enum { CHECK_POLL_MS = 50, STORED_MS = 5000 };
 
 struct journal_entry *operations_consent(struct journal *journal, const struct view *view,
                                          enum operation_kind kind)
@@ -76,11 +76,26 @@ static void advance(const struct operation_cycle *cycle, struct journal_entry *e
     }
 }
 
+/* A replaced or restored etcd uses revisions again, and a new request must not get an old outcome.
+ * If only the key was deleted, etcd has the record by now. */
+static void forget_future_revisions(struct journal *journal, const struct dcs_view *dcs)
+{
+    for (size_t i = journal->n; i-- > 0;) {
+        const struct operation *record = &journal->entries[i].record;
+        int64_t latest = record->kind == OPERATION_PROMOTE_CLUSTER ? dcs->config_mod_revision
+                                                                   : dcs->failover.mod_revision;
+        if (record->revision > latest && record->outcome != OPERATION_PENDING &&
+            journal->wall.ms - record->updated_at.ms > STORED_MS)
+            journal->entries[i] = journal->entries[--journal->n];
+    }
+}
+
 void operations_advance(const struct operation_cycle *cycle)
 {
     struct journal *journal = cycle->journal;
     bool loaded = cycle->view->dcs.loaded;
     if (loaded) {
+        forget_future_revisions(journal, &cycle->view->dcs);
         switchover_notice(journal, cycle->view);
         promotion_notice(journal, cycle->view);
     }

@@ -101,7 +101,7 @@ static void report_progress(const struct operation_cycle *cycle, struct journal_
         journal_set_phase(cycle->journal, entry, phase, "");
 }
 
-/* A repeated request takes the place of the first, and both have its outcome. */
+/* If an immediate request replaces another, both are judged by who takes over. */
 static bool is_still_requested(const struct view *view, const struct operation *record)
 {
     const struct failover_request *request = &view->dcs.failover;

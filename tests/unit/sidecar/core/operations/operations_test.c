@@ -165,6 +165,20 @@ START_TEST(any_member_completes_a_stored_switchover)
 }
 END_TEST
 
+START_TEST(a_revision_of_a_new_etcd_gets_no_old_outcome)
+{
+    view_ask_failover(&view, "b", "a");
+    after(1);
+    view.dcs.failover.exists = false;
+    after(1);
+    ck_assert_int_eq(after(2000), OPERATION_FAILED);
+    view.dcs.failover.mod_revision = 0;
+    after(10000);
+    view_ask_failover(&view, "b", "a");
+    ck_assert_int_eq(after(1), OPERATION_PENDING);
+}
+END_TEST
+
 START_TEST(a_release_of_the_key_is_no_request)
 {
     view_of_leaderless(&view);
@@ -238,6 +252,7 @@ int main(void)
     tcase_add_loop_test(tests, a_schedule_outlasts_the_sidecar, 0, 4);
     tcase_add_test(tests, the_leader_records_why_it_refuses_a_switchover);
     tcase_add_loop_test(tests, any_member_completes_a_stored_switchover, 0, 2);
+    tcase_add_test(tests, a_revision_of_a_new_etcd_gets_no_old_outcome);
     tcase_add_test(tests, a_release_of_the_key_is_no_request);
     tcase_add_loop_test(tests, a_promotion_ends_with_a_primary_or_a_demotion, 0, 2);
     tcase_add_test(tests, an_own_operation_that_only_etcd_knows_is_lost);
