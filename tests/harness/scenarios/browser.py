@@ -23,6 +23,7 @@ STATE = """(() => {
     stale: !document.getElementById("stale").hidden,
     roles: Object.fromEntries(all(".member").map(card => [text(card, "h3"), text(card, ".badge")])),
     problems: all("#problems li").map(row => [text(row, ".badge"), text(row, "strong"), text(row, ".message")]),
+    operations: all("#operations li").map(row => [text(row, ".badge"), text(row, "strong")]),
     history: all("#history tr").map(row => row.cells[1]?.textContent).filter(Boolean),
     lease: parseFloat(all("#summary dd")[2]?.textContent) || 0,
   };

@@ -80,6 +80,9 @@ def markup(context):
     page = wait_page(browser, "the alarm", lambda page: page["roles"].get(standby.name) == "Sync standby" and any(
         row[:2] == ["config-rejected", standby.name] and word in row[2] for row in page["problems"]))
     assert page["roles"] == {primary.name: "Primary", standby.name: "Sync standby", name: "Witness"}
+    later = {"leader": primary.name, "candidate": name, "scheduled_at": "2099-01-01T00:00Z"}
+    assert primary.rest("/switchover", "POST", later, timeout=20)[0] == 202
+    wait_page(browser, "the operation", lambda page: page["operations"] == [["scheduled", f"switchover {name}"]])
     assert browser.evaluate("window.ran") is None
     assert browser.evaluate("document.querySelectorAll('main img, main script, main b').length") == 0
     assert not browser.evaluate(OVERFLOWS)
