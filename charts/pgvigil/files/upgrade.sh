@@ -5,7 +5,9 @@ major=$(postgres --version) && major=${major#*) } && major=${major%%[!0-9]*}
 release=$(. /etc/os-release && echo "$ID ${VERSION_ID:-}" | cut -d. -f1,2)
 if [ "$1" = old ]; then
   # PostgreSQL finds its files relative to its programs, so the copy keeps their paths.
-  bin=$(pg_config --bindir) && lib=$(pg_config --pkglibdir) && share=$(pg_config --sharedir) || exit 1
+  bin=$(readlink -f "$(pg_config --bindir)")
+  lib=$(readlink -f "$(pg_config --pkglibdir)")
+  share=$(readlink -f "$(pg_config --sharedir)")
   find -L "$bin" "$lib" "$share" -name bitcode -prune -o -type f -print >/previous/files
   tar -chf /previous/files.tar -T /previous/files
   rm -rf /previous/root && mkdir /previous/root

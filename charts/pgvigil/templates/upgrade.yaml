@@ -46,11 +46,11 @@ spec:
             - -ec
             - |
               read -r _ new </previous/majors
-              for _ in 1 2 3; do
-                answer=$$(pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only{{ with $accept }} --accept {{ . }}{{ end }} 2>&1) && exit
-                sleep 1
+              for _ in 1 2; do
+                answer=$$(timeout 30 pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only{{ with $accept }} --accept {{ . }}{{ end }} 2>&1) && exit
+                sleep 2
               done
-              echo "Obstacle: $answer" >>/previous/obstacles
+              echo "Obstacle: ${answer:-the leader does not answer}" >>/previous/obstacles
           {{- include "pgvigil.waiterContainer" . | nindent 10 }}
           env:
             {{- include "pgvigil.waiterEnv" . | nindent 12 }}

@@ -19,18 +19,21 @@ from .pooler import POOLER, PooledWriter, postgres_image
 from .pooler_nodes import applications
 from .versions import MAJOR
 
-OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-next"
+OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-debian"
 UPGRADE = f"--set=postgres.image={NEW},upgrade.from={OLD}"
 
 
 def provide_images():
-    """conda-forge's programs expect the time zones in their own prefix, where Debian's use those of the system."""
-    setup, plain = ROOT / "scripts/setup", NEW.removesuffix("-next")
+    """Like an official image, the new one has Debian's libraries and no other version. conda-forge's programs,
+    unlike Debian's, also need their files at the original prefix."""
+    setup, both = ROOT / "scripts/setup", "pgvigil/postgres:17-and-18"
     run(str(setup / "postgres_image.sh"), "17.10", OLD, timeout=600)
-    run(str(setup / "postgres_image.sh"), "18.6", plain, timeout=600)
+    run(str(setup / "postgres_image.sh"), "18.6", both, "pgvigil/postgres", timeout=600)
     prefix = run(str(setup / "conda.sh"), "postgresql=17.10")
-    docker("build", "-t", NEW, "-", timeout=300, stdin=f"""FROM {plain}
-        RUN mkdir -p '{prefix}/share' && ln -s /usr/lib/postgresql/18/share/zoneinfo '{prefix}/share/'""")
+    docker("build", "-t", NEW, "-", timeout=300, stdin=f"""FROM {both}
+        USER root
+        ENV PGHOST=/var/run/postgresql
+        RUN rm -r /usr/*/postgresql/17 && ln -s /usr/pgsql-previous/root/usr/lib/postgresql/17 '{prefix}'""")
     images.load([OLD, NEW])
 
 
