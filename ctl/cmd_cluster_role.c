@@ -57,7 +57,7 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || cluster.leader == NULL)
             continue;
         const struct ctl_wait wait = { ctl_member_url(ctl_cluster_leader(&cluster)), &cluster,
-                                       mono_diff(until, clock_mono()) };
+                                       mono_diff(until, clock_mono()), .to_stdout = true };
         bool promotes = json_is_null(change->section);
         struct operation operation;
         if (promotes && find_promotion(ctl, wait.api_url, &operation) &&

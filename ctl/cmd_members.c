@@ -79,7 +79,8 @@ static bool request_and_print(struct ctl *ctl, const json_t *member, const struc
 static bool await_operation(struct ctl *ctl, const json_t *member, const struct job *job,
                             struct operation *operation)
 {
-    const struct ctl_wait wait = { ctl_member_url(member), .timeout_ms = OUTCOME_WAIT_MS };
+    const struct ctl_wait wait = { ctl_member_url(member), .timeout_ms = OUTCOME_WAIT_MS,
+                                   .to_stdout = operation->kind == OPERATION_REINIT };
     if (ctl_operation_wait(ctl, &wait, operation))
         return true;
     fprintf(stderr, "Failed: %s for member %s%s %s\n", job->verb,

@@ -78,6 +78,7 @@ static enum lookup look_up(struct ctl *ctl, struct ctl_wait *wait, struct operat
 }
 
 struct progress {
+    FILE *to;
     struct operation shown;
     struct mono began, shown_at, phase_began;
     struct mono silent_since, unknown_since, failing_since;
@@ -95,8 +96,9 @@ static void print_progress(struct progress *progress, const struct operation *op
               mono_diff(now, progress->shown_at) < PROGRESS_MS))
         return;
     (void)fflush(stdout);
-    fprintf(stderr, "  %s: %s%s%s\n", operation->id, operation->phase,
+    fprintf(progress->to, "  %s: %s%s%s\n", operation->id, operation->phase,
             operation->reason[0] != '\0' ? ": " : "", operation->reason);
+    (void)fflush(progress->to);
     progress->shown = *operation;
     progress->shown_at = now;
 }
@@ -132,7 +134,9 @@ bool ctl_operation_wait(struct ctl *ctl, const struct ctl_wait *wait, struct ope
 {
     struct ctl_wait asked = *wait;
     struct mono now = clock_mono();
-    struct progress progress = { .began = now, .phase_began = now };
+    struct progress progress = { .to = wait->to_stdout ? stdout : stderr,
+                                 .began = now,
+                                 .phase_began = now };
     while (operation->outcome == OPERATION_PENDING) {
         print_progress(&progress, operation, now);
         const char *why = reason_to_give_up(&progress, wait, operation, now);

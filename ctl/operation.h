@@ -1,5 +1,5 @@
 #pragma once
-/* Waits for an operation (cluster/operation.h), and prints its progress to standard error. */
+/* Waits for an operation (cluster/operation.h), and prints its progress. */
 #include "cluster/operation.h"
 #include "ctl/ctl.h"
 
@@ -18,6 +18,7 @@ struct ctl_wait {
     const struct ctl_cluster *cluster; /* whose members are asked next; may be NULL */
     int64_t timeout_ms;
     int64_t phase_timeout_ms; /* the limit for one phase; 0: none */
+    bool to_stdout;           /* otherwise, progress goes to standard error */
 };
 
 /* Updates `operation` until it has an outcome, and returns true if it has succeeded. An ID that no
