@@ -1,5 +1,5 @@
-/* pgvigil-upgrade: rehearses and runs pg_upgrade. It is linked statically, because it runs in
- * PostgreSQL's image. */
+/* pgvigil-upgrade: rehearses and runs pg_upgrade, and imports databases. It is linked statically,
+ * because it runs in PostgreSQL's image. */
 #include <errno.h>
 #include <grp.h>
 #include <pwd.h>
@@ -11,6 +11,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "program/progress.h"
+#include "upgrade/import.h"
 #include "upgrade/rehearsal.h"
 #include "upgrade/servers.h"
 #include "upgrade/steps.h"
@@ -55,7 +56,7 @@ static enum err_code run_command(const struct upgrade_options *options, struct e
 {
     char private_dir[LIMIT_PATH];
     enum err_code code = ERR_OK;
-    if (options->command != COMMAND_CHECK)
+    if (options->command == COMMAND_PREPARE || options->command == COMMAND_RUN)
         tool_forget_connection();
     else if (geteuid() == 0)
         code = leave_root(err);
@@ -69,6 +70,9 @@ static enum err_code run_command(const struct upgrade_options *options, struct e
         break;
     case COMMAND_PREPARE:
         code = steps_prepare(options, err);
+        break;
+    case COMMAND_IMPORT:
+        code = import_run(options, private_dir, err);
         break;
     case COMMAND_RUN:
         code = steps_run(options, private_dir, err);

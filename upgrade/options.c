@@ -11,11 +11,12 @@ const char upgrade_usage[] =
     "Usage: pgvigil-upgrade check --to=MAJOR [OPTION...]\n"
     "       pgvigil-upgrade prepare --old-data=DIR --new-data=DIR [OPTION...]\n"
     "       pgvigil-upgrade run --old-data=DIR --new-data=DIR [OPTION...]\n"
+    "       pgvigil-upgrade import --new-data=DIR --new-bin=DIR [--user=NAME]\n"
     "\n"
     "check rehearses a major upgrade on a copy of the primary's schema, lists the obstacles and\n"
     "predicts the pause. It connects as PGHOST, PGPASSWORD and libpq's other variables say, and\n"
     "changes nothing there. prepare and run are steps of the sidecar; to upgrade a cluster, use\n"
-    "\"pgvigilctl upgrade\".\n"
+    "\"pgvigilctl upgrade\". The sidecar runs import for bootstrap.method: import.\n"
     "\n"
     "  --old-bin=DIR         the old version's programs; check can search for them\n"
     "  --new-bin=DIR         the new version's programs; check can search for them\n"
@@ -31,6 +32,7 @@ const char upgrade_usage[] =
     "  --new-wal=DIR         an empty directory for the new pg_wal\n";
 
 enum { CHECK = 1 << COMMAND_CHECK, STEPS = 1 << COMMAND_PREPARE | 1 << COMMAND_RUN };
+enum { IMPORT = 1 << COMMAND_IMPORT };
 enum { DIGITS_MAX = 7 };
 enum value_kind { VALUE_TEXT, VALUE_PATH, VALUE_NUMBER, VALUE_FLAG };
 
@@ -42,8 +44,8 @@ static const struct row {
     int commands;
 } rows[] = {
     { "--old-bin", AT(old_bin), VALUE_PATH, CHECK | STEPS },
-    { "--new-bin", AT(new_bin), VALUE_PATH, CHECK | STEPS },
-    { "--user", AT(user), VALUE_TEXT, CHECK | STEPS },
+    { "--new-bin", AT(new_bin), VALUE_PATH, CHECK | STEPS | IMPORT },
+    { "--user", AT(user), VALUE_TEXT, CHECK | STEPS | IMPORT },
     { "--timeout", AT(timeout_s), VALUE_NUMBER, CHECK | STEPS },
     { "--to", AT(to), VALUE_NUMBER, CHECK },
     { "--scratch", AT(scratch), VALUE_PATH, CHECK },
@@ -51,7 +53,7 @@ static const struct row {
     { "--accept", AT(accept), VALUE_TEXT, CHECK },
     { "--json", AT(json), VALUE_FLAG, CHECK },
     { "--old-data", AT(old_data), VALUE_PATH, STEPS },
-    { "--new-data", AT(new_data), VALUE_PATH, STEPS },
+    { "--new-data", AT(new_data), VALUE_PATH, STEPS | IMPORT },
     { "--new-wal", AT(new_wal), VALUE_PATH, STEPS },
 };
 
@@ -124,6 +126,10 @@ static enum err_code validate_options(const struct upgrade_options *options, str
         return options->to != 0 || options->new_bin != NULL
                    ? ERR_OK
                    : err_set(err, ERR_INVALID, "--to or --new-bin is required");
+    if (options->command == COMMAND_IMPORT)
+        return options->new_data != NULL && options->new_bin != NULL
+                   ? ERR_OK
+                   : err_set(err, ERR_INVALID, "--new-data and --new-bin are required");
     if (options->old_data == NULL || options->new_data == NULL || options->old_bin == NULL ||
         options->new_bin == NULL)
         return err_set(err, ERR_INVALID,
@@ -140,9 +146,11 @@ enum err_code upgrade_options_parse(int argc, const char *const *argv,
         options.command = COMMAND_PREPARE;
     else if (text_equal(command, "run"))
         options.command = COMMAND_RUN;
+    else if (text_equal(command, "import"))
+        options.command = COMMAND_IMPORT;
     else if (!text_equal(command, "check"))
         return err_set(err, ERR_INVALID,
-                       "expected check, prepare or run; see pgvigil-upgrade --help");
+                       "expected check, prepare, run or import; see pgvigil-upgrade --help");
     for (int i = 1; i < argc; i++) {
         const struct row *row = find_row(argv[i], options.command);
         const char *value = strchr(argv[i], '=');

@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 
-enum upgrade_command { COMMAND_CHECK, COMMAND_PREPARE, COMMAND_RUN };
+enum upgrade_command { COMMAND_CHECK, COMMAND_PREPARE, COMMAND_RUN, COMMAND_IMPORT };
 
 struct upgrade_options {
     enum upgrade_command command;

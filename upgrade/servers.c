@@ -8,6 +8,8 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "upgrade/cause.h"
+#include "upgrade/tool.h"
 
 enum { CLEAN_STOP_MS = 20000, IMMEDIATE_STOP_MS = 27000, GIVE_UP_MS = 30000, POLL_NS = 20000000 };
 
@@ -21,6 +23,22 @@ enum err_code servers_begin(char ret_directory[LIMIT_PATH], struct err *err)
     if (mkdtemp(ret_directory) == NULL || chdir(ret_directory) != 0)
         return err_errno(err, errno, "could not create a directory in /tmp");
     return file_replace_in_directory(ret_directory, "pg_hba.conf", &hba, err);
+}
+
+enum err_code servers_start(const char *bin, const char *data, const char *options, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text cause = text_new(LIMIT_LOG_LINE);
+    (void)unlink(SERVERS_LOG);
+    command_add(&command, "%s/pg_ctl", bin);
+    command_add(&command, "start");
+    command_add(&command, "--pgdata=%s", data);
+    command_add(&command, "--log=" SERVERS_LOG);
+    command_add(&command, "--options=%s", options);
+    enum err_code code = tool_run(&command, NULL, NULL, err);
+    if (code == ERR_REFUSED)
+        cause_from_log(SERVERS_LOG, &cause);
+    return cause.len > 0 ? err_set(err, code, "%s", text_str(&cause)) : code;
 }
 
 static void signal_if_adopted(const char *data, int signum)

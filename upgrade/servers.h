@@ -7,6 +7,12 @@
 /* Begins to adopt servers. Makes the private directory, with a pg_hba.conf, and enters it. */
 enum err_code servers_begin(char ret_directory[LIMIT_PATH], struct err *err);
 
+#define SERVERS_LOG "server.log" /* in the private directory */
+
+/* Starts a server and waits for it. `options` pass through a shell. */
+enum err_code servers_start(const char *bin, const char *data, const char *options,
+                            struct err *err);
+
 /* Shuts down the adopted servers of these data directories, cleanly if they respond, and waits
  * until no child process is left. It never signals another process. Errors: ERR_TIMEOUT. */
 enum err_code servers_stop(const char *old_data, const char *new_data, struct err *err);

@@ -17,7 +17,7 @@
 enum { JOBS_MAX = 4 };
 
 /* One syncfs is much faster than an fsync for each of thousands of files. */
-static enum err_code sync_cluster(const char *data, struct err *err)
+enum err_code steps_sync_cluster(const char *data, struct err *err)
 {
     char wal[LIMIT_PATH];
     enum err_code code = dir_sync_filesystem(data, err);
@@ -94,7 +94,7 @@ enum err_code steps_prepare(const struct upgrade_options *options, struct err *e
     if (code == ERR_OK && stat(options->new_data, &new) == 0 && new.st_dev != old.st_dev)
         return err_set(err, ERR_INVALID, "%s and %s must be on one file system for hard links",
                        options->old_data, options->new_data);
-    return code == ERR_OK ? sync_cluster(options->new_data, err) : code;
+    return code == ERR_OK ? steps_sync_cluster(options->new_data, err) : code;
 }
 
 /* ---- run ---- */
@@ -217,8 +217,9 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
                         struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    /* With archive_mode off, the old server would discard WAL that waits for the archive. */
-    struct side old = { "old", options->old_bin, options->old_data, "" };
+    /* With archive_mode off, the old server would discard WAL that waits for the archive. It
+     * also keeps the WAL of the slots that the sidecar has set aside, and puts back in an undo. */
+    struct side old = { "old", options->old_bin, options->old_data, " -c wal_keep_size=100TB" };
     struct side new = { "new", options->new_bin, options->new_data, " -c archive_mode=off" };
     enum err_code code = read_data_major(&old, err);
     if (code == ERR_OK)
@@ -241,5 +242,5 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
         code = carry_other_files(old.data, new.data, err);
     if (code == ERR_OK)
         code = run_pg_upgrade(options, &command, err);
-    return code == ERR_OK ? sync_cluster(new.data, err) : code;
+    return code == ERR_OK ? steps_sync_cluster(new.data, err) : code;
 }

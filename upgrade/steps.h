@@ -14,6 +14,8 @@ struct storage_format {
 void steps_begin_initdb(const char *bin, int major, const char *user, struct storage_format format,
                         struct command_line *command);
 
+enum err_code steps_sync_cluster(const char *data, struct err *err);
+
 /* Initializes and syncs the new directory. The old server may be running. */
 enum err_code steps_prepare(const struct upgrade_options *options, struct err *err);
 

@@ -37,6 +37,7 @@ enum err_code tool_query(const char *bin, const char *sql, struct text *values, 
     auto_command struct command_line command = { .n = 0 };
     command_add(&command, "%s/psql", bin);
     command_add(&command, "-XAtqwz0");
+    command_add(&command, TOOL_CONNECTION);
     command_add(&command, "--set=ON_ERROR_STOP=1");
     return tool_run(&command, sql, values, err);
 }
@@ -64,6 +65,16 @@ void tool_forget_connection(void)
         if (!of_libpq || unsetenv(name) != 0)
             i++;
     }
+}
+
+void tool_use_private_server(const char *private_dir, const char *user, int major)
+{
+    tool_forget_connection();
+    tool_set_session(major);
+    (void)setenv("PGHOST", private_dir, 1);
+    (void)setenv("PGPORT", "5432", 1);
+    (void)setenv("PGUSER", user, 1);
+    (void)setenv("PGDATABASE", "postgres", 1);
 }
 
 enum err_code tool_read_major(const char *bin, int *ret_major, struct err *err)

@@ -2,6 +2,9 @@
 /* Finds and runs PostgreSQL's programs. */
 #include "program/subprocess.h"
 
+/* Connects as the environment says, and notices a lost server within a minute. */
+#define TOOL_CONNECTION "--dbname=keepalives_idle=30 keepalives_interval=10 keepalives_count=3"
+
 /* Runs a program. `input` and `output` may be NULL. If it exits with an error, the result is
  * ERR_REFUSED with its messages; other errors are those of subprocess_run(). */
 enum err_code tool_run(const struct command_line *command, const char *input, struct text *output,
@@ -17,6 +20,8 @@ const char *tool_next_value(const struct text *values, const char *previous);
 void tool_set_session(int major);
 /* Removes libpq's variables, so that later sessions cannot reach the server that they name. */
 void tool_forget_connection(void);
+/* Directs later sessions to the database postgres of a server of upgrade/servers.h. */
+void tool_use_private_server(const char *private_dir, const char *user, int major);
 
 enum err_code tool_read_major(const char *bin, int *ret_major, struct err *err);
 /* Searches PATH and the usual directories, unless a directory is `given`. Errors: ERR_NOT_FOUND. */

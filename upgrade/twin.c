@@ -5,7 +5,6 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "upgrade/cause.h"
 #include "upgrade/servers.h"
 #include "upgrade/tool.h"
 
@@ -33,21 +32,8 @@ static enum err_code configure(const struct twin *twin, const char *data, struct
 static enum err_code start_server(const struct twin *twin, const char *bin, const char *data,
                                   const char *options, struct err *err)
 {
-    auto_command struct command_line command = { .n = 0 };
-    auto_text struct text cause = text_new(LIMIT_LOG_LINE);
-    char log[LIMIT_PATH];
-    (void)unlink(path_join(log, twin->private_dir, "server.log"));
-    command_add(&command, "%s/pg_ctl", bin);
-    command_add(&command, "start");
-    command_add(&command, "--pgdata=%s", data);
-    command_add(&command, "--log=%s", log);
-    command_add(&command, "--options=%s", options);
     enum err_code code = configure(twin, data, err);
-    if (code == ERR_OK)
-        code = tool_run(&command, NULL, NULL, err);
-    if (code == ERR_REFUSED)
-        cause_from_log(log, &cause);
-    return cause.len > 0 ? err_set(err, code, "%s", text_str(&cause)) : code;
+    return code == ERR_OK ? servers_start(bin, data, options, err) : code;
 }
 
 static enum err_code load_dump(const struct twin *twin, const char *dump, struct err *err)
@@ -67,12 +53,7 @@ enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
     auto_command struct command_line initdb = { .n = 0 };
     const struct upgrade_options *step = &twin->step;
     const struct survey *survey = twin->survey;
-    tool_forget_connection();
-    tool_set_session(survey->major);
-    (void)setenv("PGHOST", twin->private_dir, 1);
-    (void)setenv("PGPORT", "5432", 1);
-    (void)setenv("PGUSER", step->user, 1);
-    (void)setenv("PGDATABASE", "postgres", 1);
+    tool_use_private_server(twin->private_dir, step->user, survey->major);
     steps_begin_initdb(step->old_bin, survey->major, step->user, survey->format, &initdb);
     command_add(&initdb, "--pgdata=%s", step->old_data);
     command_add(&initdb, "--encoding=%s", survey->encoding);

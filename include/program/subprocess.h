@@ -30,7 +30,9 @@ struct subprocess_spec {
     int stop_signal; /* signal that stops the child at once; 0 for SIGTERM */
     /* a running child whose output must be read meanwhile; may be NULL */
     struct subprocess *background_child;
-    bool own_group; /* signals also reach the programs that the child has started */
+    int input_fd, output_fd; /* used instead of `input` and `output`, unless 0 */
+    void (*tick)(void *arg); /* called at least once a second during a wait; may be NULL */
+    bool own_group;          /* signals also reach the programs that the child has started */
 };
 
 /* From now on SIGTERM, SIGINT and SIGALRM stop the running child and make subprocess_run() return

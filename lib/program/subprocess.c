@@ -14,7 +14,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 
-enum { NOT_EXECUTED = 127 };
+enum { NOT_EXECUTED = 127, TICK_MS = 1000 };
 
 void command_add(struct command_line *command, const char *format, ...)
 {
@@ -87,14 +87,15 @@ static int stop_signal(const struct subprocess_spec *spec)
 static _Noreturn void exec_child(const struct subprocess *child, pid_t parent)
 {
     const struct subprocess_spec *spec = child->spec;
+    int output = spec->output != NULL ? child->output : child->errors[1];
     sigset_t none;
     sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     if (spec->own_group)
         (void)setpgid(0, 0);
     if (prctl(PR_SET_PDEATHSIG, stop_signal(spec)) == 0 && getppid() == parent &&
-        dup2(child->input, STDIN_FILENO) >= 0 &&
-        dup2(spec->output != NULL ? child->output : child->errors[1], STDOUT_FILENO) >= 0 &&
+        dup2(spec->input_fd != 0 ? spec->input_fd : child->input, STDIN_FILENO) >= 0 &&
+        dup2(spec->output_fd != 0 ? spec->output_fd : output, STDOUT_FILENO) >= 0 &&
         dup2(child->errors[1], STDERR_FILENO) >= 0)
         execvp(spec->command->args[0], spec->command->args);
     _exit(NOT_EXECUTED);
@@ -176,7 +177,9 @@ static void poll_child(struct subprocess *child)
     struct pollfd ready[] = { { child->errors[0], POLLIN },
                               { child->signals, POLLIN },
                               { background != NULL ? background->errors[0] : -1, POLLIN } };
-    (void)poll(ready, 3, -1);
+    (void)poll(ready, 3, child->spec->tick != NULL ? TICK_MS : -1);
+    if (child->spec->tick != NULL)
+        child->spec->tick(child->spec->arg);
     (void)read_lines(child);
     if (background != NULL)
         (void)read_lines(background);

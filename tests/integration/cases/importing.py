@@ -1,0 +1,151 @@
+"""A new cluster that starts with another server's data."""
+import contextlib
+
+import psycopg2
+import pytest
+
+from lab import majors
+from lab.cluster import IMAGE, PASSWORDS, wait_for
+from lab.docker import run
+from lab.source import PASSWORD, Source, importing
+
+from . import case
+
+ONE = importing(database="app", owner="app")
+SCHEMA = """
+create schema "Odd one"; create extension pg_trgm schema "Odd one";
+create table orders(id serial primary key, note text); alter table orders alter note set (n_distinct = -1);
+insert into orders(note) select 'é' || md5(n::text) from generate_series(1, 5000) n;
+create index on orders using gin(note "Odd one".gin_trgm_ops);
+create unlogged table cache as select 7 as n; create materialized view counted as select count(*) from orders;
+create policy own on orders to shop using (true); select lo_from_bytea(4711, 'large');
+alter database shop set search_path = public, "Odd one";
+"""
+CONTENT = """select concat_ws(' ', md5(string_agg(note, '' order by id)), (table counted), lo_get(4711),
+    (select last_value from orders_id_seq), (table cache), current_setting('search_path'),
+    (select count(*) from pg_attribute where 'n_distinct=-1' = any(attoptions))) from orders"""
+
+
+def value(node, database, query, user="postgres", password=PASSWORDS["postgres"]):
+    with contextlib.closing(psycopg2.connect(host=node.ip, dbname=database, user=user, password=password,
+                                             connect_timeout=10)) as connection:
+        cursor = connection.cursor()
+        cursor.execute(query)
+        return cursor.fetchone()[0]
+
+
+def finish(context, source, database):
+    cluster = context.cluster
+    primary = cluster.wait_healthy(240)
+    assert value(primary, database, CONTENT) == source.psql(CONTENT)
+    assert value(primary, database, "select count(*) from pg_stats where tablename = 'orders'") == 2
+    assert primary.sql("select rolname from pg_roles where rolsuper") == [("postgres",)]
+    assert not any("s3cret" in node.logs() for node in cluster.nodes)
+    context.load()
+    context.settle()
+    return primary
+
+
+def wait_failure(cluster, cause):
+    def look():
+        alarms = [node.alarms().get("operation-failed", "") for node in cluster.data]
+        if not any(cause in text for text in alarms):
+            raise ValueError(alarms)
+        return True
+    wait_for(f"an alarm about {cause}", look, 180, 0.5)
+    assert cluster.leader() is None
+
+
+@case("import-one", short=True)
+def one_database(context):
+    """Without a superuser, from a database that was made read-only. A restart does not import again."""
+    cluster = context.make(edit=ONE)
+    source = Source(cluster)
+    source.psql(SCHEMA + "alter database shop set default_transaction_read_only = on")
+    source.offer()
+    cluster.start()
+    primary = finish(context, source, "app")
+    assert value(primary, "app", "set role app; alter table orders add x int; select nextval('orders_id_seq')") == 5001
+    assert value(primary, "app", "select bool_and(extowner = 10) from pg_extension")
+    source.kill()
+    primary.stop()
+    primary.start()
+    assert not context.writer.missing(cluster.wait_healthy())
+
+
+@case("import-list-from-15")
+def list_from_15(context):
+    """Debian 12's version, with roles, passwords and privileges."""
+    run("env", "PG=15", "ETCD=", str(majors.SETUP / "images.sh"), "node-base", timeout=900)
+    odd = "host=it's"
+    cluster = context.make(edit=importing(databases=["shop", odd, "postgres"]))
+    source = Source(cluster, "pgvigil/node-base:pg15")
+    source.psql(SCHEMA)
+    source.psql(f"""
+        create role readers; create role "Ann's" login password 'ann' in role readers; create role replicator;
+        alter role "Ann's" set work_mem = '7MB'; grant select on orders to readers, replicator;
+        create role boss superuser; create database other; set role boss;
+        create database "{odd}" encoding 'LATIN1' locale 'C' template template0;
+        revoke connect on database "{odd}" from public; create publication everything for all tables;
+        create function no_ddl() returns event_trigger language plpgsql as $$begin raise 'no'; end$$;
+        create event trigger no_ddl on ddl_command_start execute function no_ddl()""", user="postgres")
+    source.offer("postgres", PASSWORDS["postgres"])
+    cluster.start()
+    primary = finish(context, source, "shop")
+    assert value(primary, "shop", "select count(*) from cache", "shop", PASSWORD) == 1
+    assert value(primary, "shop", "select current_setting('work_mem') from orders", "Ann's", "ann") == "7MB"
+    assert value(primary, odd, "show server_encoding") == "LATIN1"
+    assert not primary.sql("select from pg_database where datname = 'other'")
+    for database in ("shop", odd):
+        with pytest.raises(psycopg2.Error, match="permission denied"):
+            value(primary, database, "table cache", "Ann's", "ann")
+
+
+@case("import-corrected")
+def corrected(context):
+    """From Debian's 17.12 to 18.6, as a list without a superuser, after two mistakes and a crash."""
+    def edit(node, config):
+        importing(databases=["shop"])(node, config)
+        config.get("postgresql", {})["bin_dir"] = majors.bin_dir(18)
+    cluster = context.make(**majors.DEBIAN_17_TO_18.options(edit))
+    source = Source(cluster, IMAGE)
+    source.exec("sh", "-c", "cd /usr/share/postgresql/17/extension; echo \"default_version = '1'\" >rare.control;"
+                " touch rare--1.sql", user="root")
+    source.psql("create extension rare", user="postgres")
+    source.psql(SCHEMA)
+    source.offer(password="wrong s3cret")
+    cluster.start()
+    wait_failure(cluster, "password authentication failed")
+    source.offer()
+    wait_failure(cluster, '"rare"')
+
+    source.psql("""create table slow as select 1 as n;
+        alter table slow add constraint slow check (current_setting('listen_addresses') <> '' or pg_sleep(600) = '');
+        alter table slow owner to shop; drop extension rare""", user="postgres")
+    busy = wait_for("the copy", lambda: next((n for n in cluster.data if n.pids("postgres: .* COPY")), None), 180, 0.5)
+    wait_for("progress", lambda: " MB)" in str(busy.rest("/patroni")[1]), 30, 0.5)
+    assert not busy.pids("s3cret") and cluster.leader() is None
+    with pytest.raises(psycopg2.OperationalError):
+        busy.connect()
+    busy.kill()
+    source.psql("alter table slow drop constraint slow")
+    busy.start()
+    assert value(finish(context, source, "shop"), "shop", "table slow") == 1
+
+
+@case("import-volume-full")
+def volume_full(context):
+    """The failed attempt is removed, and the next one succeeds."""
+    def edit(node, config):
+        ONE(node, config)
+        if not node.witness:
+            config["postgresql"]["data_dir"] = "/small/data"
+            config["pgvigil"]["state_dir"] = "/small/state"
+    cluster = context.make(edit=edit, docker_options=["--tmpfs", "/small:size=250m,uid=999,gid=999,mode=0700"])
+    source = Source(cluster)
+    source.psql(SCHEMA + "create table big as select repeat('x', 1000) from generate_series(1, 200000)")
+    source.offer()
+    cluster.start()
+    wait_failure(cluster, "enlarge the volume")
+    source.psql("drop table big")
+    finish(context, source, "app")

@@ -1,0 +1,57 @@
+"""A new release with the data of a plain PostgreSQL pod, as docs/install/import.md describes."""
+from kubelab.cluster import wait_for
+
+from . import case
+
+PASSWORD = "s3cret-of-the-source"
+SERVER = """initdb -N -D /tmp/data; echo 'host all all all scram-sha-256' >>/tmp/data/pg_hba.conf
+exec postgres -D /tmp/data -h '*' -k /tmp -F"""
+
+
+def start_source(release, image):
+    """Returns its address."""
+    security = {"runAsUser": 999, "runAsNonRoot": True, "allowPrivilegeEscalation": False,
+                "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}}
+    release.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "source"}, "spec": {
+        "terminationGracePeriodSeconds": 1,
+        "containers": [{"name": "source", "image": image, "command": ["sh", "-ec", SERVER],
+                        "securityContext": security}]}})
+
+    def run(program, *argv):
+        return release.in_container("source", "source", program, "-h", "/tmp", *argv)
+    wait_for("the source", lambda: run("psql", "-Atc", "select 1") == "1", 120, 1)
+    run("psql", "-c", f"create role shop login password '{PASSWORD}'", "-c", "create database shop owner shop")
+    run("pgbench", "-U", "shop", "-iq")
+    return release.get("pod", "source")["status"]["podIP"]
+
+
+@case("import", own=True)
+def imported(context):
+    """A wrong password is an Event, helm upgrade corrects it, and the value can stay without its Secret."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    try:
+        release.install(**{"import.secret": "wrong", "storage.wal.size": "1Gi",
+                           "postgresql.initSQL": "create table runs as select count(*) from pgbench_accounts"})
+        image = release.get("statefulset", release.name)["spec"]["template"]["spec"]["containers"][0]["image"]
+        address = start_source(release, image)
+        for name, password in (("wrong", "s3cret-typo"), ("right", PASSWORD)):
+            release.kubectl("create", "secret", "generic", name,
+                            f"--from-literal=uri=postgresql://shop:{password}@{address}/shop")
+        wait_for("the Event", lambda: "password authentication" in release.kubectl("get", "events"), 240, 2)
+        assert release.event("OperationFailed") and release.primary() is None
+        release.upgrade(**{"import.secret": "right"})
+        primary = release.wait_healthy(300)
+        uri = release.secret(f"{release.name}-app", "uri")
+        query = "update pgbench_branches set bbalance = 1 returning (table runs)"
+        wait_for("the application's login",
+                 lambda: release.in_container(primary, "postgres", "psql", "-XAtq", uri, "-c", query) == "100000",
+                 60, 1)
+        assert "s3cret" not in release.kubectl("get", "events") + release.kubectl("logs", primary, "--all-containers")
+
+        release.kubectl("delete", "secret", "right")
+        release.kubectl("delete", "pod", primary, timeout=120)
+        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "app") == ["1"]
+    finally:
+        context.installed = None

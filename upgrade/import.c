@@ -1,0 +1,240 @@
+#include "upgrade/import.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "base/mem.h"
+#include "postgres/files.h"
+#include "program/progress.h"
+#include "upgrade/cause.h"
+#include "upgrade/import_copy.h"
+#include "upgrade/import_sql.h"
+#include "upgrade/servers.h"
+#include "upgrade/steps.h"
+#include "upgrade/tool.h"
+#include "json/json.h"
+
+enum { SCRIPT_MAX = 1 << 28 };
+
+struct job {
+    struct import import;
+    json_t *plan, *roles;
+    json_t *databases; /* results of import_read_database_sql, with their new name as "target" */
+};
+
+/* ---- the source ---- */
+
+static json_t *libpq_variables(void)
+{
+    json_t *variables = json_object();
+    for (char *const *entry = environ; *entry != NULL; entry++) {
+        auto_free char *name = mem_strndup(*entry, strcspn(*entry, "="));
+        if (text_starts_with(name, "PG"))
+            json_object_set_new(variables, name, json_string_nocheck(getenv(name)));
+    }
+    return variables;
+}
+
+static enum err_code read_source(const struct job *job, const char *database, const char *sql,
+                                 json_t **ret_json, struct err *err)
+{
+    auto_text struct text value = text_new(CONF_FILE_MAX);
+    import_use_source(&job->import, database);
+    (void)setenv("PGCLIENTENCODING", "UTF8", 1);
+    if (tool_query(job->import.options->new_bin, sql, &value, err) != ERR_OK)
+        return err_wrap(err, "could not read the source");
+    return json_parse(text_str(&value), strlen(text_str(&value)), "the source's catalog", ret_json,
+                      err);
+}
+
+static enum err_code add_database(struct job *job, const char *from, json_t *to, struct err *err)
+{
+    json_t *database = NULL;
+    enum err_code code = read_source(job, from, import_read_database_sql, &database, err);
+    if (code != ERR_OK)
+        return code;
+    json_object_set(database, "target", to);
+    json_array_append_new(job->databases, database);
+    job->import.total_mb += (long)json_int_at(database, "megabytes");
+    if (json_int_at(database, "major") > job->import.major)
+        return err_set(err, ERR_INVALID,
+                       "the source has PostgreSQL %d, which is newer than %d; use at least its "
+                       "version (Helm: postgres.image)",
+                       (int)json_int_at(database, "major"), job->import.major);
+    return ERR_OK;
+}
+
+static enum err_code survey_source(struct job *job, struct err *err)
+{
+    json_t *names = json_object_get(job->plan, "databases"), *name;
+    size_t i;
+    if (job->import.owner != NULL) {
+        job->roles = json_array();
+        return add_database(job, NULL, json_object_get(job->plan, "database"), err);
+    }
+    json_array_foreach (names, i, name)
+        if (add_database(job, json_string_value(name), name, err) != ERR_OK)
+            return err->code;
+    return read_source(job, json_string_value(json_array_get(names, 0)), import_read_roles_sql,
+                       &job->roles, err);
+}
+
+/* ---- the new cluster ---- */
+
+static void set_json(struct text *sql, const char *name, const json_t *value)
+{
+    auto_text struct text json = json_to_text(value, SCRIPT_MAX);
+    import_sql_set_variable(sql, name, text_str(&json));
+}
+
+/* `database` is one of job.databases, or NULL for a script about the roles. */
+static enum err_code run_script(const struct job *job, const char *connect_to,
+                                const json_t *database, const char *script, struct err *err)
+{
+    auto_text struct text sql = text_newf(SCRIPT_MAX, "\\set VERBOSITY terse\n\\encoding UTF8\n");
+    auto_text struct text warnings = text_new(CONF_FILE_MAX);
+    set_json(&sql, "plan", job->plan);
+    set_json(&sql, database != NULL ? "db" : "roles", database != NULL ? database : job->roles);
+    text_add(&sql, script);
+    import_use_target(&job->import, connect_to);
+    enum err_code code = tool_query(job->import.options->new_bin, text_str(&sql), &warnings, err);
+    for (const char *warning = NULL; (warning = tool_next_value(&warnings, warning)) != NULL;)
+        progress_print("warning: %s", warning);
+    return code;
+}
+
+/* A preloaded library's background workers would run the jobs that are being imported. */
+static enum err_code start_server(const struct job *job, struct err *err)
+{
+    const struct upgrade_options *options = job->import.options;
+    const char *directory = job->import.private_dir,
+               *parameters = json_string_or_empty(job->plan, "parameters");
+    auto_text struct text argument =
+        text_newf(LIMIT_PATH, "-c config_file=%s/import.conf", directory);
+    auto_text struct text conf = text_newf(
+        LIMIT_FILE,
+        "%s%slisten_addresses = ''\nunix_socket_directories = '%s'\nhba_file = '%s/pg_hba.conf'\n"
+        "fsync = off\nautovacuum = off\nhuge_pages = off\nlog_min_messages = fatal\n",
+        parameters,
+        strstr(parameters, "shared_preload_libraries") != NULL ? "max_worker_processes = 0\n" : "",
+        directory, directory);
+    import_use_target(&job->import, "postgres");
+    enum err_code code = file_replace_in_directory(directory, "import.conf", &conf, err);
+    return code == ERR_OK
+               ? servers_start(options->new_bin, options->new_data, text_str(&argument), err)
+               : code;
+}
+
+/* All schemas come first, so that a missing extension does not wait for hours of copying. */
+static enum err_code copy_databases(const struct job *job, struct err *err)
+{
+    const json_t *database;
+    size_t i;
+    if (run_script(job, "template1", NULL, import_create_roles_sql, err) != ERR_OK)
+        return err_wrap(err, "could not create the roles");
+    json_array_foreach (job->databases, i, database) {
+        const char *from = json_string_or_empty(database, "datname"),
+                   *to = json_string_or_empty(database, "target");
+        progress_print("importing the schema of database %s", from);
+        if (run_script(job, "template1", database, import_create_database_sql, err) != ERR_OK ||
+            import_copy_schema(&job->import, from, to, err) != ERR_OK)
+            return err_wrap(err, "database %s", from);
+    }
+    json_array_foreach (job->databases, i, database) {
+        const char *from = json_string_or_empty(database, "datname"),
+                   *to = json_string_or_empty(database, "target");
+        progress_print("importing database %s", from);
+        if (import_copy_data(&job->import, from, to, err) != ERR_OK)
+            return err_wrap(err, "database %s", from);
+        progress_print("importing database %s (analyzing)", from);
+        if (run_script(job, to, database, import_finish_database_sql, err) != ERR_OK)
+            return err_wrap(err, "database %s", from);
+    }
+    if (run_script(job, "template1", NULL, import_finish_roles_sql, err) != ERR_OK)
+        return err_wrap(err, "could not copy the roles");
+    /* Leaves little for the shutdown, whose time is limited. */
+    return tool_query(job->import.options->new_bin, "CHECKPOINT", NULL, err);
+}
+
+/* Crash recovery would empty the unlogged tables. */
+static enum err_code check_clean_stop(const struct upgrade_options *options, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text output = text_new(LIMIT_FILE);
+    command_add(&command, "%s/pg_controldata", options->new_bin);
+    command_add(&command, "%s", options->new_data);
+    enum err_code code = tool_run(&command, NULL, &output, err);
+    if (code == ERR_OK && strstr(text_str(&output), " shut down\n") == NULL)
+        return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly");
+    return code;
+}
+
+static enum err_code add_remedy(const struct job *job, struct err *err)
+{
+    static const char *const remedies[][2] = {
+        { "could not read the source",
+          "Check the URI (Helm: the Secret in import.secret), and that the source admits this member" },
+        { "is not available", "Install the extension (Helm: use a postgres.image that has it)" },
+        { "permission denied", "Connect to the source as a role that can read everything" },
+        { "row-level security", "Connect to the source as a role with BYPASSRLS" },
+    };
+    static const char full[] = "No space left on device";
+    auto_text struct text log = text_new(LIMIT_LOG_LINE);
+    const struct err cause = *err;
+    cause_from_log(SERVERS_LOG, &log);
+    if (strstr(cause.text, full) != NULL || strstr(text_str(&log), full) != NULL)
+        return err_set(
+            err, cause.code,
+            "%s. The source has %ld MB, and WAL and sorting need more; enlarge the volume "
+            "(Helm: storage.data.size, or storage.wal.size). %s",
+            full, job->import.total_mb,
+            strstr(cause.text, full) != NULL ? cause.text : text_str(&log));
+    for (size_t i = 0; i < sizeof(remedies) / sizeof(remedies[0]); i++)
+        if (strstr(cause.text, remedies[i][0]) != NULL)
+            return err_set(err, cause.code, "%.380s. %s", cause.text, remedies[i][1]);
+    return cause.code;
+}
+
+static enum err_code run_job(struct job *job, struct err *err)
+{
+    const struct upgrade_options *options = job->import.options;
+    char path[LIMIT_PATH];
+    if (!file_is_absent(path_join(path, options->new_data, "postmaster.opts")))
+        return err_set(err, ERR_REFUSED, "%s has been in use, and an import needs a new cluster",
+                       options->new_data);
+    enum err_code code = tool_read_major(options->new_bin, &job->import.major, err);
+    if (code == ERR_OK)
+        code = survey_source(job, err);
+    if (code == ERR_OK)
+        code = start_server(job, err);
+    if (code == ERR_OK)
+        code = copy_databases(job, err);
+    (void)servers_stop(options->new_data, options->new_data, NULL);
+    if (code == ERR_OK)
+        code = check_clean_stop(options, err);
+    if (code == ERR_OK)
+        code = steps_sync_cluster(options->new_data, err);
+    if (code != ERR_OK)
+        return add_remedy(job, err);
+    progress_print("the import is complete");
+    return ERR_OK;
+}
+
+enum err_code import_run(const struct upgrade_options *options, const char *private_dir,
+                         struct err *err)
+{
+    const char *text = getenv("IMPORT_PLAN");
+    auto_json json_t *plan = text != NULL ? json_parse_or_null(text, strlen(text)) : NULL;
+    auto_json json_t *source = libpq_variables(), *databases = json_array();
+    if (plan == NULL)
+        return err_set(err, ERR_INVALID,
+                       "the sidecar runs this command; see docs/install/import.md");
+    struct job job = { { options, private_dir, .source = source,
+                         .owner = json_string_at(plan, "owner") },
+                       plan,
+                       .databases = databases };
+    enum err_code code = run_job(&job, err);
+    json_decref(job.roles);
+    return code;
+}

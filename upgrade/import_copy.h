@@ -1,0 +1,25 @@
+#pragma once
+/* Copies one database with pg_dump and pg_restore. No dump is stored. */
+#include <jansson.h>
+
+#include "upgrade/options.h"
+
+struct import {
+    const struct upgrade_options *options;
+    const char *private_dir;
+    int major;
+    json_t *source;    /* libpq's variables for the source */
+    const char *owner; /* of everything; NULL: owners and privileges are copied */
+    long total_mb;     /* of all databases, on the source */
+};
+
+/* These direct the following client programs to a database. NULL is the source's default. */
+void import_use_source(const struct import *import, const char *database);
+void import_use_target(const struct import *import, const char *database);
+
+/* Types, functions and empty tables. */
+enum err_code import_copy_schema(const struct import *import, const char *from, const char *to,
+                                 struct err *err);
+/* The rows of one snapshot, then indexes, constraints and triggers. */
+enum err_code import_copy_data(const struct import *import, const char *from, const char *to,
+                               struct err *err);

@@ -1,0 +1,165 @@
+#include "upgrade/import_sql.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/mem.h"
+
+#define READ_ONLY                                                                                  \
+    "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL statement_timeout = '5min';"
+
+const char import_read_roles_sql[] = READ_ONLY
+    "SELECT CASE WHEN has_table_privilege('pg_authid', 'SELECT') THEN 'pg_authid' ELSE 'pg_roles' END"
+    " AS catalog \\gset\n"
+    "SELECT coalesce(jsonb_agg(to_jsonb(r) || jsonb_build_object("
+    " 'settings', (SELECT setconfig FROM pg_db_role_setting WHERE setrole = r.oid AND setdatabase = 0),"
+    " 'groups', (SELECT coalesce(jsonb_agg(to_jsonb(m) || jsonb_build_object('name', pg_get_userbyid(roleid))), '[]')"
+    "  FROM pg_auth_members m WHERE member = r.oid))), '[]')"
+    " FROM :catalog r WHERE rolname !~ '^pg_'";
+
+const char import_read_database_sql[] = READ_ONLY
+    "SELECT to_jsonb(d) || jsonb_build_object('owner', pg_get_userbyid(datdba),"
+    " 'major', current_setting('server_version_num')::int / 10000,"
+    " 'encoding', pg_encoding_to_char(encoding), 'megabytes', pg_database_size(datname) >> 20,"
+    " 'grants', ARRAY(SELECT to_jsonb(a) || jsonb_build_object('role', pg_get_userbyid(nullif(grantee, 0)))"
+    "  FROM aclexplode(nullif(datacl::text, '{}')::aclitem[]) a),"
+    " 'settings', ARRAY(SELECT jsonb_build_object('role', pg_get_userbyid(nullif(setrole, 0)), 'list', setconfig)"
+    "  FROM pg_db_role_setting WHERE setdatabase = d.oid),"
+    " 'mentioned', ARRAY(SELECT rolname FROM pg_roles WHERE oid IN"
+    "  (SELECT unnest(polroles) FROM pg_policy UNION SELECT umuser FROM pg_user_mappings)))"
+    " FROM pg_database d WHERE datname = current_database()";
+
+#define ONE_DATABASE "(:'plan'::jsonb ? 'database')"
+#define COPIED_ROLES                                                                               \
+    "jsonb_array_elements(:'roles') r WHERE r->>'rolname' <> session_user"                         \
+    " AND NOT :'plan'::jsonb->'reserved' ? (r->>'rolname')"
+
+/* Some objects need a superuser as their creator or owner, so these roles are superusers for now. */
+const char import_create_roles_sql[] =
+    "SELECT format('CREATE ROLE %I SUPERUSER', name) FROM (SELECT :'plan'::jsonb->>'owner'"
+    " UNION SELECT r->>'rolname' FROM jsonb_array_elements(:'roles') r) n (name)"
+    " WHERE name <> session_user \\gexec\n";
+
+const char import_create_database_sql[] =
+    "SELECT format('CREATE ROLE %I', name) FROM jsonb_array_elements_text(:'db'::jsonb->'mentioned') name"
+    " WHERE name NOT IN (SELECT rolname FROM pg_roles) \\gexec\n"
+    "CREATE TEMP VIEW missing AS SELECT d, coalesce(d->>'datlocale', d->>'daticulocale', d->>'datcollate') locale,"
+    " format('CREATE DATABASE %I OWNER %I TEMPLATE template0 ENCODING %L', d->>'target',"
+    "  coalesce(:'plan'::jsonb->>'owner', d->>'owner'), d->>'encoding') command"
+    " FROM (SELECT :'db'::jsonb) s (d) WHERE d->>'target' NOT IN (SELECT datname FROM pg_database);\n"
+    "\\set ON_ERROR_STOP off\n"
+    "SELECT concat(command, format(' LC_COLLATE %L LC_CTYPE %L LOCALE_PROVIDER ', d->>'datcollate', d->>'datctype'),"
+    " format(CASE d->>'datlocprovider' WHEN 'i' THEN 'icu ICU_LOCALE %L'"
+    "  WHEN 'b' THEN 'builtin BUILTIN_LOCALE %L' ELSE 'libc' END, locale),"
+    " ' ICU_RULES ' || quote_literal(d->>'daticurules')) FROM missing \\gexec\n"
+    "\\set ON_ERROR_STOP on\n"
+    "SELECT format('the locale %s is not available, so text may sort differently in database %I',"
+    " locale, d->>'target') FROM missing;"
+    "SELECT command || CASE WHEN d->>'encoding' = getdatabaseencoding() THEN ''"
+    " ELSE ' LOCALE_PROVIDER libc LOCALE \"C\"' END FROM missing \\gexec\n";
+
+/* A setting that names the source's libraries or tablespaces would break sessions here, and a
+ * database is made read-only for the move. search_path is a list, which a literal cannot express. */
+#define APPLY_SETTINGS                                                                               \
+    "CREATE FUNCTION pg_temp.apply(object text, list jsonb) RETURNS SETOF text LANGUAGE plpgsql"     \
+    " SET search_path = pg_catalog AS $$DECLARE name text; value text; command text; BEGIN"          \
+    " FOR name, value IN SELECT split_part(s, '=', 1), substr(s, strpos(s, '=') + 1)"                \
+    "  FROM jsonb_array_elements_text(nullif(list, 'null')) s WHERE s !~ '^pgvigil[.]' LOOP BEGIN"   \
+    "  IF name ~ '_libraries$|tablespace' OR (name ~ '_read_only$' AND object ~ '^DATABASE')"        \
+    "   OR (name = 'role' AND to_regrole(quote_ident(value)) IS NULL) THEN"                          \
+    "   RAISE 'it is specific to the source';"                                                       \
+    "  ELSIF name = 'search_path' THEN"                                                              \
+    "   command := format('ALTER %s SET search_path FROM CURRENT', object);"                         \
+    "   PERFORM set_config(name, value, true); EXECUTE command; SET LOCAL search_path = pg_catalog;" \
+    "  ELSE EXECUTE format('ALTER %s SET %I = %L', object, name, value); END IF;"                    \
+    " EXCEPTION WHEN OTHERS THEN"                                                                    \
+    "  RETURN NEXT format('%s of %s was not copied: %s', name, object, sqlerrm);"                    \
+    " END; END LOOP; END$$;"
+
+const char import_finish_database_sql[] =
+    "ANALYZE; SET session_replication_role = replica;" /* no event triggers */
+    "SELECT format('ALTER %s %I OWNER TO SESSION_USER', kind, name) FROM ("
+    " SELECT 'EVENT TRIGGER', evtname FROM pg_event_trigger"
+    " UNION SELECT 'FOREIGN DATA WRAPPER', fdwname FROM pg_foreign_data_wrapper"
+    " UNION SELECT 'PUBLICATION', pubname FROM pg_publication"
+    "  WHERE puballtables OR oid IN (SELECT pnpubid FROM pg_publication_namespace)) o (kind, name) \\gexec\n"
+    "SELECT NOT " ONE_DATABASE " AND :'db'::jsonb->>'datacl' IS NOT NULL"
+    " AND current_database() <> 'postgres' AS has_grants \\gset\n"
+    "\\if :has_grants\n"
+    "SELECT format('REVOKE ALL ON DATABASE %I FROM PUBLIC', current_database()) \\gexec\n"
+    "SELECT format('GRANT %s ON DATABASE %I TO %I %s', g->>'privilege_type', current_database(),"
+    " coalesce(g->>'role', 'public'), CASE WHEN (g->'is_grantable')::bool THEN 'WITH GRANT OPTION' END)"
+    " FROM jsonb_array_elements(:'db'::jsonb->'grants') g \\gexec\n"
+    "\\endif\n" APPLY_SETTINGS
+    "SELECT pg_temp.apply(concat('ROLE ' || quote_ident(s->>'role') || ' IN ', 'DATABASE ',"
+    " quote_ident(current_database())), s->'list') FROM jsonb_array_elements(:'db'::jsonb->'settings') s"
+    " WHERE s->>'role' IS NULL OR NOT " ONE_DATABASE;
+
+/* pg_roles shows asterisks for every password. Memberships have options from version 16 on. */
+const char import_finish_roles_sql[] =
+    "SET session_replication_role = replica; SET pg_stat_statements.track_utility = off;"
+    "SELECT format('ALTER ROLE %I NOSUPERUSER %s', rolname,"
+    " CASE WHEN rolname = :'plan'::jsonb->>'owner' THEN 'LOGIN' END)"
+    " FROM pg_roles WHERE rolsuper AND rolname <> session_user \\gexec\n"
+    "SELECT format('ALTER ROLE %I %s CONNECTION LIMIT %s PASSWORD %L %s', r->>'rolname',"
+    " (SELECT string_agg(CASE WHEN (r->('rol' || a))::bool THEN '' ELSE 'no' END || replace(a, 'can', ''), ' ')"
+    "  FROM unnest('{canlogin,inherit,createdb,createrole,bypassrls}'::text[]) a),"
+    " (r->'rolconnlimit')::int, nullif(r->>'rolpassword', '********'),"
+    " 'VALID UNTIL ' || quote_literal(r->>'rolvaliduntil')) FROM " COPIED_ROLES " \\gexec\n"
+    "SELECT format('GRANT %I TO %I %s', g->>'name', r->>'rolname', CASE WHEN bool_or(g ? 'set_option')"
+    " THEN format('WITH ADMIN %s, INHERIT %s, SET %s', bool_or((g->'admin_option')::bool)::text,"
+    "  bool_or((g->'inherit_option')::bool)::text, bool_or((g->'set_option')::bool)::text)"
+    " WHEN bool_or((g->'admin_option')::bool) THEN 'WITH ADMIN OPTION' END)"
+    " FROM (SELECT r FROM " COPIED_ROLES ") c, jsonb_array_elements(r->'groups') g"
+    " WHERE g->>'name' IN (SELECT rolname FROM pg_roles WHERE NOT rolsuper)"
+    " AND NOT :'plan'::jsonb->'reserved' ? (g->>'name') GROUP BY g->>'name', r->>'rolname' \\gexec\n" APPLY_SETTINGS
+    "SELECT pg_temp.apply(format('ROLE %I', r->>'rolname'), r->'settings') FROM " COPIED_ROLES ";"
+    "SELECT format('role %I has lost SUPERUSER or REPLICATION; declare it if it needs them', r->>'rolname')"
+    " FROM " COPIED_ROLES " AND ((r->'rolsuper')::bool OR (r->'rolreplication')::bool);"
+    "SELECT format('role %I needs a new password, because %s', r->>'rolname',"
+    " CASE WHEN r->>'rolpassword' ~ '^md5' THEN 'SCRAM cannot use an MD5 hash'"
+    " ELSE 'only a superuser can read the old one' END)"
+    " FROM " COPIED_ROLES " AND (r->'rolcanlogin')::bool AND r->>'rolpassword' !~ '^SCRAM'";
+
+void import_sql_set_variable(struct text *sql, const char *name, const char *value)
+{
+    text_addf(sql, "\\set %s '", name);
+    for (; *value != '\0'; value++)
+        text_addf(sql, strchr("'\\\n\r", *value) != NULL ? "\\%03o" : "%c", *value);
+    text_add(sql, "'\n");
+}
+
+/* Some minor releases keep an internal version among a column's options. A pg_dump that does not
+ * know this prints it, and its server rejects it. Returns false if `line` has no such option. */
+static bool add_without_column_version(const char *line, struct text *sql)
+{
+    static const char option[] = "pg_attver=";
+    const char *list = strrchr(line, '(');
+    const char *begin = list != NULL ? strstr(list, option) : NULL;
+    if (begin == NULL || !text_starts_with(line, "ALTER ") ||
+        strstr(line, " ALTER COLUMN ") == NULL)
+        return false;
+    const char *end = begin + strcspn(begin, ",)");
+    if (*end == ',')
+        text_addf(sql, "%.*s%s\n", (int)(begin - line), line, end + 1);
+    else if (begin > list + 1)
+        text_addf(sql, "%.*s%s\n", (int)(begin - strlen(", ") - line), line, end);
+    return true;
+}
+
+void import_sql_adapt_schema(const char *script, bool as_owner, struct text *sql)
+{
+    bool in_extension = false; /* tells the statement from a line in a function's body */
+    if (as_owner)
+        text_add(sql, "SET ROLE :\"owner\";\n");
+    for (size_t len; *script != '\0'; script += len + (script[len] == '\n')) {
+        len = strcspn(script, "\n");
+        auto_free char *line = mem_strndup(script, len);
+        if (text_starts_with(line, "-- Name: "))
+            in_extension = strstr(line, "; Type: EXTENSION; ") != NULL;
+        if (as_owner && in_extension && text_starts_with(line, "CREATE EXTENSION "))
+            text_addf(sql, "BEGIN; SET LOCAL ROLE NONE; %s COMMIT;\n", line);
+        else if (!add_without_column_version(line, sql))
+            text_addf(sql, "%s\n", line);
+    }
+}
