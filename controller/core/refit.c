@@ -82,13 +82,10 @@ static bool may_discard_volume(const struct rollout_view *view, const struct pod
            storage_exceeds(primary_storage(view), kind, claim->capacity_bytes);
 }
 
-/* A pod from before the StatefulSet may be there to restore files into the claim. */
-static bool is_pending_leftover(const struct rollout_view *view, const struct pod *pod,
-                                const struct claim *claim)
+static bool is_pending_leftover(const struct rollout_view *view, const struct claim *claim)
 {
     return claim->binding == BINDING_NONE && claim->generated &&
-           view->wall.ms - claim->created_ms >= REFIT_PENDING_MS &&
-           (pod == NULL || pod->created_ms >= view->storage->set_created_ms);
+           view->wall.ms - claim->created_ms >= REFIT_PENDING_MS;
 }
 
 bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind kind)
@@ -101,12 +98,15 @@ bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind 
         !differs(wanted, claim->request_bytes, claim->class) ||
         !may_order(view, kind, claim->request_bytes))
         return false;
+    /* A pod from before the StatefulSet may be there to restore files into the claim. */
+    const struct pod *pod = rollout_pod_at(view, ordinal);
+    if (pod != NULL && pod->created_ms < storage->set_created_ms)
+        return false;
     const struct claim_order *order = order_of(storage, claim, kind);
     if (order == NULL)
-        return is_pending_leftover(view, rollout_pod_at(view, ordinal), claim);
+        return is_pending_leftover(view, claim);
     return differs(wanted, order->size_bytes, order->class) &&
-           (claim->binding == BINDING_NONE ||
-            may_discard_volume(view, rollout_pod_at(view, ordinal), claim, kind));
+           (claim->binding == BINDING_NONE || may_discard_volume(view, pod, claim, kind));
 }
 
 static bool decide(const struct rollout_view *view, struct replacement_step step,

@@ -80,13 +80,13 @@ def roll_back_and_forward(context):
     context.settle(began, moves=0)
 
 
-@case("major-upgrade", own=True, **POOLER, **{"postgres.image": OLD})
+@case("major-upgrade", own=True, **POOLER, **{"postgres.image": OLD, "pooler.holdTimeout": 120})
 def major_upgrade(context):
     """17 to 18 fails no transaction of any driver. The same values again, a rollback and a failover lose nothing."""
     provide_images()
     release, _ = context.up()
     context.installed = None
-    with applications(context) as pools:
+    with applications(context, advised=False) as pools:  # the advised timeouts are for a switchover
         upgrade(release, UPGRADE)
         assert_upgraded(release)
         pools.assert_no_failure("the upgrade")
@@ -126,7 +126,8 @@ def production(context):
         secret(release, "s3-ca", **{"ca.crt": s3.certificate})
         chart = (release.name, CHART, "-f", f"{CHART}/values-production.yaml",
                  f"--set=backup.s3.bucket={s3.bucket},backup.s3.endpoint={s3.endpoint},backup.s3.caSecret=s3-ca",
-                 "--set=monitoring.podMonitor=false,monitoring.prometheusRule=false,storage.wal.size=10Gi")
+                 "--set=monitoring.podMonitor=false,monitoring.prometheusRule=false,storage.wal.size=10Gi",
+                 "--set=pooler.holdTimeout=120")
         release.helm("install", *chart, f"--set=postgres.image={OLD}", "--wait", timeout=330)
         wait_for("the first backup", lambda: listed(release) == ["full"], 180, 3)
         before = release.uids()

@@ -40,12 +40,14 @@ def pooler_nodes(release):
 
 
 @contextlib.contextmanager
-def applications(context):
+def applications(context, advised=True):
     release = context.release
     pooler_nodes(release)
     release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
     login = {"PGHOST": release.get("service", "db-pooler")["spec"]["clusterIP"], "PGPORT": "5432", "PGUSER": "app",
-             "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app", "RECYCLE": "1"}
+             "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app"}
+    if advised:
+        login["RECYCLE"] = "1"
     with Pools(context.machine.container(CLIENT_NODE), login) as pools:
         yield pools
     assert pools.acknowledged <= set(release.sql("select id from driven", database="app"))
