@@ -67,12 +67,12 @@ etcd-next:
 
 # micromamba is only on the host. Without it, the cases that need these versions fail and the others run.
 ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
-check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
+check-all $(if $(CASE),$(if $(filter postgres-1% major-%,$(CASE)),kube-check),kube-check): other-postgres
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
 check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
-check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
-check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production,$(CASE)),integration kube-check),integration kube-check): drivers-image
+check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% %production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
+check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production major-upgrade,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
 check-all $(if $(CASE),$(if $(filter flux network-policy,$(CASE)),kube-check),kube-check): kube-neighbors

@@ -10,6 +10,8 @@ TEST_SRC       := $(filter %_test.c,$(call sources,tests/unit))
 FUZZ_SRC       := $(call sources,tests/fuzz)
 
 ALL_SRC := $(call sources,lib $(PROGRAM_DIRS)) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
+include tests/controller_sim/rules.mk
+ALL_SRC += $(CONTROLLER_SIM_SRC)
 ALL_OBJ := $(call objects,$(ALL_SRC))
 
 # Each harness twice: with its corpus, as one of the unit tests; and with libFuzzer.

@@ -16,7 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-TABLE = Path("tests/sim/mutations.toml")
+TABLE = Path(os.environ.get("MUTANT_TABLE", "tests/sim/mutations.toml"))
+PROGRAM = os.environ.get("MUTANT_PROGRAM", "pgvigil-sim")
 SEARCH_SEEDS = 20000
 QUICK_SEEDS = 2000
 REDUNDANT_SEEDS = 500
@@ -29,8 +30,8 @@ class MutationError(Exception):
 @dataclass
 class Mutation:
     name: str
-    rule: str
     text: str
+    rule: str = ""
     edits: list[list[str]] = field(default_factory=list)  # file, function, old, new
     breaks: str = ""
     seed: int = 0
@@ -77,12 +78,12 @@ def run(command: list[str]) -> str:
 def build(directory: Path, name: str, edits: list[list[str]]) -> Path:
     """Links the mutated objects ahead of the libraries, so that they replace the originals."""
     folder = directory / "mutants" / name
-    program, stamp = folder / "pgvigil-sim", folder / "edits"
+    program, stamp = folder / PROGRAM, folder / "edits"
     sources = mutated_sources(edits)
     if (
         stamp.exists()
         and stamp.read_text() == repr(edits)
-        and stamp.stat().st_mtime > (directory / "pgvigil-sim").stat().st_mtime
+        and stamp.stat().st_mtime > (directory / PROGRAM).stat().st_mtime
     ):
         return program
     stamp.unlink(missing_ok=True)
@@ -130,7 +131,7 @@ def check(mutation: Mutation, table: dict[str, Mutation], directory: Path, seeds
         if found := find(mutant, mutation.focus, "any", 1, REDUNDANT_SEEDS):
             raise MutationError(f"is listed as redundant, but {found[1]}")
         return 0, f"redundant {label}"
-    control = build(directory, f"{mutation.name}-control", base) if base else directory / "pgvigil-sim"
+    control = build(directory, f"{mutation.name}-control", base) if base else directory / PROGRAM
     found = catch(mutation, mutant, control, mutation.seed, 1) if mutation.seed else None
     found = found or catch(mutation, mutant, control, 1, seeds)
     if found is None:
