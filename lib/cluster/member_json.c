@@ -108,6 +108,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     if (code != ERR_OK)
         return code;
     member->checkpoint_pending = !checkpoint_done; /* as in Patroni, an absent key means done */
+    member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
     return code == ERR_OK ? code : err_wrap(err, "%s", reader.name);
@@ -204,6 +205,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_set_nonempty(object, "pgvigil_stall", member->stall);
     put_flag_if_true(object, "pgvigil_damaged", member->damaged);
     put_flag_if_true(object, "pgvigil_checking", member->checking);
+    if (member->checked != 0)
+        json_object_set_new(object, "pgvigil_checked", json_integer(member->checked));
     put_flag_if_true(object, "pgvigil_verified", member->verified);
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
     put_flag_if_true(object, "pgvigil_closed", member->closed);

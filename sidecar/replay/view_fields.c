@@ -115,6 +115,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     TEXT(stall, MEMBER_STALL_MAX)                                                                  \
     FIELD(bool, damaged)                                                                           \
     FIELD(bool, checking)                                                                          \
+    FIELD(int64_t, checked)                                                                        \
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \

@@ -53,6 +53,7 @@ void damage_fill_member(const struct view *view, struct member *member)
     member->damaged = view->pg.damage[0] != '\0';
     member->checking = view->pg.checking &&
                        (view->lease.owns_key || view_is_primary(view) || handover_is_near(view));
+    member->checked = view->lease.owns_key ? damage_last_copy_revision(view) + 1 : 0;
     if (!view->lease.owns_key && gate_for_leading(view).verdict == GATE_CLOSED)
         tags_forbid_failover(&member->tags);
 }

@@ -450,6 +450,10 @@ enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
     }
     if (op->kind == STEP_WRITE_SYNC)
         memory->sync_mod_revision = applied->revision;
+    if (op->kind == STEP_WRITE_DATA_ID) {
+        memory->data_id_revision = applied->revision;
+        memory->data_id_at = applied->now;
+    }
     if (op->kind == STEP_BEGIN_UPGRADE)
         memory->upgrade_began = memory->pause != 0 ? (struct mono){ memory->pause } : applied->now;
     if (op->kind == STEP_WRITE_CONFIG)

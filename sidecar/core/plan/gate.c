@@ -10,6 +10,7 @@
 /* Numbers that are left out if the archive cannot tell which are in use. The amount varies, so that
  * two returns to one snapshot are unlikely to choose the same. */
 enum { SKIP_MIN = 16, SKIP_RANGE = 16 };
+enum { ANNOUNCE_MS = 5000 };
 
 static const struct gate open_gate = { GATE_OPEN, NULL };
 
@@ -88,7 +89,16 @@ static struct gate gate_for_remote(const struct view *view, const struct step *s
     return usable ? open_gate : closed("standby_cluster has changed, so the data is kept");
 }
 
-static struct gate gate_for_giving_up_data(const struct view *view, const struct step *step)
+/* A new data ID makes the leader search for damage, but its key shows that only a moment later. */
+static bool search_is_unannounced(const struct view *view, const struct plan_memory *memory)
+{
+    int64_t checked = view_peer(view, view->dcs.leader)->member.checked;
+    return checked != 0 && checked <= memory->data_id_revision &&
+           mono_diff(view->now, memory->data_id_at) < ANNOUNCE_MS;
+}
+
+static struct gate gate_for_giving_up_data(const struct view *view, const struct step *step,
+                                           const struct plan_memory *memory)
 {
     if (view_distrusts_dcs(view) && (!view->requests.reinit || view->requests.reinit_trusted))
         return closed("etcd has been replaced or restored, so the data is kept");
@@ -96,6 +106,8 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return gate_for_remote(view, step);
     if (!view_leader_is_primary(view) || strcmp(view->dcs.leader, step->name) != 0)
         return closed("the leader has stopped or changed, so the data is kept");
+    if (search_is_unannounced(view, memory))
+        return (struct gate){ GATE_PENDING, "the leader is about to check its databases" };
     return gate_for_survivor(view, step->name);
 }
 
@@ -125,7 +137,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
         kind == STEP_RECOVER || kind == STEP_TRIM_WAL ||
         (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
-        return gate_for_giving_up_data(view, step);
+        return gate_for_giving_up_data(view, step, memory);
     if (kind == STEP_BASE_BACKUP && view_peer(view, step->name) != NULL)
         return gate_for_survivor(view, step->name);
     if (replaces_running_leader(view, plan, kind))

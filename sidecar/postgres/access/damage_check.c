@@ -26,12 +26,13 @@ struct damage_check {
     const struct pg_server *server;
     struct session *catalog, *other; /* to the configured database, and to `name` */
     struct damage damage;
-    struct source *work;  /* reads or writes the file */
-    bool loaded, unsaved; /* loaded: since the server started */
+    struct source *work;          /* reads or writes the file */
+    bool loaded, unsaved, unread; /* loaded: since the server started */
     uint32_t occasions;
     int64_t copy_revision;
     bool completed; /* a search has, since the server started */
     struct mono awaited_since, began_at, ended_at;
+    bool wanted; /* an occasion came after the last search had begun */
 
     struct search {
         int64_t done_oid, oid;
@@ -74,6 +75,7 @@ static void on_file_accessed(void *arg)
     auto_free struct file_job *job = arg;
     struct damage_check *check = job->check;
     check->work = source_free(check->work);
+    check->unread = !job->writes && !job->succeeded;
     if (job->succeeded) {
         check->damage = job->damage;
         check->unsaved = false;
@@ -94,7 +96,7 @@ static void end_search(struct damage_check *check)
 {
     close_sessions(check);
     check->completed = true;
-    if (check->unsaved)
+    if (check->unsaved || check->unread)
         synchronize_file(check);
     check->ended_at = loop_now(check->server->loop);
     pg_server_changed(check->server);
@@ -104,9 +106,11 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
 {
     struct damage *damage = &check->damage;
     const struct search *search = &check->search;
-    if (strcmp(damage->text, search->suspicion) == 0)
+    bool untracked = PQntuples(lost) > 1 && probe_state(check->server->probe)->facts.in_recovery;
+    if (strcmp(damage->text, search->suspicion) == 0 && (damage->untracked || !untracked))
         return;
     check->unsaved = true;
+    damage->untracked |= untracked;
     memcpy(damage->text, search->suspicion, sizeof(damage->text));
     damage->database = search->oid;
     int64_t filenode = lost != NULL ? strtoll(PQgetvalue(lost, 0, 1), NULL, 10) : 0;
@@ -152,7 +156,7 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
         suspect(check, finding, answer->result);
     } else {
         search->keeps_damage |= answer->code != ERR_OK && search->oid == check->damage.database;
-        search->passed++;
+        search->passed += answer->code == ERR_OK;
         search->done_oid = search->oid;
         search->suspicion[0] = '\0';
         find_next_database(check);
@@ -171,7 +175,7 @@ static void check_files(struct damage_check *check, struct session *session)
         " AND pg_relation_filepath(oid) IS NOT NULL"
         " AND coalesce((pg_stat_file(pg_relation_filepath(oid), true)).modification, 'infinity')"
         " >= CASE pg_relation_filenode(oid) WHEN '%" PRId64 "' THEN to_timestamp(%" PRId64 ")"
-        " ELSE 'infinity' END LIMIT 1",
+        " ELSE 'infinity' END LIMIT 2",
         damage->lost_database == check->search.oid ? damage->lost_filenode : 0, damage->lost_at_s);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
@@ -189,6 +193,8 @@ static void on_next_database(void *arg, const struct session_answer *answer)
         check_files(check,
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
+        search->keeps_damage |=
+            check->damage.untracked && probe_state(check->server->probe)->facts.in_recovery;
         if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
             check->damage = (struct damage){ .database = 0 };
             check->unsaved = true;
@@ -202,9 +208,10 @@ static void find_next_database(struct damage_check *check)
     char sql[LIMIT_URL];
     (void)snprintf(sql, sizeof(sql),
                    "SELECT oid, datname, datname = current_database() FROM pg_database"
-                   " WHERE oid > '%" PRId64 "' AND datallowconn AND datconnlimit <> -2"
-                   " AND NOT datistemplate ORDER BY oid LIMIT 1",
-                   check->search.done_oid);
+                   " WHERE oid > '%" PRId64 "' AND datconnlimit <> -2"
+                   " AND (datallowconn AND NOT datistemplate OR oid = '%" PRId64
+                   "') ORDER BY oid LIMIT 1",
+                   check->search.done_oid, check->damage.database);
     session_close(check->other);
     session_run(check->catalog, sql, TIMEOUT_MS, on_next_database, check);
 }
@@ -229,9 +236,11 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     check->copy_revision = copy_revision;
     if (urgent)
         check->awaited_since = view->now;
+    check->wanted |= urgent && mono_diff(view->now, check->began_at) >= FRESH_MS;
     if (is_searching(check) || fresh ||
-        !(urgent || !check->completed || routine_search_is_due(check, view)))
+        !(check->wanted || !check->completed || routine_search_is_due(check, view)))
         return;
+    check->wanted = false;
     check->search = (struct search){ .oid = 0 };
     check->began_at = view->now;
     find_next_database(check);

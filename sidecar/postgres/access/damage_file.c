@@ -20,7 +20,8 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
     *ret_damage = (struct damage){ .database = json_int_at(json, "database"),
                                    .lost_database = json_int_at(json, "lost_database"),
                                    .lost_filenode = json_int_at(json, "lost_filenode"),
-                                   .lost_at_s = json_int_at(json, "lost_at") };
+                                   .lost_at_s = json_int_at(json, "lost_at"),
+                                   .untracked = json_true_at(json, "untracked") };
     const char *message = json_string_value(json_object_get(json, "message"));
     (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
     return true;
@@ -33,10 +34,11 @@ bool damage_file_write(const char *data, const struct damage *damage)
     if (damage->text[0] == '\0')
         return file_remove(path, NULL) == ERR_OK;
     auto_text struct text text = text_new(LIMIT_FILE);
-    auto_json json_t *json = json_pack(
-        "{s:s,s:I,s:I,s:I,s:I}", "message", damage->text, "database", (json_int_t)damage->database,
-        "lost_database", (json_int_t)damage->lost_database, "lost_filenode",
-        (json_int_t)damage->lost_filenode, "lost_at", (json_int_t)damage->lost_at_s);
+    auto_json json_t *json =
+        json_pack("{s:s,s:I,s:I,s:I,s:I,s:b}", "message", damage->text, "database",
+                  (json_int_t)damage->database, "lost_database", (json_int_t)damage->lost_database,
+                  "lost_filenode", (json_int_t)damage->lost_filenode, "lost_at",
+                  (json_int_t)damage->lost_at_s, "untracked", damage->untracked);
     if (json == NULL)
         return false;
     json_write(&text, json);

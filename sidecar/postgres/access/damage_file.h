@@ -11,6 +11,7 @@ struct damage {
     int64_t database;        /* its OID; 0: the list of databases */
     /* A relation's file that was missing, and when. Replay creates it again without its pages. */
     int64_t lost_database, lost_filenode, lost_at_s;
+    bool untracked; /* a standby has lost further files, so no search can show that it is sound */
 };
 
 /* Both return whether they have succeeded. A missing file is no damage. */

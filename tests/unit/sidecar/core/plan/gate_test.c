@@ -263,6 +263,21 @@ START_TEST(a_reinit_ends_when_its_data_or_source_changes)
 }
 END_TEST
 
+START_TEST(a_rewind_waits_until_the_leader_has_seen_its_data_id)
+{
+    const struct plan plan = { ACT_REWIND, 1, { { .kind = STEP_REWIND, .name = "b" } } };
+    view_of_stopped(&view);
+    struct plan_memory memory = { .data_id_revision = 50, .data_id_at = view.now };
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
+    other()->checked = 51;
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
+    other()->checked = 41;
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_PENDING);
+    view.now.ms += 5000;
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/gate");
@@ -278,6 +293,7 @@ int main(void)
     tcase_add_test(tests, only_a_cold_start_asks_the_archive_for_timelines);
     tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
     tcase_add_loop_test(tests, a_reinit_ends_when_its_data_or_source_changes, 0, 4);
+    tcase_add_test(tests, a_rewind_waits_until_the_leader_has_seen_its_data_id);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
