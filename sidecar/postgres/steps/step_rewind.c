@@ -302,10 +302,13 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
     const char *log = conf_survey_configured_value(job->survey, "log_directory");
     rewind_obstacles_keep_log(paths, log != NULL ? log : "log", job->moved_log);
     code = rewind_obstacles_remove(paths, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK) {
         wal_pin(paths);
-    return code == ERR_OK ? file_replace(paths->rewinding, content, strlen(content), 0600, err)
-                          : code;
+        code = file_replace(paths->rewinding, content, strlen(content), 0600, err);
+    }
+    if (code != ERR_OK) /* the member may have to start without a rewind */
+        (void)rewind_obstacles_restore(paths, NULL);
+    return code;
 }
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
