@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "sidecar/core/election/vote.h"
+#include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
@@ -398,21 +399,32 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     return history_decide_repair(view, decision, verdict);
 }
 
+/* A crashed primary's files are compared only before it starts (W3). It stays down for that while
+ * a successor responds that can lead without it, also until its own earlier key has expired. */
+static bool awaits_comparison(const struct view *view, const struct peer *successor)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    bool able =
+        !successor->asked || (successor->answered && successor->position >= dcs->confirmed_lsn);
+    return able && !view->pg.down.clean_stop && sync_mode_is_active(&dcs->sync) &&
+           dcs->sync.quorum == 0 && strcmp(dcs->failover.candidate, view->self) != 0 &&
+           !failsafe_excludes_member(view, successor->member.name) &&
+           mono_diff(view->now, view->pg.state_since) < 2 * view->policy.ttl_ms;
+}
+
 /* Keeps a former primary down while a successor is about to be promoted, so that the timelines can
- * be compared before it starts, and so that the start does not slow the takeover. After a crash
- * its files must be compared too (W3), so it waits longer for a successor that needs no votes. */
+ * be compared before it starts, and so that the start does not slow the takeover. */
 bool rule_wait_for_successor(const struct view *view, struct decision *decision)
 {
-    bool patient = !view->pg.down.clean_stop && sync_mode_is_active(&view->dcs.sync) &&
-                   view->dcs.sync.quorum == 0;
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
-        !view->pg.down.was_primary || view->dcs.leader_exists ||
-        mono_diff(view->now, view->pg.state_since) >=
-            (patient ? view->policy.ttl_ms : SUCCESSOR_MS))
+        !view->pg.down.was_primary || view_other_leads(view))
         return false;
     const struct peer *successor = view_ready_successor(view);
-    if (successor == NULL)
+    bool recent =
+        !view->dcs.leader_exists && mono_diff(view->now, view->pg.state_since) < SUCCESSOR_MS;
+    if (successor == NULL || !(recent || awaits_comparison(view, successor)))
         return false;
+    decision->poll_peers = !view->pg.down.clean_stop;
     return set_decision(decision, ACT_WAIT, "this member was primary; %s is about to take over",
                         successor->member.name);
 }

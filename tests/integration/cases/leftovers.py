@@ -5,6 +5,7 @@ import signal
 
 from lab import copies, stall
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import wait_first_checkpoint
 from scenarios.members import streaming
@@ -76,6 +77,20 @@ def leftover_files(context):
         assert evidence.planned(old, "pg_rewind") > rewinds, sql
         assert not old.exec("sh", "-c", f"ls {path} 2>&-; true")
         old = new
+
+
+@case("leftover-after-reboot")
+def after_reboot(context):
+    """The primary's node is back before its leader key has expired. Its files are compared all the same."""
+    old, new = with_table(context, ttl=20)
+    use_up_reserved_oids(old)
+    assert old.signal(SIDECAR, signal.SIGSTOP)
+    path = crash_in(context, old, CLUSTER)
+    old.kill()
+    old.start()
+    assert context.cluster.wait_leader() is new
+    assert_equal_copies(context, new, old)
+    assert evidence.planned(old, "pg_rewind") and not old.exec("sh", "-c", f"ls {path} 2>&-; true")
 
 
 @case("leftover-after-restart-in-place")

@@ -106,9 +106,17 @@ START_TEST(waits_for_the_successor)
     struct decision decision = DECIDES(&view, "successor-comes", ACT_WAIT);
     SAYS(decision, "b is about to take over");
     view.pg.down.clean_stop = false;
-    view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
+    view.pg.state_since = mono_add(view.now, -2 * VIEW_TTL_MS);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.state_since = mono_add(view.now, -2000);
+    view.dcs.leader_exists = true;
+    view.dcs.leader_lease = VIEW_OTHER_LEASE;
+    ck_assert(DECIDES(&view, "successor-comes", ACT_WAIT).poll_peers);
+    view.dcs.leader_exists = false;
+    view_edit_peer(&view, "b")->asked = true;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view_edit_peer(&view, "b")->answered = true;
+    view_edit_peer(&view, "b")->position = VIEW_LSN;
     DECIDES(&view, "successor-comes", ACT_WAIT);
     view.dcs.sync.quorum = 1;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
