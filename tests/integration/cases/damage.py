@@ -72,6 +72,21 @@ def unnoticed(context):
     replace_damaged(context, primary, standby, "app")
 
 
+@case("damaged-in-two-files")
+def two_files(context):
+    """One lost table is dropped, and replay creates the other's file again. The standby stays damaged."""
+    primary, standby = up(context)
+    primary.sql("create table dropped as select 1")
+    path = table_file(primary, standby, "postgres")
+    standby.exec("rm", path, PGDATA + "/" + psql(primary, "select pg_relation_filepath('dropped')"))
+    standby.ctl("restart", standby.name, "--force")
+    wait_alarm(standby, DAMAGED)
+    primary.sql("update kept set generate_series = 0 where generate_series = 500; drop table dropped", timeout=30)
+    catch_up(primary, standby)
+    holds("the finding", 6, lambda: DAMAGED in standby.alarms())
+    replace_damaged(context, primary, standby, "postgres")
+
+
 @case("damaged-file-created-again")
 def created_again(context):
     """Replay creates a lost file again, without its rows. The finding outlasts that and a restart."""

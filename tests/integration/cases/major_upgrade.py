@@ -9,6 +9,7 @@ from lab.pooler import APP, Pgbench, accept_poolers, create_app, start_pooler
 
 from . import case
 
+HOLD = 100  # the length of the pause is the benchmark's matter
 TABLES = """create table t as select n, md5(n::text) from generate_series(1, 20000) n;
             alter table t set (autovacuum_enabled = off);
             create unlogged table u as select 1"""
@@ -36,7 +37,7 @@ def wait_pgbench(cluster):
 def no_failed_transaction(context):
     cluster = context.cluster
     create_app(cluster.leader())
-    pooler = start_pooler(cluster)
+    pooler = start_pooler(cluster, hold_timeout=HOLD)
     context.others.append(pooler)
     with Pgbench(pooler, "-R", "100").initialize() as bench:
         wait_pgbench(cluster)
@@ -60,7 +61,7 @@ def under_load(context, pair, **options):
     primary = cluster.wait_healthy()
     primary.sql(TABLES, timeout=30)
     with no_failed_transaction(context) as pooler:
-        primary.ctl("upgrade", "--to", str(pair.new), "--force", timeout=400)
+        primary.ctl("upgrade", "--to", str(pair.new), "--hold", str(HOLD), "--force", timeout=400)
     assert cluster.sync_standbys() and upgrade.major(primary) == pair.new
     assert primary.sql("table u") == [(1,)]
     assert primary.sql("select cardinality(histogram_bounds) from pg_stats where tablename = 't'") == [(101,)] * 2
