@@ -70,7 +70,7 @@ ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 check-all $(if $(CASE),$(if $(filter postgres-1% major-%,$(CASE)),kube-check),kube-check): other-postgres
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
-check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
+check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% import-corrected major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
 check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% %production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
 check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production major-upgrade,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif

@@ -305,6 +305,14 @@ restore:
   # One of time ("2026-01-31 14:30:00+00"), lsn and name; also exclusive, timeline and backup. Empty: all archived WAL.
   target: {}
 
+# Starts a new release with the data of another PostgreSQL server; see docs/install/import.md. It never replaces data.
+import:
+  # The Secret, and its key with the source's URI: postgresql://USER:PASSWORD@HOST:5432/DATABASE
+  secret: ""
+  key: uri
+  # Databases to copy under their names, with all roles. Empty: the URI's database becomes postgresql.database.
+  databases: []
+
 # Makes the release a read-only copy of another PostgreSQL server, the remote; see docs/replication/standby-clusters.md.
 standbyCluster:
   # Changing it to true demotes the cluster, and changing it to false promotes it. Neither replaces a pod.

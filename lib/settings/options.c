@@ -227,8 +227,9 @@ static const struct option rows[] = {
     FILE_ROW("bootstrap.dcs", OPTION_TREE, bootstrap.dcs, .shape = OPTION_OBJECT,
              .help = "initial dynamic settings of a new cluster"),
     FILE_ROW("bootstrap.method", OPTION_TEXT, bootstrap.method, .fallback = "initdb",
-             .help = "how to initialize a new cluster: initdb, [restore](../backup/restore.md), "
-                     "or the name of a `bootstrap.<method>` section"),
+             .help =
+                 "how to initialize a new cluster: initdb, [restore](../backup/restore.md), "
+                 "[import](../install/import.md), or the name of a `bootstrap.<method>` section"),
     FILE_ROW("bootstrap.initdb", OPTION_TREE, bootstrap.initdb,
              .help = "initdb options: a list of strings and single-key mappings; default: "
                      "UTF8, the C.UTF-8 locale and data checksums"),

@@ -9,6 +9,9 @@ bootstrap:
   {{- else if $wal }}
   initdb_extra: {{ toYaml $wal | nindent 4 }}
   {{- end }}
+  {{- if include "pgvigil.import" . }}
+  {{- include "pgvigil.importBootstrap" . | nindent 2 }}
+  {{- end }}
   {{- if include "pgvigil.restore" . }}
   {{- include "pgvigil.restoreBootstrap" . | nindent 2 }}
   {{- else if include "pgvigil.hasBootstrapScript" . }}
@@ -99,7 +102,7 @@ spec:
   tolerations: {{ toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
-    {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" $from) | nindent 4 }}
+    {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" (or $from (include "pgvigil.import" .))) | nindent 4 }}
     {{- if $from }}
     {{- include "pgvigil.upgradeInit" (dict "root" . "old" $from "new" .Values.postgres.image "data" true) | trim | nindent 4 }}
     {{- end }}
@@ -127,7 +130,7 @@ spec:
         {{- if include "pgvigil.pooler" . }}
         - {name: PGVIGIL_POOLER_PASSWORD_FILE, value: /etc/pgvigil/pooler-password/password}
         {{- end }}
-        {{- if $from }}
+        {{- if or $from (include "pgvigil.import" .) }}
         - {name: PGVIGIL_UPGRADE_PROGRAM, value: /run/pgvigil/pgvigil-upgrade}
         {{- end }}
         {{- include "pgvigil.externalEnv" . | nindent 8 }}
@@ -146,6 +149,9 @@ spec:
         - {name: pgvigil-tuning, mountPath: /etc/pgvigil/tuning.yml, subPath: tuning.yml, readOnly: true}
         {{- end }}
         - {name: pgvigil-roles, mountPath: /etc/pgvigil/roles, readOnly: true}
+        {{- if include "pgvigil.import" . }}
+        {{- include "pgvigil.importMount" . | nindent 8 }}
+        {{- end }}
         - {name: data, mountPath: /var/lib/postgresql/data}
         - {name: etcd, mountPath: /var/lib/etcd}
         {{- if .Values.storage.wal.size }}
@@ -200,6 +206,9 @@ spec:
         {{- if include "pgvigil.usesPgbackrest" . }}
         {{- include "pgvigil.pgbackrestMount" . | nindent 8 }}
         {{- end }}
+        {{- if include "pgvigil.import" . }}
+        {{- include "pgvigil.importMount" . | nindent 8 }}
+        {{- end }}
         {{- if include "pgvigil.restore" . }}
         {{- include "pgvigil.restoreMounts" . | nindent 8 }}
         {{- end }}
@@ -252,6 +261,9 @@ spec:
       emptyDir: {sizeLimit: 16Mi}
     {{- end }}
     {{- include "pgvigil.tlsVolume" . | nindent 4 }}
+    {{- if include "pgvigil.import" . }}
+    {{- include "pgvigil.importVolume" . | nindent 4 }}
+    {{- end }}
     {{- if include "pgvigil.restore" . }}
     {{- include "pgvigil.restoreVolumes" . | nindent 4 }}
     {{- end }}

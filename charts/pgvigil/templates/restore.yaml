@@ -1,5 +1,6 @@
 {{- if include "pgvigil.enabled" . }}
 {{- include "pgvigil.refuseUnswitchedRestore" . }}
+{{- include "pgvigil.refuseImport" . }}
 {{- if include "pgvigil.restore" . }}
 {{- include "pgvigil.refuseRestore" . }}
 apiVersion: v1

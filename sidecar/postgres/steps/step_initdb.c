@@ -13,6 +13,7 @@
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/steps/step_import.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/step_restore.h"
@@ -137,7 +138,8 @@ static char *initial_hba_lines(const struct text_list *lines)
 
 static bool is_custom_method(const struct config_bootstrap *bootstrap)
 {
-    return bootstrap->method != NULL && strcmp(bootstrap->method, "initdb") != 0;
+    return bootstrap->method != NULL && strcmp(bootstrap->method, "initdb") != 0 &&
+           !import_is_bootstrap_method(bootstrap);
 }
 
 static bool runs_command(const struct config_bootstrap *bootstrap)
@@ -183,7 +185,9 @@ static void after_initdb(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_check_result(result, "initdb", &err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && import_is_bootstrap_method(&op->server->config->bootstrap))
+        import_into_new_cluster(op, finish_bootstrap);
+    else if (code == ERR_OK)
         finish_bootstrap(op);
     else if (result->exit_code == 1 && op->server->config->bootstrap.initdb != NULL)
         op_fail(op, code,

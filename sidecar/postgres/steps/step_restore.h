@@ -10,3 +10,7 @@ bool restore_is_bootstrap_method(const struct config_bootstrap *bootstrap);
 /* Fills <data>.new and calls `restored`, or fails the operation. `password_file` holds the
  * superuser's password, if there is one. */
 void restore_run(struct pg_op *op, const char *password_file, op_fn *restored);
+
+/* Reports the error at once (alarm operation-failed), but fails the step only after a pause. */
+void bootstrap_fail_after_backoff(struct pg_op *op, const char *headline, const char *cause,
+                                  size_t len);
