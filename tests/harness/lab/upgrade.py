@@ -56,7 +56,7 @@ def major(node: Node) -> int:
 def wait_whole(cluster: Cluster, version: int) -> None:
     """Every member runs this version, and has no other directories."""
     def is_whole(node: Node) -> bool:
-        return major(node) == version and not node.exec("find", DATA, "-maxdepth", "2", "-name", "*.upgrade")
+        return major(node) == version and not node.exec("sh", "-c", f"ls -d {WORK} {WAL}.upgrade 2>&-; true")
     wait_for(f"only version {version}", lambda: all(map(is_whole, cluster.data)), 180, 0.5)
 
 
