@@ -7,7 +7,7 @@ if [ -z "$PGPASSWORD" ]; then # Argo CD also runs the hook before an installatio
   exit
 fi
 # A NetworkPolicy can take a moment to admit a new pod.
-for _ in 1 2 3 4 5; do pg_isready -q && break || sleep 2; done
+for _ in 1 2 3 4 5; do if pg_isready -q; then break; else sleep 2; fi; done
 if ! version=$(psql -XAt -U postgres -d postgres -c 'SHOW server_version_num'); then
   if [ "${INSTALLED:-}" = "$WANTED" ]; then # this helm upgrade may be the repair
     echo "The primary is not available, but the release already has these upgrade values."

@@ -13,10 +13,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
+var timeout = time.Hour
+
 func write(ctx context.Context, pool *pgxpool.Pool, pause time.Duration) {
 	for {
 		id := fmt.Sprint(rand.Uint64())
-		ctx, cancel := context.WithTimeout(ctx, 7*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		err := pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 			_, err := tx.Exec(ctx, "insert into driven values ($1)", id)
 			return err
@@ -34,6 +36,7 @@ func write(ctx context.Context, pool *pgxpool.Pool, pause time.Duration) {
 func main() {
 	ctx, settings := context.Background(), ""
 	if os.Getenv("RECYCLE") != "" {
+		timeout = 7 * time.Second
 		settings = "pool_max_conn_lifetime=30s pool_max_conn_idle_time=3s pool_health_check_period=1s connect_timeout=7"
 	}
 	pool, err := pgxpool.New(ctx, settings)
