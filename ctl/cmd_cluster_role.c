@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster/operation_json.h"
 #include "cluster/rest.h"
+#include "ctl/alarms.h"
 #include "ctl/ctl.h"
 #include "ctl/operation.h"
 #include "settings/standby_cluster.h"
@@ -43,15 +44,36 @@ static bool find_promotion(struct ctl *ctl, const char *api_url, struct operatio
     return false;
 }
 
-static bool is_in_recovery(struct ctl *ctl, const char *api_url)
+/* Prints what blocks a leader that keeps no record, unless it is `shown` already. */
+static bool is_in_recovery(struct ctl *ctl, const char *api_url, struct text *shown)
 {
     auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
-    return status != NULL && strcmp(json_string_or_empty(status, "role"), "primary") != 0;
+    bool recovers = status != NULL && !text_equal(json_string_at(status, "role"), "primary");
+    const char *why = ctl_alarm_message(status, "promotion-blocked");
+    if (recovers && why != NULL && strcmp(why, text_str(shown)) != 0) {
+        text_clear(shown);
+        text_add(shown, why);
+        puts(why);
+        (void)fflush(stdout);
+    }
+    return recovers;
+}
+
+/* A new leader may have completed the promotion without a record. */
+static bool has_primary(struct ctl *ctl)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || cluster.leader == NULL)
+        return false;
+    auto_json json_t *status =
+        ctl_get_json(ctl, ctl_member_url(ctl_cluster_leader(&cluster)), NULL, ASK_MS);
+    return text_equal(json_string_at(status, "role"), "primary");
 }
 
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
+    auto_text struct text shown = text_new(LIMIT_LOG_LINE);
     for (; mono_before(clock_mono(), until); loop_run_for(ctl->loop, POLL_MS)) {
         auto_cluster struct ctl_cluster cluster = { 0 };
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || cluster.leader == NULL)
@@ -61,9 +83,9 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
         bool promotes = json_is_null(change->section);
         struct operation operation;
         if (promotes && find_promotion(ctl, wait.api_url, &operation) &&
-            !ctl_operation_wait(ctl, &wait, &operation))
+            !ctl_operation_wait(ctl, &wait, &operation) && !has_primary(ctl))
             return ctl_fail("the promotion is not complete: %s", operation.reason);
-        if (!(promotes && is_in_recovery(ctl, wait.api_url)) &&
+        if (!(promotes && is_in_recovery(ctl, wait.api_url, &shown)) &&
             leader_has_new_role(&cluster, change) &&
             ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];

@@ -83,12 +83,14 @@ static bool await_operation(struct ctl *ctl, const json_t *member, const struct 
                                    .to_stdout = operation->kind == OPERATION_REINIT };
     if (ctl_operation_wait(ctl, &wait, operation))
         return true;
-    fprintf(stderr, "Failed: %s for member %s%s %s\n", job->verb,
-            json_string_or_empty(member, "name"),
-            operation->outcome == OPERATION_CANCELED  ? " was canceled because"
-            : operation->outcome == OPERATION_EXPIRED ? " timed out:"
-                                                      : ":",
-            operation->reason);
+    const char *name = json_string_or_empty(member, "name");
+    if (operation->kind == OPERATION_RESTART) /* as patronictl prints it */
+        fprintf(stderr, "Failed: restart for member %s, status code=503, (%s)\n", name,
+                operation->reason);
+    else
+        fprintf(stderr, "Failed: %s for member %s%s %s\n", job->verb, name,
+                operation->outcome == OPERATION_CANCELED ? " was canceled because" : ":",
+                operation->reason);
     return false;
 }
 
@@ -123,6 +125,18 @@ static json_t *restart_body(const struct ctl_args *args, const char *schedule)
     return body;
 }
 
+/* A member before 0.5.0 gives the reason only in an alarm. */
+static void print_start_alarm(struct ctl *ctl, const json_t *member)
+{
+    loop_run_for(ctl->loop, 1000); /* alarms follow the server's state */
+    auto_json json_t *status = fetch_status(ctl, member);
+    const char *message = ctl_alarm_message(status, "start-failed");
+    if (message == NULL)
+        message = ctl_alarm_message(status, "config-rejected");
+    if (message != NULL)
+        fprintf(stderr, "  %s\n", message);
+}
+
 static int restart_members(struct ctl *ctl, const json_t *members, const struct job *job)
 {
     int status = CTL_OK;
@@ -136,6 +150,8 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
             ctl_operation_from_answer(&answer, &operation) && operation.scheduled_at.ms == 0;
         bool good = (!begun || await_operation(ctl, member, job, &operation)) &&
                     print_outcome(member, job, &answer);
+        if (text_starts_with(answer.body, "restart failed"))
+            print_start_alarm(ctl, member);
         if (!good && !excluded)
             return skip_remaining_members(members, i, job);
         status = good ? status : CTL_FAILED;

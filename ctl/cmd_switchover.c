@@ -148,9 +148,10 @@ static int await_outcome(struct ctl *ctl, const struct ctl_cluster *cluster,
     }
     /* As in Patroni, it is no error if a member other than the candidate has taken over. */
     if (!ctl_operation_wait(ctl, &wait, operation) && operation->new_leader[0] == '\0')
-        return ctl_fail("%s %s: %s", request->failover ? "Failover" : "Switchover",
-                        operation->outcome == OPERATION_PENDING ? "status unknown" : "failed",
-                        operation->reason);
+        return ctl_fail(
+            "%s failed, details: %d, %s%s", request->failover ? "Failover" : "Switchover",
+            operation->revision == 0 ? 412 : 503,
+            operation->outcome == OPERATION_PENDING ? "status unknown: " : "", operation->reason);
     puts(operation->reason);
     return CTL_OK;
 }

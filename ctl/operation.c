@@ -110,7 +110,7 @@ static const char *reason_to_give_up(struct progress *progress, const struct ctl
     progress->failures = operation->failures;
     mono_track_since(&progress->failing_since, operation->failures > 0, now);
     if (mono_true_for(progress->silent_since, now, SILENT_MS))
-        return "the REST API does not answer";
+        return "the REST API does not answer, or cannot reach etcd";
     if (failed_again && operation->failures >= FAILURES_MIN &&
         mono_true_for(progress->failing_since, now, FAILING_MS))
         return "its attempts keep failing";

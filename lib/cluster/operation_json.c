@@ -15,7 +15,9 @@ static void set_text(json_t *json, const char *key, const char *text)
 
 static void set_time(json_t *json, const char *key, struct wall at)
 {
+    const int64_t last_ms = INT64_C(253402300799000); /* the year 10000 could not be parsed */
     char text[CLOCK_ISO_MAX];
+    at.ms = at.ms < last_ms ? at.ms : last_ms;
     json_object_set_new(json, key, at.ms != 0 ? json_string(clock_iso(at, text)) : json_null());
 }
 

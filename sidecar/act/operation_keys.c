@@ -105,8 +105,8 @@ static void write_entry_if_newer(struct operation_keys *keys, const struct journ
     struct cluster_key key = { .name = text_str(&name) };
     struct operation stored;
     bool pending = own->outcome == OPERATION_PENDING, newer;
-    if (cluster_get(keys->cluster, text_str(&name), &key) && parse_key(&key, &stored))
-        newer = stored.outcome == OPERATION_PENDING &&
+    if (cluster_get(keys->cluster, text_str(&name), &key))
+        newer = parse_key(&key, &stored) && stored.outcome == OPERATION_PENDING &&
                 (!pending || (entry->acting && own->updated_at.ms != stored.updated_at.ms));
     else /* unless it was deleted for its age */
         newer = pending || oldest->n < OPERATIONS_KEPT || own->updated_at.ms > oldest->at.ms;
@@ -169,6 +169,17 @@ static void insert_by_time(json_t *list, const struct operation *record)
     json_array_insert_new(list, at, json);
 }
 
+/* Changes only the listing, because the member may return with the outcome. */
+static void note_absent_target(struct operation *record, struct wall now)
+{
+    int64_t until_ms =
+        record->expires_at.ms != 0 ? record->expires_at.ms : record->updated_at.ms + CONSENT_MS;
+    if (now.ms > until_ms)
+        record->outcome = OPERATION_LOST;
+    (void)text_copy(record->reason, sizeof(record->reason),
+                    "the member is not registered in etcd; this is its last known phase");
+}
+
 json_t *operation_keys_list(const struct operation_keys *keys)
 {
     const struct journal *journal = &keys->machine->journal;
@@ -178,8 +189,7 @@ json_t *operation_keys_list(const struct operation_keys *keys)
         insert_by_time(list, &journal->entries[i].record);
     for (struct cluster_key key = { .name = "" }; next_record(keys, &key, &record);) {
         if (record.outcome == OPERATION_PENDING && target_is_absent(keys->machine->view, &record))
-            (void)text_copy(record.reason, sizeof(record.reason),
-                            "the member is not registered in etcd; this is its last known phase");
+            note_absent_target(&record, journal->wall);
         if (journal_find(journal, record.id) == NULL)
             insert_by_time(list, &record);
     }

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/api/routes.h"
+#include "sidecar/core/operations/reinit.h"
 #include "json/json.h"
 
 enum { POLL_MS = 20, SAVE_MS = 2000 };
@@ -160,8 +161,16 @@ static void run_reinitialize(void *arg, const struct api_control_request *reques
                              struct api_pending *pending)
 {
     struct control_local *local = arg;
-    if (local->spec.machine->view->requests.reinit && !request->force) {
+    const struct machine *machine = local->spec.machine;
+    if (machine->view->requests.reinit && !request->force) {
         api_pending_reply(pending, 503, "reinitialize already in progress");
+        return;
+    }
+    if (request->from_leader &&
+        reinit_source_is_chosen(machine->view, run_current_action(&machine->run))) {
+        api_pending_reply(
+            pending, 503,
+            "a copy is in progress, possibly from another source; repeat the request when it has ended");
         return;
     }
     submit(local, (struct machine_event){ MACHINE_REINIT, .reinit = { request->from_leader } },

@@ -13,6 +13,17 @@ json_t *api_list_operations(const struct api_state *state)
                                           : json_array();
 }
 
+/* 503 makes the client ask a member that can see the outcome. */
+static struct reply reply_record(const struct api_state *state, json_t *json)
+{
+    struct operation record;
+    if (state->view != NULL && !state->view->dcs.reachable &&
+        operation_from_json(json, &record, NULL) == ERR_OK && record.outcome == OPERATION_PENDING &&
+        !operation_is_local(&record))
+        return reply_text(503, "this member cannot follow the operation without etcd; ask another");
+    return reply_json(200, json);
+}
+
 struct reply api_get_operations(const struct api_state *state, const struct request *request)
 {
     const char *id = request->path + strlen(REST_OPERATIONS);
@@ -24,7 +35,7 @@ struct reply api_get_operations(const struct api_state *state, const struct requ
         return reply_text(400, "invalid operation ID");
     for (size_t i = 0; i < json_array_size(list); i++)
         if (text_equal(json_string_at(json_array_get(list, i), "id"), id))
-            return reply_json(200, json_array_get(list, i));
+            return reply_record(state, json_array_get(list, i));
     if (state->view == NULL || !state->view->dcs.loaded)
         return reply_text(503, "this member has no such operation, and has not read etcd yet");
     auto_json json_t *lost =

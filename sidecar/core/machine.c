@@ -372,6 +372,7 @@ static void accept_request(struct machine *machine, const struct machine_event *
     } else if (event->kind == MACHINE_REINIT) {
         reinit_request(view, event->reinit.from_leader);
         entry = operations_consent(journal, view, OPERATION_REINIT);
+        journal_edit(journal, entry)->from_leader = event->reinit.from_leader;
     } else {
         view->requests.accept_loss = true;
         entry = operations_consent(journal, view, OPERATION_ACCEPT_LOSS);

@@ -27,11 +27,12 @@ static json_t *entry_to_json(const struct journal_entry *entry)
 {
     const struct restart_options *restart = &entry->restart;
     return json_pack(
-        "{s:o,s:b,s:b,s:" RESTART_FORMAT "}", "record", operation_to_json(&entry->record),
+        "{s:o,s:b,s:b,s:b,s:" RESTART_FORMAT "}", "record", operation_to_json(&entry->record),
         "scheduled", entry->stage == ENTRY_SCHEDULED, "copied", entry->stage == ENTRY_COPIED,
-        "restart", "timeout_ms", (json_int_t)restart->timeout_ms, "schedule", restart->schedule,
-        "role", restart->role, "below_version", restart->below_version, "if_pending",
-        restart->if_pending, "postmaster_start_us", (json_int_t)restart->postmaster_start_us);
+        "from_leader", entry->from_leader, "restart", "timeout_ms", (json_int_t)restart->timeout_ms,
+        "schedule", restart->schedule, "role", restart->role, "below_version",
+        restart->below_version, "if_pending", restart->if_pending, "postmaster_start_us",
+        (json_int_t)restart->postmaster_start_us);
 }
 
 static bool entry_from_json(json_t *json, struct journal_entry *entry)
@@ -48,6 +49,7 @@ static bool entry_from_json(json_t *json, struct journal_entry *entry)
     entry->stage = json_true_at(json, "scheduled") ? ENTRY_SCHEDULED
                    : json_true_at(json, "copied")  ? ENTRY_COPIED
                                                    : ENTRY_REQUESTED;
+    entry->from_leader = json_true_at(json, "from_leader");
     *restart = (struct restart_options){ .timeout_ms = timeout_ms,
                                          .if_pending = if_pending != 0,
                                          .postmaster_start_us = start_us };

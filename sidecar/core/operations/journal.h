@@ -36,6 +36,7 @@ struct journal_entry {
     struct operation record;
     enum entry_stage stage;
     bool inherited;       /* a local operation that an earlier process accepted */
+    bool from_leader;     /* reinit: only a copy of the leader fulfills it */
     bool acting;          /* this member carries it out now, and so publishes its progress */
     struct mono deadline; /* record.expires_at, unaffected by changes of the wall clock; 0: none */
     struct mono since;    /* the start of ENTRY_CHECKING, or of signs of failure */

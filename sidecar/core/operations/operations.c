@@ -29,6 +29,7 @@ void operations_inherit(struct journal *journal, const struct journal_entry *sav
     if (saved->stage == ENTRY_SCHEDULED || saved->stage == ENTRY_COPIED)
         entry->stage = saved->stage;
     entry->restart = saved->restart;
+    entry->from_leader = saved->from_leader;
     entry->inherited = entry->acting = true;
 }
 

@@ -77,6 +77,11 @@ static bool makes_copy(enum action action)
     return action == ACT_RECLONE || action == ACT_CLONE || action == ACT_BOOTSTRAP;
 }
 
+bool reinit_source_is_chosen(const struct view *view, enum action running)
+{
+    return makes_copy(running) && !(view->requests.reinit && view->requests.from_leader);
+}
+
 /* A running plan passes the gate before it removes anything. */
 void reinit_update(struct view *view, enum action running, struct effects *effects)
 {
@@ -129,15 +134,17 @@ static void await_start(const struct operation_cycle *cycle, struct journal_entr
     bool stays_down = view->pg.state == PG_DOWN && view->pg.dir != DATA_DIR_UNKNOWN &&
                       view->dcs.reachable && view->guard.connected && !cycle->run->running &&
                       cycle->decision->action == ACT_WAIT;
-    mono_track_since(&entry->since, stays_down, view->now);
+    const char *unusable = server_alarm_or(cycle->server, ALARM_REINIT_REQUIRED, NULL);
+    mono_track_since(&entry->since, stays_down || unusable != NULL, view->now);
     if (view->pg.state == PG_UP || view_standby_is_closed(view))
         journal_end(cycle->journal, entry, OPERATION_SUCCEEDED, "PostgreSQL runs on the new copy");
     else if (entry->failed_starts >= FAILED_STARTS_MAX ||
              mono_true_for(entry->since, view->now, 2 * view->policy.ttl_ms))
         journal_end(cycle->journal, entry, OPERATION_FAILED, "the new copy does not start: %s",
-                    server_alarm_or(cycle->server, ALARM_START_FAILED, cycle->decision->reason));
+                    server_alarm_or(cycle->server, ALARM_START_FAILED,
+                                    unusable != NULL ? unusable : cycle->decision->reason));
     else
-        journal_set_phase(cycle->journal, entry, "starting", "");
+        journal_set_phase(cycle->journal, entry, "starting", cycle->decision->reason);
 }
 
 /* Without the request, only an empty data directory is cloned, and not in a pause. */
@@ -157,7 +164,11 @@ static void await_copy(const struct operation_cycle *cycle, struct journal_entry
             : cycle->decision->reason;
     if (view->pg.dir == DATA_DIR_EMPTY) /* nothing is left to lose */
         journal_expire_in(journal, entry, 0);
-    if (makes_copy(run_current_action(cycle->run))) {
+    if (entry->inherited && entry->from_leader) {
+        journal_end(
+            journal, entry, OPERATION_LOST,
+            "the sidecar restarted before the leader was copied, and an empty data directory is filled from any configured source; repeat the request");
+    } else if (makes_copy(run_current_action(cycle->run))) {
         journal_set_phase(journal, entry, step_name(run_current_step(cycle->run)->kind),
                           cycle->server->progress != NULL ? cycle->server->progress : "");
     } else if (ended_with_sidecar(view)) {

@@ -7,6 +7,8 @@
 
 /* Returns why the request is refused, or NULL. `from_remote`: no other member leads. */
 const char *reinit_objection(const struct view *view, bool from_remote, bool basebackup);
+/* Whether a copy is in progress that may have another source than the leader. */
+bool reinit_source_is_chosen(const struct view *view, enum action running);
 void reinit_request(struct view *view, bool from_leader);
 /* Call in every cycle. `running` is the action of the running plan. */
 void reinit_update(struct view *view, enum action running, struct effects *effects);

@@ -170,13 +170,16 @@ static void judge_server(const struct operation_cycle *cycle, struct journal_ent
         up && (entry->restart.postmaster_start_us != 0 ? is_other_postmaster(cycle, entry)
                                                        : entry->stage == ENTRY_BEGUN);
     const char *rejected = server_alarm_or(server, ALARM_CONFIG_REJECTED, NULL);
-    mono_track_since(&entry->since, entry->since.ms != 0 || up || has_failed(server->state),
+    bool abandoned = entry->inherited && cycle->view->policy.pause &&
+                     cycle->view->pg.state == PG_DOWN && cycle->view->guard.connected;
+    mono_track_since(&entry->since,
+                     entry->since.ms != 0 || up || abandoned || has_failed(server->state),
                      journal->now);
     if (restarted && rejected == NULL)
         journal_end(journal, entry, OPERATION_SUCCEEDED, "restarted successfully");
     else if (!mono_true_for(entry->since, journal->now, ALARM_MS))
         return;
-    else if (up && !restarted && entry->inherited)
+    else if (abandoned || (up && !restarted && entry->inherited))
         journal_end(journal, entry, OPERATION_LOST,
                     "the sidecar restarted before PostgreSQL did; repeat the request");
     else if (rejected != NULL && !has_failed(server->state))

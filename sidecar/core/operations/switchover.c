@@ -132,6 +132,24 @@ static void await_handover(const struct operation_cycle *cycle, struct journal_e
     }
 }
 
+/* The delay lets a takeover that is under way end the request. */
+static void await_leader(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    const struct view *view = cycle->view;
+    const struct failover_request *request = &view->dcs.failover;
+    const struct journal_entry *current =
+        journal_at_revision(cycle->journal, request->mod_revision);
+    bool over = !request->exists || (current != NULL && current != entry);
+    entry->stage = ENTRY_BEGUN;
+    mono_track_since(&entry->since, over && !view->dcs.leader_exists && view->dcs.reachable,
+                     view->now);
+    if (mono_true_for(entry->since, view->now, 2 * view->policy.ttl_ms))
+        journal_end(cycle->journal, entry, OPERATION_CANCELED,
+                    "the request was deleted or replaced, and there is no leader");
+    else
+        report_progress(cycle, entry, view->dcs.leader_exists ? "promoting" : "leader race");
+}
+
 void switchover_advance(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     const struct dcs_view *dcs = &cycle->view->dcs;
@@ -148,8 +166,6 @@ void switchover_advance(const struct operation_cycle *cycle, struct journal_entr
     } else if (dcs->leader_exists && leader_has_taken_over(cycle)) {
         end_with_new_leader(cycle, entry);
     } else {
-        entry->stage = ENTRY_BEGUN;
-        entry->since.ms = 0;
-        report_progress(cycle, entry, dcs->leader_exists ? "promoting" : "leader race");
+        await_leader(cycle, entry);
     }
 }

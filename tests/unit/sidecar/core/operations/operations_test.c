@@ -4,6 +4,7 @@
 
 #include "cluster/operation_json.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/operations/reinit.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 #include "json/json.h"
@@ -239,6 +240,65 @@ START_TEST(a_record_is_read_back_or_rejected)
 }
 END_TEST
 
+START_TEST(a_new_sidecar_does_not_promise_a_copy_of_the_leader)
+{
+    SEND(MACHINE_REINIT, .reinit = { .from_leader = _i == 1 });
+    ck_assert(reinit_source_is_chosen(&view, ACT_RECLONE) == (_i == 0));
+    restart_sidecar();
+    view_of_stopped(&view);
+    view.pg.dir = DATA_DIR_EMPTY;
+    ck_assert_int_eq(after(1), _i == 1 ? OPERATION_LOST : OPERATION_PENDING);
+}
+END_TEST
+
+START_TEST(a_copy_that_lacks_wal_fails_the_reinit)
+{
+    static struct alarms alarms;
+    SEND(.kind = MACHINE_REINIT);
+    run_step(ACT_RECLONE, STEP_BASE_BACKUP, ERR_OK);
+    view.pg.state = PG_STARTING;
+    alarm_raise(&alarms, ALARM_REINIT_REQUIRED, "WAL is missing");
+    server.alarms = &alarms;
+    ck_assert_int_eq(after(1), OPERATION_PENDING);
+    ck_assert_int_eq(after(3 * VIEW_TTL_MS), OPERATION_FAILED);
+}
+END_TEST
+
+START_TEST(an_interrupted_restart_ends_in_a_pause)
+{
+    SEND(.kind = MACHINE_RESTART);
+    restart_sidecar();
+    view_of_stopped(&view);
+    view.policy.pause = _i == 1;
+    after(1);
+    ck_assert_int_eq(after(2000), _i == 1 ? OPERATION_LOST : OPERATION_PENDING);
+}
+END_TEST
+
+/* The request stays (0), is deleted (1) or replaced (2), or the old leader names a successor (3). */
+START_TEST(a_withdrawn_failover_ends_without_a_leader)
+{
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "b");
+    after(1);
+    view.dcs.failover.exists = _i != 1;
+    view.dcs.failover.mod_revision += _i >= 2;
+    view.dcs.holder.mod_revision = _i == 3 ? view.dcs.failover.mod_revision : 0;
+    ck_assert_int_eq(after(1), OPERATION_PENDING);
+    ck_assert_int_eq(after(3 * VIEW_TTL_MS),
+                     _i == 1 || _i == 2 ? OPERATION_CANCELED : OPERATION_PENDING);
+}
+END_TEST
+
+START_TEST(the_last_possible_schedule_is_read_back)
+{
+    struct operation read;
+    SEND(MACHINE_RESTART, .restart = { .schedule = "9999-12-31T23:59:59+00:00" });
+    auto_json json_t *json = operation_to_json(&RECORD);
+    ck_assert_int_eq(operation_from_json(json, &read, NULL), ERR_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/operations");
@@ -258,6 +318,11 @@ int main(void)
     tcase_add_test(tests, an_own_operation_that_only_etcd_knows_is_lost);
     tcase_add_test(tests, a_full_journal_keeps_a_schedule);
     tcase_add_loop_test(tests, a_record_is_read_back_or_rejected, 0, 4);
+    tcase_add_loop_test(tests, a_new_sidecar_does_not_promise_a_copy_of_the_leader, 0, 2);
+    tcase_add_test(tests, a_copy_that_lacks_wal_fails_the_reinit);
+    tcase_add_loop_test(tests, an_interrupted_restart_ends_in_a_pause, 0, 2);
+    tcase_add_loop_test(tests, a_withdrawn_failover_ends_without_a_leader, 0, 4);
+    tcase_add_test(tests, the_last_possible_schedule_is_read_back);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
