@@ -1,5 +1,7 @@
 #include "controller/core/major_upgrade.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "controller/core/labels.h"
@@ -41,6 +43,28 @@ static bool is_rolled_back(const struct rollout_view *view)
             return true;
     }
     return false;
+}
+
+/* Returns true if new pods would have only the new version, although the data is still old. */
+static bool lacks_old_programs(const struct rollout_view *view)
+{
+    for (size_t i = 0; view->upgrade.attempt == 0 && i < view->pods->n; i++) {
+        const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
+        if (pod->from < pod->to && pod->from == data_major(view) &&
+            strcmp(pod->new_image, view->image) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A rollback can bring back an attempt before the recorded one. */
+static bool was_attempted(const struct rollout_view *view, int major)
+{
+    char prefix[LIMIT_NAME];
+    size_t length = (size_t)snprintf(prefix, sizeof(prefix), MAJOR_UPGRADE_ID, major);
+    const char *id = view->cluster->upgrade.id;
+    return strncmp(id, prefix, length) == 0 &&
+           strtol(id + length, NULL, 10) >= view->upgrade.attempt;
 }
 
 static bool recreates_data_pod(const struct rollout_decision *step)
@@ -87,11 +111,18 @@ static struct rollout_decision request_if_due(const struct rollout_view *view,
         return wait_for(NULL, "waiting for the pods to report their versions of PostgreSQL");
     if (data_major(view) >= versions->to)
         return done;
-    if (strcmp(view->cluster->upgrade.id, view->upgrade.id) == 0)
+    if (was_attempted(view, versions->to))
         return wait_for(
             "UpgradeFailed",
             "the major upgrade was undone, and the old version serves. Remove the cause and "
-            "run helm upgrade again (Argo CD, Flux: raise upgrade.attempt), or roll back");
+            "raise upgrade.attempt, or roll back to the last revision without upgrade.from");
+    /* A drain that the rollout has delayed goes first. */
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    if (primary == NULL || primary->cordoned ||
+        !mono_true_for(view->healthy_since, view->now, ROLLOUT_HEALTHY_MS))
+        return wait_for(
+            NULL,
+            "the major upgrade needs pods that have been ready for 10 s, and a primary whose node is not cordoned");
     if (mono_before(view->now, view->upgrade.retry_at))
         return wait_for(NULL, view->upgrade.obstacle);
     return (struct rollout_decision){ .action = ROLLOUT_UPGRADE,
@@ -111,6 +142,11 @@ struct rollout_decision major_upgrade_review(const struct rollout_view *view,
     if ((upgrade_is_active(&view->cluster->upgrade) && step.action == ROLLOUT_DONE) ||
         (major_upgrade_is_running(view) && (idle || disturbs_upgrade(view, &step))))
         return wait_for(NULL, "a major upgrade is in progress");
-    return step.action == ROLLOUT_DONE && view->upgrade.id[0] != '\0' ? request_if_due(view, step)
-                                                                      : step;
+    if (lacks_old_programs(view) && (idle || recreates_data_pod(&step)))
+        return wait_for(
+            "UpgradeIncomplete",
+            "the data has not been upgraded, so postgres.image cannot read it without upgrade.from. "
+            "The running pods are kept. Restore upgrade.from, or the old image");
+    return step.action == ROLLOUT_DONE && view->upgrade.attempt > 0 ? request_if_due(view, step)
+                                                                    : step;
 }

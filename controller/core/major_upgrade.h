@@ -4,6 +4,8 @@
  * way. No I/O. */
 #include "controller/core/rollout.h"
 
+#define MAJOR_UPGRADE_ID "chart-%d-" /* the version; the attempt follows */
+
 /* Returns true while the member that began an upgrade leads and has not finished it. */
 bool major_upgrade_is_running(const struct rollout_view *view);
 /* Returns the versions that the pods of the newest revision have, or NULL. */

@@ -80,7 +80,7 @@ struct rollout_view {
     char image[LIMIT_IMAGE];          /* PostgreSQL's, in the StatefulSet */
     int leader_major;                 /* the version that the leader runs; 0 if unknown */
     struct upgrade_request {          /* see core/major_upgrade.h */
-        char id[LIMIT_NAME];          /* "": the values ask for none */
+        int attempt;                  /* rises with each revision; 0: the values ask for none */
         char obstacle[LIMIT_PENDING]; /* the leader's last answer */
         struct mono retry_at;
     } upgrade;

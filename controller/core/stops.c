@@ -110,7 +110,9 @@ static const char *wait_reason(const struct rollout_view *view, const struct nam
     if (!pod->has_running_container || pod->node_unreachable || is_shutdown(view) ||
         pod->deadline_ms - view->wall.ms <= reserve_ms)
         return NULL;
-    if (major_upgrade_is_running(view) && upgrade_is_pending(&view->cluster->upgrade))
+    /* A leader that is held would stop PostgreSQL for the upgrade instead of handing over. */
+    if (turn_of(view, pod) != TURN_LEADER && major_upgrade_is_running(view) &&
+        upgrade_is_pending(&view->cluster->upgrade))
         return "a major upgrade is in progress";
     if (mono_true_for(view->no_primary_since, view->now, STOPS_NO_PRIMARY_MS))
         return NULL;

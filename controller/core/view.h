@@ -55,7 +55,7 @@ struct pod {
     } fault;
     struct pod_upgrade { /* of a pod with the value upgrade.from */
         int from, to;    /* the major versions that it has; 0 until it has reported them */
-        char old_image[LIMIT_IMAGE];
+        char old_image[LIMIT_IMAGE], new_image[LIMIT_IMAGE];
     } upgrade;
     bool ready;
     bool was_ready;             /* it is ready, or has been */

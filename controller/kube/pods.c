@@ -97,11 +97,22 @@ static void read_containers(const json_t *containers, struct pod *pod)
     }
 }
 
+const char *pod_postgres_image(const json_t *object)
+{
+    size_t at;
+    const json_t *container;
+    json_array_foreach (json_at_path(object, "spec.containers"), at, container)
+        if (text_equal(json_string_at(container, "name"), "postgres"))
+            return json_string_or_empty(container, "image");
+    return "";
+}
+
 /* An init container ends with the message "17 18" (the chart's files/upgrade.sh). */
 static void read_upgrade(const json_t *object, struct pod_upgrade *upgrade)
 {
     (void)text_copy(upgrade->old_image, sizeof(upgrade->old_image),
                     json_text_at_path(object, "metadata.annotations.pgvigil/upgrade-from"));
+    (void)text_copy(upgrade->new_image, sizeof(upgrade->new_image), pod_postgres_image(object));
     size_t at;
     const json_t *container;
     json_array_foreach (json_at_path(object, "status.initContainerStatuses"), at, container) {

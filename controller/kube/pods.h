@@ -33,3 +33,6 @@ struct pod *pod_table_find(struct pod_table *table, const char *name, const char
  * whatever their resource version, because the API server's etcd may have been restored. */
 void pod_table_begin_relist(struct pod_table *table);
 bool pod_table_end_relist(struct pod_table *table);
+
+/* Returns the image of the container postgres in a pod or a pod template, or "". */
+const char *pod_postgres_image(const json_t *object);

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "controller/kube/pods.h"
 #include "controller/kube/watch.h"
 
 #define ANNOTATIONS "metadata.annotations."
@@ -129,17 +130,11 @@ json_t *workloads_upgrade_request(const struct workloads *workloads)
 static void read_upgrade(const struct workloads *workloads, struct rollout_view *view)
 {
     auto_json json_t *request = workloads_upgrade_request(workloads);
-    if (!text_equal(view->upgrade.id, json_string_or_empty(request, "id")))
-        view->upgrade.retry_at = (struct mono){ 0 };
-    (void)text_copy(view->upgrade.id, sizeof(view->upgrade.id),
-                    json_string_or_empty(request, "id"));
-    size_t at;
-    const json_t *container;
-    json_array_foreach (json_at_path(workloads->data.object, "spec.template.spec.containers"), at,
-                        container)
-        if (text_equal(json_string_at(container, "name"), "postgres"))
-            (void)text_copy(view->image, sizeof(view->image),
-                            json_string_or_empty(container, "image"));
+    int attempt = (int)json_int_at(request, "attempt");
+    if (view->upgrade.attempt != attempt)
+        view->upgrade = (struct upgrade_request){ .attempt = attempt };
+    (void)text_copy(view->image, sizeof(view->image),
+                    pod_postgres_image(json_at_path(workloads->data.object, "spec.template")));
 }
 
 void workloads_fill_view(const struct workloads *workloads, struct rollout_view *view)

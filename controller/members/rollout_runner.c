@@ -232,6 +232,8 @@ static void on_upgrade_response(void *arg, const struct http_result *result)
     struct upgrade_request *upgrade = &runner->view.upgrade;
     struct err err;
     enum err_code code = rest_response_to_err_code(result, &err);
+    if (code != ERR_OK && result->code == ERR_OK && upgrade->obstacle[0] != '\0')
+        code = ERR_REFUSED; /* "not yet", and not for the first time */
     if (code != ERR_OK) {
         (void)text_copy(upgrade->obstacle, sizeof(upgrade->obstacle),
                         result->code == ERR_OK && result->body_len > 0 ? result->body : err.text);
@@ -251,6 +253,9 @@ static void request_upgrade(struct rollout_runner *runner)
     int major = major_upgrade_versions(&runner->view)->to;
     auto_json json_t *body = workloads_upgrade_request(runner->workloads);
     json_object_set_new(body, "to", json_integer(major));
+    json_object_set_new(body, "id",
+                        json_sprintf(MAJOR_UPGRADE_ID "%d", major, runner->view.upgrade.attempt));
+    json_object_del(body, "attempt");
     log_with(LOG_LEVEL_INFO, begin_action(runner, "upgrade request"),
              "fleet: requesting the upgrade to PostgreSQL %d", major);
     const struct rest_request request = { .api_url = leader_url(runner->view.cluster),

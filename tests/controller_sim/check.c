@@ -60,7 +60,7 @@ void check_switchover(struct world *world, int slot)
 
 void check_upgrade_request(struct world *world, int id)
 {
-    require(world, id != world->keys.upgrade.id && world->upgraded_at == 0, "UPGRADE",
+    require(world, id > world->keys.upgrade.id && world->upgraded_at == 0, "UPGRADE",
             "repeated an upgrade");
 }
 
@@ -75,15 +75,17 @@ void check_completion(struct world *world)
 void check_pod_deletion(struct world *world, int slot)
 {
     const struct sim_pod *pod = &world->api.pods[slot];
-    require(world, !is_before_commit(world) || slot >= DATA_SLOTS, "UPGRADE",
-            "deleted a pod during the upgrade");
-    bool rolled_back =
-        world->upgraded_at != 0 && world->api.workloads.data.programs == OLD_PROGRAMS &&
-        world->now > world->applied_at + NOTICE_MS && !has_hung(world, WATCH_WORKLOADS);
     require(world,
-            !rolled_back || slot >= DATA_SLOTS || !pod->ready ||
-                pod->template.programs != BOTH_PROGRAMS,
-            "UPGRADE", "replaced an upgraded member with the old image");
+            !is_before_commit(world) ||
+                (slot >= DATA_SLOTS && (!pod->ready || has_hung(world, WATCH_PODS))),
+            "UPGRADE", "deleted a pod during the upgrade");
+    enum programs next = world->api.workloads.data.programs;
+    bool unfit = (world->upgraded_at != 0 ? next == OLD_PROGRAMS
+                                          : next == NEW_PROGRAMS && has_served_for_long(world)) &&
+                 world->now > world->applied_at + NOTICE_MS && !has_hung(world, WATCH_WORKLOADS);
+    require(world,
+            !unfit || slot >= DATA_SLOTS || !pod->ready || pod->template.programs != BOTH_PROGRAMS,
+            "UPGRADE", "gave a working member an image that cannot read its data");
     require(world, !is_needed_for_quorum(world, slot), "QUORUM",
             "deleted a pod whose vote is needed");
     require(world, slot != world->keys.leader || !has_served_for_long(world), "PRIMARY",
@@ -126,6 +128,7 @@ void check_member_removal(struct world *world, int slot)
             slot >= world->api.workloads.replicas || world->now < world->scaled_at + NOTICE_MS ||
                 has_hung(world, WATCH_WORKLOADS),
             "MEMBER", "removed a member that is wanted");
+    require(world, !is_before_commit(world), "UPGRADE", "removed a member during the upgrade");
 }
 
 static const char *unfinished_member(const struct world *world, int slot)

@@ -168,7 +168,7 @@ void faults_repair(struct world *world)
         set->data.programs = BOTH_PROGRAMS;
     }
     bool failed =
-        world->keys.upgrade.phase == UPGRADE_FAILED && world->keys.upgrade.id == set->data.revision;
+        world->keys.upgrade.phase == UPGRADE_FAILED && world->keys.upgrade.id >= set->data.revision;
     if (failed || set->data.defect != SOUND || set->witness.defect != SOUND)
         apply_revision(world, SOUND);
     for (int slot = 0; slot < SLOTS; slot++)

@@ -91,10 +91,11 @@ int main(int argc, char **argv)
             return 2;
         }
     }
-    long failed = 0;
+    long failed = 0, abandoned = 0;
     const char *find = arguments.find;
     for (long seed = arguments.first; seed < arguments.first + arguments.seeds; seed++) {
         const struct world world = run_seed(seed, arguments.verbose);
+        abandoned += world.abandoned;
         if (world.broken == NULL ||
             (find != NULL && !text_equal(find, "any") && !text_equal(find, world.broken)))
             continue;
@@ -104,6 +105,8 @@ int main(int argc, char **argv)
         failed++;
     }
     if (find == NULL)
-        printf("controller: %ld seeds, %ld failed\n", arguments.seeds, failed);
+        printf(
+            "controller: %ld seeds, %ld failed, %ld ended by an administrator's loss of the data\n",
+            arguments.seeds, failed, abandoned);
     return failed > 0;
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "controller/core/major_upgrade.h"
 #include "tests/controller_sim/parts.h"
 
 enum { WATCH_LAG_MS = 2000, VOTERS_POLL_MS = 1000, REPORTS_POLL_MS = 3000 };
@@ -53,7 +54,7 @@ static void show_pod(const struct sim_pod *from, int slot, struct pod *pod)
     set_id(pod->label, from->labelled);
     set_id(pod->node, from->scheduled ? slot + 1 : 0);
     if (from->running && slot < DATA_SLOTS && from->template.programs == BOTH_PROGRAMS)
-        pod->upgrade = (struct pod_upgrade){ OLD_MAJOR, NEW_MAJOR, "old" };
+        pod->upgrade = (struct pod_upgrade){ OLD_MAJOR, NEW_MAJOR, "old", "new" };
     if (!from->scheduled && !from->gated)
         (void)text_copy(pod->pending, sizeof(pod->pending), "no node");
 }
@@ -84,7 +85,7 @@ static void show_workloads(struct sim_controller *controller)
     view->replicas = view->chart_replicas = set->replicas;
     view->retained = set->retained;
     set_id(view->revision, set->data.revision);
-    set_id(view->upgrade.id, set->data.programs == BOTH_PROGRAMS ? set->data.revision : 0);
+    view->upgrade.attempt = set->data.programs == BOTH_PROGRAMS ? set->data.revision : 0;
     (void)text_copy(view->image, sizeof(view->image),
                     set->data.programs == OLD_PROGRAMS ? "old" : "new");
     view->witness_outdated = set->witness_outdated;
@@ -160,7 +161,8 @@ static void watch_etcd(const struct world *world, struct sim_controller *control
     cluster->configured = cluster->sync.exists = cluster->failsafe_off = true;
     cluster->upgrade.phase = keys->upgrade.phase;
     cluster->upgrade.to = NEW_MAJOR;
-    set_id(cluster->upgrade.id, keys->upgrade.id);
+    (void)snprintf(cluster->upgrade.id, LIMIT_NAME, MAJOR_UPGRADE_ID "%d", NEW_MAJOR,
+                   keys->upgrade.id);
     (void)text_copy(cluster->upgrade.leader, LIMIT_NAME, observe_member_name(keys->upgrade.leader));
     cluster->paused = keys->paused;
     cluster->sync.standbys.n = cluster->n_members = removal->registered.n = removal->leased.n = 0;

@@ -76,13 +76,13 @@ def major_upgrade(release):
                                    "global": {"imageRegistry": "mirror.test"}, "upgrade": {"from": old, **upgrade}})
         pods = one(objects, "StatefulSet", "shop")
         assert pods["spec"]["template"]["metadata"]["annotations"]["pgvigil/upgrade-from"] == f"mirror.test/{old}"
-        assert one(objects, "Job", "shop-upgrade-check")["metadata"]["annotations"]["helm.sh/hook"] == "pre-upgrade"
+        assert "pre-upgrade" in one(objects, "Job", "shop-upgrade-check")["metadata"]["annotations"]["helm.sh/hook"]
         return json.loads(pods["metadata"]["annotations"]["pgvigil/upgrade"])
 
     first, consenting = request(), request(accept=["pause", "slots"])
     assert (first["max_pause"], first["accept"]) == (30, [])
     assert (consenting["max_pause"], consenting["accept"]) == (3600, ["slots"])
-    assert len({first["id"], consenting["id"], request(attempt=2)["id"]}) == 3
+    assert (first["attempt"], request(attempt=2)["attempt"]) == (1, 2)
     rehearsing = render(release, {"upgrade": {"check": {"image": new}}})
     job = one(rehearsing, "Job", "shop-upgrade-check")["spec"]["template"]["spec"]
     assert (job["initContainers"][1]["image"], job["containers"][0]["image"]) == (old, new)

@@ -9,8 +9,8 @@ fi
 # A NetworkPolicy can take a moment to admit a new pod.
 for _ in 1 2 3 4 5; do if pg_isready -q; then break; else sleep 2; fi; done
 if ! version=$(psql -XAt -U postgres -d postgres -c 'SHOW server_version_num'); then
-  if [ "${INSTALLED:-}" = "$WANTED" ]; then # this helm upgrade may be the repair
-    echo "The primary is not available, but the release already has these upgrade values."
+  if [ -e /usr/pgsql-previous/repair ]; then
+    echo "Nothing was rehearsed: the primary is not available, and these values may repair it."
     exit
   fi
   echo "Obstacle: the rehearsal cannot log in to $PGHOST as postgres. Repair the cluster, or allow that in" \
@@ -28,4 +28,5 @@ if [ -s /usr/pgsql-previous/obstacles ]; then
   cat /usr/pgsql-previous/obstacles
   status=1
 fi
+[ $status = 0 ] || echo "To apply other values first, keep the old image and clear upgrade.from and upgrade.check.image."
 exit $status

@@ -73,11 +73,12 @@ export PATH="$pg_bin:$PATH"
 {{- range dig "spec" "containers" list $pod }}
 {{- if and $ready (eq .name "postgres") }}
 {{- $running := include "pgvigil.certainMajor" (ternary (print "postgres:" (trimPrefix $repository .image)) .image (hasPrefix $repository .image)) }}
-{{- /* A pod with two versions does not show which one the data has. The controller knows. */}}
-{{- $both := dig "metadata" "annotations" "pgvigil/upgrade-from" "" $pod }}
+{{- /* The data of a pod with two versions may still be that of its old image. The controller knows. */}}
 {{- $from := ($.Values.upgrade).from | default "" }}
-{{- $consent := and $from (has (include "pgvigil.certainMajor" $from) (list "" $running)) }}
-{{- if and $running (ne $running $wanted) (not (ternary $consent $both (lt $running $wanted))) }}
+{{- $old := dig "metadata" "annotations" "pgvigil/upgrade-from" "" $pod }}
+{{- $keepsOld := eq $old (include "pgvigil.image" (dict "root" $ "image" (ternary (default $.Values.postgres.image $from) $.Values.postgres.image (lt $running $wanted)))) }}
+{{- $consent := and $from (lt $running $wanted) (has (include "pgvigil.certainMajor" $from) (list "" $running)) }}
+{{- if and $running (ne $running $wanted) (not (or $consent $keepsOld)) }}
 {{- fail (printf "postgres.image=%s: %s runs PostgreSQL %s, whose data PostgreSQL %s cannot read. Keep an image of version %s; to upgrade the data to a newer one, also set upgrade.from=%s (docs/operate/major-upgrade.md)" $.Values.postgres.image $pod.metadata.name $running $wanted $running .image) }}
 {{- end }}
 {{- end }}

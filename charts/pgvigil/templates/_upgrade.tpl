@@ -23,19 +23,18 @@
 {{- end }}
 {{- end }}
 
-{{/* The controller's POST /pgvigil/upgrade, without the version. Each id is attempted once. */}}
+{{/* The controller's POST /pgvigil/upgrade, without the version and ID. Only a higher attempt follows a failure. */}}
 {{- define "pgvigil.upgradeRequest" -}}
 {{- $accept := .Values.upgrade.accept | default list }}
 {{- $pause := 3600 }}
 {{- if and (include "pgvigil.pooler" .) (not (has "pause" $accept)) }}{{ $pause = .Values.pooler.holdTimeout | default 30 | int }}{{ end }}
-{{- $id := list (include "pgvigil.revision" .) .Release.Revision .Values.upgrade.attempt $accept $pause | toJson | sha256sum | trunc 16 }}
-{{- toJson (dict "id" $id "max_pause" $pause "accept" (without $accept "pause")) }}
+{{- toJson (dict "attempt" (add .Release.Revision (.Values.upgrade.attempt | default 1) -1) "max_pause" $pause "accept" (without $accept "pause")) }}
 {{- end }}
 
-{{/* The old and the new image of the rehearsal, or "". */}}
+{{/* "check OLD NEW" or "upgrade OLD NEW" with the two images, or "". */}}
 {{- define "pgvigil.rehearsedImages" -}}
 {{- $next := ((.Values.upgrade).check).image }}
-{{- if and $next (ne $next .Values.postgres.image) }}{{ .Values.postgres.image }} {{ $next }}
-{{- else if (.Values.upgrade).from }}{{ .Values.upgrade.from }} {{ .Values.postgres.image }}
+{{- if and $next (ne $next .Values.postgres.image) }}check {{ .Values.postgres.image }} {{ $next }}
+{{- else if (.Values.upgrade).from }}upgrade {{ .Values.upgrade.from }} {{ .Values.postgres.image }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,6 @@
 {{- if and (include "pgvigil.enabled" .) (include "pgvigil.rehearsedImages" .) (ne (toString ((.Values.upgrade).check).enabled) "false") }}
-{{- $images := include "pgvigil.rehearsedImages" . | splitList " " }}
+{{- $wanted := include "pgvigil.rehearsedImages" . }}
+{{- $images := splitList " " $wanted | rest }}
 {{- $name := include "pgvigil.fullname" . }}
 {{- $accept := .Values.upgrade.accept | default list | join "," }}
 # Rehearses a major upgrade before Helm changes anything. Its ConfigMap and Secrets are those of the installed revision.
@@ -11,7 +12,8 @@ metadata:
     {{- include "pgvigil.labels" . | nindent 4 }}
     app.kubernetes.io/component: upgrade-check
   annotations:
-    helm.sh/hook: pre-upgrade
+    {{- /* Helm can roll back to a revision that this hook has refused. */}}
+    helm.sh/hook: pre-upgrade{{ if hasPrefix "upgrade" $wanted }},pre-rollback{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
 spec:
@@ -45,15 +47,17 @@ spec:
             - /bin/sh
             - -ec
             - |
-              read -r _ new </previous/majors
-              for _ in 1 2; do
-                answer=$$(timeout 30 pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only{{ with $accept }} --accept {{ . }}{{ end }} 2>&1) && exit
-                sleep 2
-              done
-              echo "Obstacle: ${answer:-the leader does not answer}" >>/previous/obstacles
+              {{- .Files.Get "files/ask-leader.sh" | replace "$" "$$" | trim | nindent 14 }}
+            - members
+            {{- with $accept }}
+            - --accept={{ . }}
+            {{- end }}
           {{- include "pgvigil.waiterContainer" . | nindent 10 }}
           env:
             {{- include "pgvigil.waiterEnv" . | nindent 12 }}
+            - {name: WANTED, value: {{ $wanted | quote }}}
+            - name: INSTALLED
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: upgrade, optional: true}}
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $name }}-credentials, key: restapi-password, optional: true}}
             {{- include "pgvigil.externalEnv" . | nindent 12 }}
@@ -83,9 +87,6 @@ spec:
             - {name: PGCONNECT_TIMEOUT, value: "10"}
             - name: PGPASSWORD
               valueFrom: {secretKeyRef: {name: {{ $name }}-credentials, key: superuser-password, optional: true}}
-            - {name: WANTED, value: {{ join " " $images | quote }}}
-            - name: INSTALLED
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: upgrade, optional: true}}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{ include "pgvigil.security" . | nindent 12 }}
           resources: {{ toYaml ((.Values.upgrade.check).resources | default (dict "requests" (dict "cpu" "100m" "memory" "256Mi"))) | nindent 12 }}

@@ -73,7 +73,7 @@ def roll_back_and_forward(context):
     assert release.uids() == before
     release.kubectl("delete", "pod", standby, timeout=150)
     wait_for("the standby's alarm", lambda: "version-mismatch" in (alarms(release, standby) or []), 120, 1)
-    release.helm("rollback", release.name, timeout=120)
+    release.helm("rollback", release.name, timeout=300)
     wait_rolled_out(release)
     assert release.pod(primary)["metadata"]["uid"] in before
     assert release.in_container(standby, "postgres", *inode) == directory

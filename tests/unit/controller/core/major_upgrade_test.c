@@ -7,15 +7,15 @@
 static void setup(void)
 {
     install(2);
-    db[0].upgrade = db[1].upgrade = (struct pod_upgrade){ 17, 18, "old" };
-    view.upgrade = (struct upgrade_request){ .id = "a", .obstacle = "strict mode" };
+    db[0].upgrade = db[1].upgrade = (struct pod_upgrade){ 17, 18, "old", "new" };
+    view.upgrade = (struct upgrade_request){ .attempt = 2, .obstacle = "strict mode" };
     view.leader_major = 17;
 }
 
 static void enter(enum upgrade_phase phase)
 {
     cluster.upgrade = (struct upgrade){
-        .phase = phase, .id = "a", .from = 17, .to = 18, .leader = "db-0", .reason = "why"
+        .phase = phase, .id = "chart-18-2", .from = 17, .to = 18, .leader = "db-0", .reason = "why"
     };
 }
 

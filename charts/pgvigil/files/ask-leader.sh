@@ -1,0 +1,18 @@
+# shellcheck shell=sh
+# Leaves the leader's obstacle to a major upgrade for rehearse.sh, and a mark if these values may be a repair.
+ctl() { timeout 30 pgvigilctl -c /etc/pgvigil/config/data.yml "$@" 2>&1; }
+read -r _ new </previous/majors
+if [ "${INSTALLED:-}" = "$WANTED" ]; then
+  touch /previous/repair
+  [ "${WANTED%% *}" = check ] || exit 0 # the controller asks the leader after the rollout
+fi
+for _ in 1 2; do
+  if ctl list | grep -q version-mismatch; then
+    touch /previous/repair
+    answer="a member reports version-mismatch; restore its image first"
+    break
+  fi
+  answer=$(ctl upgrade --to "$new" --check --cluster-only "$@") && exit
+  sleep 2
+done
+echo "Obstacle: ${answer:-the leader does not answer}" >>/previous/obstacles
