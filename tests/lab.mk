@@ -67,7 +67,8 @@ etcd-next:
 
 # micromamba is only on the host. Without it, the cases that need these versions fail and the others run.
 ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
-check-all $(if $(CASE),$(if $(filter postgres-1% major-%,$(CASE)),kube-check),kube-check): other-postgres
+check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
+check-all $(if $(CASE),$(if $(filter major-upgrade%,$(CASE)),kube-check),kube-check): upgrade-postgres
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
 check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% import-corrected major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
