@@ -258,6 +258,7 @@ static enum outcome remove_data(struct sim *sim, int i, const struct step *step)
     check_leader_lived(sim, i);
     evidence_for_removal(sim, i, step->kind == STEP_REMOVE_DATA);
     pg->dir = DATA_DIR_EMPTY;
+    pg->system_id = 0;
     pg->branch = -1;
     pg->flush = pg->control = LSN_NONE;
     pg->torn = false;

@@ -130,6 +130,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
                     ? 0
                     : read_major_version(dir.staged ? paths->staging_data : paths->data);
     if (dir.dir == DATA_DIR_VALID) {
+        dir.system_id = upgrade_read_system_id(paths->data);
         dir.standby_signal = file_exists_in(paths->data, "standby.signal");
         dir.restoring =
             file_exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);

@@ -15,6 +15,7 @@ struct datadir {
     enum data_dir dir;
     int major;   /* from PG_VERSION; 0: not known */
     bool staged; /* with DATA_DIR_STAGED: the new cluster is still in the staging directory */
+    uint64_t system_id; /* unverified, for data whose pg_controldata is not installed */
     bool standby_signal;
     bool restoring; /* created by bootstrap.<method>, and its recovery has not finished */
     /* The copy was never started, so pg_control describes the server that it was taken from. */

@@ -34,6 +34,14 @@ enum err_code upgrade_wal_directory(const struct pg_paths *paths, char ret_wal[L
 }
 
 /* In every version, pg_control begins with the system identifier. */
+uint64_t upgrade_read_system_id(const char *data)
+{
+    char path[LIMIT_PATH];
+    uint64_t id = 0;
+    auto_close int fd = open(path_join(path, data, "global/pg_control"), O_RDONLY | O_CLOEXEC);
+    return fd >= 0 && read(fd, &id, sizeof(id)) == sizeof(id) ? id : 0;
+}
+
 struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
@@ -41,11 +49,8 @@ struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
     for (enum upgrade_stage stage = STAGE_PREPARED; stage <= STAGE_SPENT; stage++)
         if (file_exists(upgrade_path(path, paths->data, markers[stage])))
             files.stage = stage;
-    upgrade_path(path, paths->data,
-                 files.stage == STAGE_KEPT ? "old/global/pg_control" : "new/global/pg_control");
-    auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || read(fd, &files.system_id, sizeof(files.system_id)) != sizeof(files.system_id))
-        files.system_id = 0;
+    files.system_id = upgrade_read_system_id(
+        upgrade_path(path, paths->data, files.stage == STAGE_KEPT ? "old" : "new"));
     return files;
 }
 

@@ -13,6 +13,8 @@ const char *upgrade_path(char buffer[LIMIT_PATH], const char *directory, const c
 enum err_code upgrade_wal_directory(const struct pg_paths *paths, char ret_wal[LIMIT_PATH],
                                     struct err *err);
 
+/* Needs no programs of the data's version. 0: not known. */
+uint64_t upgrade_read_system_id(const char *data);
 struct upgrade_files upgrade_files_read(const struct pg_paths *paths);
 /* What the directories show against an upgrade, apart from a lack of space. */
 enum upgrade_finding upgrade_files_obstacle(const struct pg_paths *paths);

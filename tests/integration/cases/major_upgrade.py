@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 from lab import majors, upgrade
-from lab.cluster import CLIENT_BIN, PASSWORDS, wait_for
+from lab.cluster import CLIENT_BIN, IMAGE, PASSWORDS, wait_for
 from lab.pooler import APP, Pgbench, accept_poolers, create_app, start_pooler
 
 from . import case
@@ -175,3 +175,20 @@ def own_archive(context):
     fail_over(context)
     histories = [f"/shared/{major}/00000002.history" for major in (16, 17)]
     wait_for("both histories", lambda: len({primary.exec("cat", path) for path in histories}) == 2, 30)
+
+
+@case("major-upgrade-missed")
+def missed(context):
+    """A standby is away during the upgrade, and returns without the old version's programs."""
+    cluster = up(context, majors.V16_TO_17, data=3)
+    late = cluster.data[2]
+    late.stop()
+    cluster.wait_leader(other_than=late)
+    upgrade.request(cluster, 17)
+    upgrade.wait_end(cluster, "done")
+    cluster.image = IMAGE
+    late.recreate()
+    upgrade.wait_whole(cluster, 17)
+    wait_for("no alarm", lambda: not late.alarms(), 30)
+    context.settle()
+    context.compare_copies()
