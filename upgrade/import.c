@@ -48,6 +48,21 @@ static enum err_code read_source(const struct job *job, const char *database, co
                       err);
 }
 
+/* Policies do not apply to a table's owner. */
+static enum err_code check_row_security(const json_t *database, const char *owner, struct err *err)
+{
+    const json_t *name;
+    size_t i;
+    json_array_foreach (json_object_get(database, "exempt_owners"), i, name)
+        if (owner != NULL && !text_equal(json_string_value(name), owner))
+            return err_set(
+                err, ERR_REFUSED,
+                "tables of role %s have row security policies, which %s would bypass as their new "
+                "owner; list the database in import.databases, which keeps the owners",
+                json_string_value(name), owner);
+    return ERR_OK;
+}
+
 static enum err_code add_database(struct job *job, const char *from, json_t *to, struct err *err)
 {
     json_t *database = NULL;
@@ -62,7 +77,7 @@ static enum err_code add_database(struct job *job, const char *from, json_t *to,
                        "the source has PostgreSQL %d, which is newer than %d; use at least its "
                        "version (Helm: postgres.image)",
                        (int)json_int_at(database, "major"), job->import.major);
-    return ERR_OK;
+    return check_row_security(database, job->import.owner, err);
 }
 
 static enum err_code survey_source(struct job *job, struct err *err)
@@ -175,7 +190,8 @@ static enum err_code add_remedy(const struct job *job, struct err *err)
     static const char *const remedies[][2] = {
         { "could not read the source",
           "Check the URI (Helm: the Secret in import.secret), and that the source admits this member" },
-        { "is not available", "Install the extension (Helm: use a postgres.image that has it)" },
+        { "is not available",
+          "Install the extension (Helm: use a postgres.image that has it), or drop it on the source" },
         { "permission denied", "Connect to the source as a role that can read everything" },
         { "row-level security", "Connect to the source as a role with BYPASSRLS" },
     };

@@ -112,13 +112,15 @@ static void show_progress(void *arg)
                        imported_mb(stage->import->options->new_data), stage->import->total_mb);
 }
 
-/* Other lines quote rows and statements, which do not belong in an Event. */
+/* Quoted values, rows and statements do not belong in an Event. */
 static int keep_error(void *arg, const char *line)
 {
     struct stage *stage = arg;
+    const char *value = strstr(line, ": \"");
     const struct err before = stage->failure;
     if (before.code == ERR_OK && strstr(line, ": error: ") != NULL)
-        err_set(&stage->failure, ERR_REFUSED, "%s", line);
+        err_set(&stage->failure, ERR_REFUSED, "%.*s",
+                (int)(value != NULL ? (size_t)(value - line) : strlen(line)), line);
     else if (before.code != ERR_OK && strstr(line, "Error message from server: ") != NULL)
         err_set(&stage->failure, ERR_REFUSED, "%s %s", before.text, strstr(line, "Error message"));
     return 0;

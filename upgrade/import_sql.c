@@ -25,6 +25,15 @@ const char import_read_database_sql[] = READ_ONLY
     "  FROM aclexplode(nullif(datacl::text, '{}')::aclitem[]) a),"
     " 'settings', ARRAY(SELECT jsonb_build_object('role', pg_get_userbyid(nullif(setrole, 0)), 'list', setconfig)"
     "  FROM pg_db_role_setting WHERE setdatabase = d.oid),"
+    " 'role_settings', (SELECT jsonb_object_agg(pg_get_userbyid(setrole), setconfig)"
+    "  FROM pg_db_role_setting WHERE setdatabase = 0),"
+    " 'session', ARRAY(SELECT n || '=' || current_setting(n)"
+    "  FROM unnest('{TimeZone,default_text_search_config,lc_monetary}'::text[]) n"
+    "  UNION SELECT s FROM pg_db_role_setting, unnest(setconfig) s"
+    "  WHERE setdatabase = d.oid AND setrole = 0 AND s ~ '^[^=]*[.]'),"
+    " 'exempt_owners', ARRAY(SELECT DISTINCT pg_get_userbyid(relowner) FROM pg_class c"
+    "  WHERE relrowsecurity AND NOT relforcerowsecurity AND NOT EXISTS (SELECT FROM pg_depend"
+    "   WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')),"
     " 'mentioned', ARRAY(SELECT rolname FROM pg_roles WHERE oid IN"
     "  (SELECT unnest(polroles) FROM pg_policy UNION SELECT umuser FROM pg_user_mappings)))"
     " FROM pg_database d WHERE datname = current_database()";
@@ -39,24 +48,6 @@ const char import_create_roles_sql[] =
     "SELECT format('CREATE ROLE %I SUPERUSER', name) FROM (SELECT :'plan'::jsonb->>'owner'"
     " UNION SELECT r->>'rolname' FROM jsonb_array_elements(:'roles') r) n (name)"
     " WHERE name <> session_user \\gexec\n";
-
-const char import_create_database_sql[] =
-    "SELECT format('CREATE ROLE %I', name) FROM jsonb_array_elements_text(:'db'::jsonb->'mentioned') name"
-    " WHERE name NOT IN (SELECT rolname FROM pg_roles) \\gexec\n"
-    "CREATE TEMP VIEW missing AS SELECT d, coalesce(d->>'datlocale', d->>'daticulocale', d->>'datcollate') locale,"
-    " format('CREATE DATABASE %I OWNER %I TEMPLATE template0 ENCODING %L', d->>'target',"
-    "  coalesce(:'plan'::jsonb->>'owner', d->>'owner'), d->>'encoding') command"
-    " FROM (SELECT :'db'::jsonb) s (d) WHERE d->>'target' NOT IN (SELECT datname FROM pg_database);\n"
-    "\\set ON_ERROR_STOP off\n"
-    "SELECT concat(command, format(' LC_COLLATE %L LC_CTYPE %L LOCALE_PROVIDER ', d->>'datcollate', d->>'datctype'),"
-    " format(CASE d->>'datlocprovider' WHEN 'i' THEN 'icu ICU_LOCALE %L'"
-    "  WHEN 'b' THEN 'builtin BUILTIN_LOCALE %L' ELSE 'libc' END, locale),"
-    " ' ICU_RULES ' || quote_literal(d->>'daticurules')) FROM missing \\gexec\n"
-    "\\set ON_ERROR_STOP on\n"
-    "SELECT format('the locale %s is not available, so text may sort differently in database %I',"
-    " locale, d->>'target') FROM missing;"
-    "SELECT command || CASE WHEN d->>'encoding' = getdatabaseencoding() THEN ''"
-    " ELSE ' LOCALE_PROVIDER libc LOCALE \"C\"' END FROM missing \\gexec\n";
 
 /* A setting that names the source's libraries or tablespaces would break sessions here, and a
  * database is made read-only for the move. search_path is a list, which a literal cannot express. */
@@ -76,8 +67,37 @@ const char import_create_database_sql[] =
     "  RETURN NEXT format('%s of %s was not copied: %s', name, object, sqlerrm);"                    \
     " END; END LOOP; END$$;"
 
+const char import_create_database_sql[] =
+    "SELECT 'DROP DATABASE postgres' WHERE :'db'::jsonb->>'target' = 'postgres' \\gexec\n"
+    "SELECT format('CREATE ROLE %I', name) FROM jsonb_array_elements_text(:'db'::jsonb->'mentioned') name"
+    " WHERE name NOT IN (SELECT rolname FROM pg_roles) \\gexec\n"
+    "CREATE TEMP VIEW missing AS SELECT d, coalesce(d->>'datlocale', d->>'daticulocale', d->>'datcollate') locale,"
+    " format('CREATE DATABASE %I OWNER %I TEMPLATE template0 ENCODING %L', d->>'target',"
+    "  coalesce(:'plan'::jsonb->>'owner', d->>'owner'), d->>'encoding') command"
+    " FROM (SELECT :'db'::jsonb) s (d) WHERE d->>'target' NOT IN (SELECT datname FROM pg_database);\n"
+    "\\set ON_ERROR_STOP off\n"
+    "SELECT concat(command, format(' LC_COLLATE %L LC_CTYPE %L LOCALE_PROVIDER ', d->>'datcollate', d->>'datctype'),"
+    " format(CASE d->>'datlocprovider' WHEN 'i' THEN 'icu ICU_LOCALE %L'"
+    "  WHEN 'b' THEN 'builtin BUILTIN_LOCALE %L' ELSE 'libc' END, locale),"
+    " ' ICU_RULES ' || quote_literal(d->>'daticurules')) FROM missing \\gexec\n"
+    "\\set ON_ERROR_STOP on\n"
+    "SELECT format('the locale %s is not available, so text may sort differently in database %I',"
+    " locale, d->>'target') FROM missing;"
+    "SELECT command || CASE WHEN d->>'encoding' = getdatabaseencoding() THEN ''"
+    " ELSE ' LOCALE_PROVIDER libc LOCALE \"C\"' END FROM missing \\gexec\n"
+    /* Materialized views are computed again, and money is parsed, with the source's settings. */
+    APPLY_SETTINGS
+    "SELECT pg_temp.apply(format('ROLE SESSION_USER IN DATABASE %I', :'db'::jsonb->>'target'),"
+    " :'db'::jsonb->'session')";
+
 const char import_finish_database_sql[] =
     "ANALYZE; SET session_replication_role = replica;" /* no event triggers */
+    /* The chart's init SQL is for an empty database, and could not be undone in this one. */
+    "SELECT format('ALTER ROLE SESSION_USER IN DATABASE %1$I RESET ALL;"
+    " ALTER DATABASE %1$I SET pgvigil.first = done', current_database()) \\gexec\n"
+    "SELECT format('materialized view %s was filled without row-level security; refresh it if"
+    " policies apply to its owner', oid::regclass) FROM pg_class"
+    " WHERE relkind = 'm' AND relispopulated AND EXISTS (SELECT FROM pg_class WHERE relrowsecurity);"
     "SELECT format('ALTER %s %I OWNER TO SESSION_USER', kind, name) FROM ("
     " SELECT 'EVENT TRIGGER', evtname FROM pg_event_trigger"
     " UNION SELECT 'FOREIGN DATA WRAPPER', fdwname FROM pg_foreign_data_wrapper"
@@ -93,7 +113,15 @@ const char import_finish_database_sql[] =
     "\\endif\n" APPLY_SETTINGS
     "SELECT pg_temp.apply(concat('ROLE ' || quote_ident(s->>'role') || ' IN ', 'DATABASE ',"
     " quote_ident(current_database())), s->'list') FROM jsonb_array_elements(:'db'::jsonb->'settings') s"
-    " WHERE s->>'role' IS NULL OR NOT " ONE_DATABASE;
+    " WHERE s->>'role' IS NULL OR NOT " ONE_DATABASE ";"
+    /* The owner gets the settings of its namesake, or else those of the former owner. */
+    "WITH lists (role, list, rank) AS (SELECT *, 1 FROM jsonb_each(nullif(:'db'::jsonb->'role_settings', 'null'))"
+    " UNION SELECT s->>'role', s->'list', 2 FROM jsonb_array_elements(:'db'::jsonb->'settings') s)"
+    " SELECT pg_temp.apply(format('ROLE %I', :'plan'::jsonb->>'owner'), jsonb_agg(s ORDER BY rank))"
+    " FROM lists, jsonb_array_elements_text(list) s WHERE " ONE_DATABASE
+    " AND s !~ '^[^=]*_read_only='"
+    " AND role = coalesce((SELECT min(role) FROM lists WHERE role = :'plan'::jsonb->>'owner'),"
+    "  :'db'::jsonb->>'owner') HAVING count(*) > 0";
 
 /* pg_roles shows asterisks for every password. Memberships have options from version 16 on. */
 const char import_finish_roles_sql[] =
@@ -116,6 +144,12 @@ const char import_finish_roles_sql[] =
     "SELECT pg_temp.apply(format('ROLE %I', r->>'rolname'), r->'settings') FROM " COPIED_ROLES ";"
     "SELECT format('role %I has lost SUPERUSER or REPLICATION; declare it if it needs them', r->>'rolname')"
     " FROM " COPIED_ROLES " AND ((r->'rolsuper')::bool OR (r->'rolreplication')::bool);"
+    "SELECT format('role %I is no longer a member of %I; grant it what it needs', r->>'rolname', g->>'name')"
+    " FROM (SELECT r FROM " COPIED_ROLES ") c, jsonb_array_elements(r->'groups') g"
+    " WHERE g->>'name' = session_user OR :'plan'::jsonb->'reserved' ? (g->>'name');"
+    "SELECT format('role %I is a superuser here, so its views and SECURITY DEFINER functions have more"
+    " rights than on the source', session_user) FROM jsonb_array_elements(:'roles') r"
+    " WHERE r->>'rolname' = session_user AND NOT (r->'rolsuper')::bool;"
     "SELECT format('role %I needs a new password, because %s', r->>'rolname',"
     " CASE WHEN r->>'rolpassword' ~ '^md5' THEN 'SCRAM cannot use an MD5 hash'"
     " ELSE 'only a superuser can read the old one' END)"
@@ -149,16 +183,24 @@ static bool add_without_column_version(const char *line, struct text *sql)
 
 void import_sql_adapt_schema(const char *script, bool as_owner, struct text *sql)
 {
-    bool in_extension = false; /* tells the statement from a line in a function's body */
+    bool in_extension = false, in_grants = false; /* as opposed to a function's body */
     if (as_owner)
         text_add(sql, "SET ROLE :\"owner\";\n");
     for (size_t len; *script != '\0'; script += len + (script[len] == '\n')) {
         len = strcspn(script, "\n");
         auto_free char *line = mem_strndup(script, len);
-        if (text_starts_with(line, "-- Name: "))
+        if (text_starts_with(line, "-- Name: ")) {
             in_extension = strstr(line, "; Type: EXTENSION; ") != NULL;
+            in_grants = strstr(line, "; Type: ACL; ") != NULL;
+        }
         if (as_owner && in_extension && text_starts_with(line, "CREATE EXTENSION "))
             text_addf(sql, "BEGIN; SET LOCAL ROLE NONE; %s COMMIT;\n", line);
+        else if (in_grants && text_starts_with(line, "GRANT ALL ON FUNCTION ") &&
+                 line[len - 1] == ';')
+            /* A newer version of an extension may have changed the function's arguments. */
+            text_addf(sql,
+                      "DO $pgvigil$BEGIN %s EXCEPTION WHEN undefined_function THEN END$pgvigil$;\n",
+                      line);
         else if (!add_without_column_version(line, sql))
             text_addf(sql, "%s\n", line);
     }

@@ -19,10 +19,11 @@ insert into orders(note) select 'é' || md5(n::text) from generate_series(1, 500
 create index on orders using gin(note "Odd one".gin_trgm_ops);
 create unlogged table cache as select 7 as n; create materialized view counted as select count(*) from orders;
 create policy own on orders to shop using (true); select lo_from_bytea(4711, 'large');
-alter database shop set search_path = public, "Odd one";
+alter database shop set search_path = public, "Odd one"; alter role shop set work_mem = '5MB';
+create materialized view stems as select to_tsvector('running');
 """
 CONTENT = """select concat_ws(' ', md5(string_agg(note, '' order by id)), (table counted), lo_get(4711),
-    (select last_value from orders_id_seq), (table cache), current_setting('search_path'),
+    (select last_value from orders_id_seq), (table cache), (table stems), current_setting('search_path'),
     (select count(*) from pg_attribute where 'n_distinct=-1' = any(attoptions))) from orders"""
 
 
@@ -67,6 +68,7 @@ def one_database(context):
     primary = finish(context, source, "app")
     assert value(primary, "app", "set role app; alter table orders add x int; select nextval('orders_id_seq')") == 5001
     assert value(primary, "app", "select bool_and(extowner = 10) from pg_extension")
+    assert primary.sql("select rolconfig from pg_roles where rolname = 'app'") == [(["work_mem=5MB"],)]
     source.kill()
     primary.stop()
     primary.start()
@@ -84,11 +86,13 @@ def list_from_15(context):
     source.psql(f"""
         create role readers; create role "Ann's" login password 'ann' in role readers; create role replicator;
         alter role "Ann's" set work_mem = '7MB'; grant select on orders to readers, replicator;
+        create extension pg_stat_statements; grant all on function pg_stat_statements_reset to readers;
         create role boss superuser; create database other; set role boss;
         create database "{odd}" encoding 'LATIN1' locale 'C' template template0;
         revoke connect on database "{odd}" from public; create publication everything for all tables;
         create function no_ddl() returns event_trigger language plpgsql as $$begin raise 'no'; end$$;
-        create event trigger no_ddl on ddl_command_start execute function no_ddl()""", user="postgres")
+        create event trigger no_ddl on ddl_command_start when tag in ('ALTER PUBLICATION')
+            execute function no_ddl()""", user="postgres")
     source.offer("postgres", PASSWORDS["postgres"])
     cluster.start()
     primary = finish(context, source, "shop")
@@ -120,7 +124,7 @@ def corrected(context):
     wait_failure(cluster, '"rare"')
 
     source.psql("""create table slow as select 1 as n;
-        alter table slow add constraint slow check (current_setting('listen_addresses') <> '' or pg_sleep(600) = '');
+        alter table slow add constraint slow check (current_setting('listen_addresses') <> '' or pg_sleep(600) is null);
         alter table slow owner to shop; drop extension rare""", user="postgres")
     busy = wait_for("the copy", lambda: next((n for n in cluster.data if n.pids("postgres: .* COPY")), None), 180, 0.5)
     wait_for("progress", lambda: " MB)" in str(busy.rest("/patroni")[1]), 30, 0.5)

@@ -33,7 +33,7 @@ def imported(context):
     release.make_namespace()
     try:
         release.install(**{"import.secret": "wrong", "storage.wal.size": "1Gi",
-                           "postgresql.initSQL": "create table runs as select count(*) from pgbench_accounts"})
+                           "postgresql.initSQL": "create table pgbench_accounts()"})
         image = release.get("statefulset", release.name)["spec"]["template"]["spec"]["containers"][0]["image"]
         address = start_source(release, image)
         for name, password in (("wrong", "s3cret-typo"), ("right", PASSWORD)):
@@ -44,7 +44,7 @@ def imported(context):
         release.upgrade(**{"import.secret": "right"})
         primary = release.wait_healthy(300)
         uri = release.secret(f"{release.name}-app", "uri")
-        query = "update pgbench_branches set bbalance = 1 returning (table runs)"
+        query = "update pgbench_branches set bbalance = 1 returning (select count(*) from pgbench_accounts)"
         wait_for("the application's login",
                  lambda: release.in_container(primary, "postgres", "psql", "-XAtq", uri, "-c", query) == "100000",
                  60, 1)
