@@ -12,6 +12,7 @@
 #include "../../support/rest_client.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/operation_json.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
 #include "json/json.h"
@@ -277,6 +278,28 @@ START_TEST(reload_and_reinitialize)
 }
 END_TEST
 
+static json_t *list_pending(void *arg)
+{
+    (void)arg;
+    return json_pack(
+        "[o,o]", operation_to_json(&(struct operation){ .id = "r-1", .kind = OPERATION_RESTART }),
+        operation_to_json(&(struct operation){ .id = "p-1", .kind = OPERATION_PROMOTE_CLUSTER }));
+}
+
+START_TEST(only_local_operations_are_followed_without_etcd)
+{
+    struct world *world = world_new();
+    world->stub.state.view = &world->view;
+    world->stub.state.operations.list = list_pending;
+    world->view.dcs.reachable = true;
+    rest_expect(&world->rest, "GET /pgvigil/operations/p-1", NULL, 200, NULL);
+    world->view.dcs.reachable = false;
+    rest_expect(&world->rest, "GET /pgvigil/operations/p-1", NULL, 503, NULL);
+    rest_expect(&world->rest, "GET /pgvigil/operations/r-1", NULL, 200, NULL);
+    world_free(world);
+}
+END_TEST
+
 int main(void)
 {
     json_setup();
@@ -292,6 +315,7 @@ int main(void)
     tcase_add_test(tcase, scheduled_for_another);
     tcase_add_test(tcase, scheduled_with_conditions);
     tcase_add_test(tcase, reload_and_reinitialize);
+    tcase_add_test(tcase, only_local_operations_are_followed_without_etcd);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
