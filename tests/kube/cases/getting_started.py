@@ -1,7 +1,8 @@
-"""The commands of the getting-started page, as it gives them. The case demo-short runs "make demo"."""
+"""The commands of the getting-started page, and the output that it shows. The case demo-short runs "make demo"."""
 import os
 import re
-import shlex
+import shutil
+import tempfile
 from pathlib import Path
 
 from kubelab import machine
@@ -10,52 +11,73 @@ from lab.docker import run
 from . import case
 
 ROOT = Path(__file__).resolve().parents[3]
-# What the page says that a command shows.
-SHOWS = {"helm test": ["Succeeded"], "get pods": ["ROLE", "db-witness", "db-controller"],
-         "pgvigilctl list": ["Leader", "Sync Standby"], "pgvigilctl doctor": ["leader"],
-         "port-forward": ["Forwarding from"], "get events": ["OneCopy", "TwoCopies"]}
+
+
+def blocks():
+    page = (ROOT / "docs/getting-started.md").read_text().partition("### Install the chart")[2]
+    return re.findall(r"^```(\w+)\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
 
 
 def commands():
-    page = (ROOT / "docs/getting-started.md").read_text().partition("### Install the chart")[2]
-    for kind, block in re.findall(r"^```(sh|console)\n(.*?)^```", page, re.MULTILINE | re.DOTALL):
-        yield from (line.removeprefix("$ ") for line in block.splitlines() if kind == "sh" or line.startswith("$ "))
+    """Yields each command with the lines of output that the page shows."""
+    for kind, block in blocks():
+        if kind == "sh":
+            yield from ((line, []) for line in block.splitlines())
+        elif kind == "console":
+            for command, *shown in map(str.splitlines, re.split(r"(?m)^\$ ", block)[1:]):
+                yield command, [line for line in shown if line != "..."]
 
 
-def execute(release, command):
-    """A command that runs until it is interrupted gets five seconds. doctor may warn, which is exit status 3."""
-    program, _, arguments = command.partition(" ")
-    endless = "--watch" in command or "port-forward" in command
-    accepted = "124" if endless else "0 | 3" if "doctor" in command else "0"
-    script = (f"{'timeout 5 ' if endless else ''}{program} -n {shlex.quote(release.namespace)} {arguments}\n"
-              f"case $? in {accepted}) ;; *) exit 1 ;; esac")
-    path = os.pathsep.join([machine.cached("kubernetes"), machine.cached("helm"), os.environ["PATH"]])
-    return run("env", "-C", str(ROOT), f"PATH={path}", f"KUBECONFIG={release.kubeconfig}",
-               "sh", "-c", script, timeout=330)
+def shape(line):
+    """Without what differs between runs: words with digits, and the widths of columns."""
+    return re.sub(r"[-+ ]+", " ", re.sub(r"\S*\d\S*", "N", line)).strip()
 
 
-@case("getting-started")
+class Shell:
+    """A directory with the chart and the page's files, and the test's namespace in place of "default"."""
+
+    def __init__(self, release, folder):
+        self.folder = Path(folder)
+        (self.folder / "charts").symlink_to(ROOT / "charts")
+        for _, block in blocks():
+            if name := re.match(r"# (\w+\.yaml)\n", block):
+                (self.folder / name[1]).write_text(block.replace("/default/", f"/{release.namespace}/"))
+        shutil.copy(release.kubeconfig, self.folder / "kubeconfig")
+        self.run(f"kubectl config set-context --current --namespace={release.namespace}")
+
+    def run(self, command):
+        """port-forward gets five seconds. doctor may warn, which is exit status 3."""
+        if "port-forward" in command:
+            command = f"timeout 5 {command}\n[ $? = 124 ]"
+        elif "doctor" in command:
+            command += "\n[[ $? = [03] ]]"
+        path = os.pathsep.join([machine.cached("kubernetes"), machine.cached("helm"), str(ROOT / "deploy/kubectl"),
+                                os.environ["PATH"]])
+        return run("env", "-C", str(self.folder), f"PATH={path}", f"KUBECONFIG={self.folder}/kubeconfig",
+                   "bash", "-o", "pipefail", "-c", f"exec 2>&1; {command}", stdin="", timeout=330)
+
+
+@case("getting-started", own=True)
 def getting_started(context):
-    """Installs, inspects and fails over twice under load. The page's db-1 stands for the primary."""
+    """Installs, writes a row, fails over under load, drops the table and restores it."""
     release = context.release
     context.tear_down()
     release.make_namespace()
     release.values = {}
     context.begin_watch()
-    began, unseen = None, dict(SHOWS)
-    for command in commands():
-        if " db-1 " in command:
-            primary = release.wait_healthy(180)
-            began = began or context.load().now()
-            execute(release, command.replace(" db-1 ", f" {primary} "))
-            release.wait_primary(other_than=primary)
-            continue
-        if "pgvigilctl list" in command:
-            release.wait_healthy(180)  # helm test can pass before the standby is synchronous
-        said = execute(release, command)
-        for key in [key for key in unseen if key in command]:
-            assert all(word in said for word in unseen.pop(key)), f"{command}: {said}"
-    assert not unseen, f"the page no longer has: {list(unseen)}"
-    words = context.settle(began, moves=2)
+    words, missing = None, []
+    with tempfile.TemporaryDirectory() as folder:
+        shell = Shell(release, folder)
+        for command, shown in commands():
+            if "kill -9" in command:
+                primary, began = release.wait_healthy(180), context.load().now()
+            said = shell.run(command)
+            print(f"$ {command}\n{said}", flush=True)
+            missing += [line for line in shown if shape(line) not in map(shape, said.splitlines())]
+            if "kill -9" in command:
+                release.wait_primary(other_than=primary)
+                words = context.settle(began)
+    assert not missing, f"the page shows output that no command printed: {missing}"
+    assert words, "the page no longer causes a failover"
     context.tear_down()
     return words
