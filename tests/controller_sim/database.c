@@ -52,8 +52,10 @@ static void promote(struct world *world, int slot)
     keys->leader = keys->sync_leader = slot;
     keys->sync_standby = NOBODY;
     world->serving_since = 0;
-    for (int i = 0; i < DATA_SLOTS; i++)
+    for (int i = 0; i < DATA_SLOTS; i++) {
         world->nodes[i].streams_at = 0;
+        world->nodes[i].has_all_commits = i == slot;
+    }
     world_note(world, "member %d is primary", slot);
 }
 

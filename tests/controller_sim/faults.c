@@ -34,14 +34,14 @@ static void make_mistake(struct world *world, int slot)
 }
 
 /* Sets upgrade.from. Afterwards, removes it or returns to the old image. */
-static void change_major(struct world *world, int slot)
+void faults_change_major(struct world *world, int slot)
 {
     enum programs *programs = &world->api.workloads.data.programs;
     if (*programs == BOTH_PROGRAMS && world->keys.upgrade.phase == UPGRADE_NONE)
         return;
     change_pods(world, slot);
     *programs = *programs != BOTH_PROGRAMS ? BOTH_PROGRAMS
-                : slot == 0                ? NEW_PROGRAMS
+                : slot % 2 == 0            ? NEW_PROGRAMS
                                            : OLD_PROGRAMS;
     world_note(world, "programs: %d", *programs);
 }
@@ -124,6 +124,8 @@ static void toggle_pause(struct world *world, int slot)
 
 static void hang_watch(struct world *world, int slot)
 {
+    if (world->now <= world->hangs_until[slot % WATCHES] + TICK_MS)
+        return; /* the objects are listed again after 90 s of silence */
     world->hangs_until[slot % WATCHES] = world->now + rng_range(&world->rng, 3000, 90000);
     world_note(world, "watch %d hangs until %d", slot % WATCHES,
                (int)(world->hangs_until[slot % WATCHES] / 1000));
@@ -140,12 +142,22 @@ static const struct fault {
     const char *name;
     void (*inject)(struct world *world, int slot);
 } faults[] = {
-    FAULT(change_pods),  FAULT(make_mistake), FAULT(roll_back),
-    FAULT(scale),        FAULT(resize),       FAULT(replace),
-    FAULT(delete_claim), FAULT(drain),        FAULT(kubernetes_delete_pod),
-    FAULT(crash),        FAULT(lose_node),    FAULT(switch_over),
-    FAULT(toggle_pause), FAULT(hang_watch),   FAULT(restart_controller),
-    FAULT(change_major),
+    FAULT(change_pods),
+    FAULT(make_mistake),
+    FAULT(roll_back),
+    FAULT(scale),
+    FAULT(resize),
+    FAULT(replace),
+    FAULT(delete_claim),
+    FAULT(drain),
+    FAULT(kubernetes_delete_pod),
+    FAULT(crash),
+    FAULT(lose_node),
+    FAULT(switch_over),
+    FAULT(toggle_pause),
+    FAULT(hang_watch),
+    FAULT(restart_controller),
+    FAULT(faults_change_major),
 };
 
 void faults_inject(struct world *world, uint64_t kinds)

@@ -32,6 +32,15 @@ static void settle(struct world *world, struct sim_controller *controller)
     check_progress(world);
 }
 
+/* Among faults, few rollouts get as far as the upgrade. */
+static void begin_upgrade(struct world *world, struct sim_controller *controller)
+{
+    faults_change_major(world, 0);
+    for (int64_t end = world->now + SETTLE_MS;
+         world->keys.upgrade.phase == UPGRADE_NONE && world->now < end;)
+        tick(world, controller);
+}
+
 static struct world run_seed(long seed, bool verbose)
 {
     static struct sim_controller controller;
@@ -50,6 +59,8 @@ static struct world run_seed(long seed, bool verbose)
     world.api.workloads.replicas = (int)rng_tail(&world.rng, 2, DATA_SLOTS);
     controller.started = false;
     settle(&world, &controller);
+    if (seed % 4 == 3)
+        begin_upgrade(&world, &controller);
     uint64_t kinds = rng_next(&world.rng) >> 16;
     world.faulty = true;
     for (int64_t end = world.now + FAULTS_MS; world.broken == NULL && world.now < end;) {

@@ -16,6 +16,7 @@ void database_request_upgrade(struct world *world, int id);
 
 /* faults.c: failures and administrators. `kinds` has a bit for each kind that the seed uses. */
 void faults_inject(struct world *world, uint64_t kinds);
+void faults_change_major(struct world *world, int slot);
 /* Does what the manual asks of an administrator, and nothing that is the controller's job. */
 void faults_repair(struct world *world);
 

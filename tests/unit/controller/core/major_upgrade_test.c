@@ -36,12 +36,16 @@ START_TEST(a_refusal_is_shown_until_the_next_request)
 }
 END_TEST
 
-START_TEST(only_a_rollback_after_the_commit_is_held)
+START_TEST(a_rollback_proceeds_only_if_the_upgrade_was_undone)
 {
     view.revision[0] = 'x';
     (void)text_copy(view.image, sizeof(view.image), "old");
     enter(UPGRADE_FAILED);
     ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    enter(UPGRADE_PREPARING);
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    enter(UPGRADE_COMMITTED);
+    ck_assert_str_eq(after(0).step.event, "UpgradeIrreversible");
     enter(UPGRADE_DONE);
     ck_assert_str_eq(after(0).step.event, "UpgradeIrreversible");
     enter(UPGRADE_REVERTED);
@@ -80,7 +84,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, the_value_is_harmless_on_new_data_without_a_record);
     tcase_add_test(tcase, a_refusal_is_shown_until_the_next_request);
-    tcase_add_test(tcase, only_a_rollback_after_the_commit_is_held);
+    tcase_add_test(tcase, a_rollback_proceeds_only_if_the_upgrade_was_undone);
     tcase_add_test(tcase, a_terminating_member_waits_for_the_commit);
     tcase_add_test(tcase, each_phase_is_reported_once);
     suite_add_tcase(suite, tcase);

@@ -435,6 +435,18 @@ START_TEST(a_replaced_member_that_leads_has_joined)
 }
 END_TEST
 
+START_TEST(the_last_primary_keeps_a_claim_that_somebody_else_has_deleted)
+{
+    install_with_claims(2);
+    stop_standby_for_replacement();
+    standby_claims[CLAIM_DATA].deleting = true;
+    (void)text_copy(cluster.last_leader, LIMIT_NAME, "db-1");
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    (void)text_copy(cluster.last_leader, LIMIT_NAME, "db-0");
+    ck_assert(replaces(REPLACEMENT_UNPROTECT_CLAIM));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replacement");
@@ -468,6 +480,7 @@ int main(void)
     tcase_add_test(tcase, with_external_etcd_a_replacement_needs_no_votes);
     tcase_add_loop_test(tcase, the_next_request_waits_until_the_replaced_member_has_joined, 0, 4);
     tcase_add_test(tcase, a_replaced_member_that_leads_has_joined);
+    tcase_add_test(tcase, the_last_primary_keeps_a_claim_that_somebody_else_has_deleted);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
