@@ -44,7 +44,7 @@ def once(bench: Any, scale: int, _number: int) -> tuple[float, dict[str, float]]
     cluster = bench.cluster = Cluster(bench.name, bench.lane, edit=importing(database="app", owner="app"))
     cluster.make()
     source = Source(cluster)
-    source.exec("sh", "-ec", f"pgbench -U shop -i -q -s {scale}; psql -c checkpoint; sync -f .", timeout=900)
+    source.exec("sh", "-ec", f"pgbench -U shop -i -q -s {scale} shop; psql -c checkpoint; sync -f .", timeout=900)
     source.offer()
     cluster.start()
     pids = wait_for("the import", lambda: [p for n in cluster.data for p in n.pids("^pgvigil-upgrade ")], 120, 0.2)

@@ -21,7 +21,7 @@ def start_source(release, image):
         return release.in_container("source", "source", program, "-h", "/tmp", *argv)
     wait_for("the source", lambda: run("psql", "-Atc", "select 1") == "1", 120, 1)
     run("psql", "-c", f"create role shop login password '{PASSWORD}'", "-c", "create database shop owner shop")
-    run("pgbench", "-U", "shop", "-iq")
+    run("pgbench", "-U", "shop", "-iq", "shop")
     return release.get("pod", "source")["status"]["podIP"]
 
 
