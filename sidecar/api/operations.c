@@ -1,4 +1,4 @@
-/* GET /pgvigil/operations, and the replies to requests that begin an operation. */
+/* GET /pgvigil/operations. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -42,14 +42,4 @@ struct reply api_get_operations(const struct api_state *state, const struct requ
         json_pack("{s:s,s:s,s:s}", "id", id, "outcome", operation_outcome_name(OPERATION_LOST),
                   "reason", "no operation with this ID is known");
     return reply_json(404, lost);
-}
-
-void api_pending_reply_operation(struct api_pending *pending, const struct operation *record,
-                                 bool async, int status, const char *text)
-{
-    auto_json json_t *json = operation_to_json(record);
-    auto_text struct text body = text_new(LIMIT_FILE);
-    json_write_python(&body, json);
-    api_pending_reply_header(pending, async ? 202 : status, async ? text_str(&body) : text,
-                             HEADER_OPERATION, record->id);
 }

@@ -9,11 +9,6 @@
 
 enum { REQUEST_MS = 900000, RESTART_MS = 10000 };
 
-bool upgrade_data_is_superseded(const struct view *view)
-{
-    return view->pg.system_id != 0 && view->pg.system_id == upgrade_predecessor(&view->dcs.upgrade);
-}
-
 bool upgrade_clones_from_leader(const struct view *view)
 {
     return view->dcs.upgrade.phase == UPGRADE_COMMITTED || view->upgrade.files.stage == STAGE_KEPT;

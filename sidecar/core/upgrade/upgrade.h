@@ -7,7 +7,11 @@
 enum { UPGRADE_REVERT_MS = 5000 }; /* the answers that allowed a revert count for this long */
 
 /* The local data is of the version that the cluster has left. */
-bool upgrade_data_is_superseded(const struct view *view);
+static inline bool upgrade_data_is_superseded(const struct view *view)
+{
+    return view->pg.system_id != 0 && view->pg.system_id == upgrade_predecessor(&view->dcs.upgrade);
+}
+
 /* A clone must come from the leader, because backups may still be of the other version. */
 bool upgrade_clones_from_leader(const struct view *view);
 /* What is left in <data_dir>.upgrade may be deleted (U5). */

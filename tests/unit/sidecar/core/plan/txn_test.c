@@ -325,8 +325,7 @@ START_TEST(transactions_beside_the_steps)
                                   "confirmed.mod=17 -> renewed confirmed");
     txn_init(&txn, "a");
     txn_put_failsafe(&txn, &keeper.lease, 14);
-    ck_assert_str_eq(words(&txn),
-                     "leader.create=100 failsafe.mod=14 leader.mod=102 -> failsafe");
+    ck_assert_str_eq(words(&txn), "leader.create=100 failsafe.mod=14 leader.mod=102 -> failsafe");
     txn_init(&txn, "a");
     lease_move_txn(&(struct lease_move){ .lease_id = 900, .holder_revision = 11 }, &keeper.lease,
                    &txn);
