@@ -103,7 +103,7 @@ def claims_deleted(context):
     wait_event(release, "ClaimDeleted", "rolling restart")
     controller = release.pods("controller")[0]["metadata"]["name"]
     wait_for("the metric", lambda: "controller_claims_deleted 4\n" in release.rest(controller, "/metrics")[1], 10, 1)
-    for step in (f"delete pod {standby}", "switchover", f"delete pod {primary}"):
+    for step in (f"delete pod {standby}", "pgvigilctl switchover", f"delete pod {primary}"):
         finding = wait_finding(release, "claim-deleted", step)
         assert finding["status"] == "critical"
         follow_remedy(release, finding)
