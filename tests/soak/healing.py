@@ -7,7 +7,7 @@ import time
 
 import psycopg2
 
-from lab.cluster import Node
+from lab.cluster import Node, wait_for
 from lab.docker import CommandFailed
 
 from .actions import attempt
@@ -182,6 +182,8 @@ class Healing:
         """As docs/runbook.md says. Whether the slot should have survived is for check 3 to judge."""
         if "invalidated" in message:
             query(primary, "select pg_drop_replication_slot(%s)", SLOT)
+            created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
+            wait_for("the new slot", lambda: query(primary, created, SLOT), 90, 0.5)
         elif "pg_create_logical_replication_slot" in message or "no copy" in message:
             query(primary, "select pg_create_logical_replication_slot(%s, 'pgoutput')", SLOT, timeout=60)
         else:
