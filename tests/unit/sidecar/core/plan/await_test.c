@@ -43,6 +43,8 @@ static bool only_operates(enum step_kind kind)
         STEP_PAUSE_POOLERS,
         STEP_PRE_PROMOTE,
         STEP_BEFORE_STOP,
+        STEP_PG_UPGRADE,
+        STEP_AWAIT_STATISTICS,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)
         if (waiting[i] == kind)

@@ -48,10 +48,13 @@ enum { N_VARIATIONS = 8192 };
 static void every_plan(plan_fn *fn, void *arg)
 {
     static struct view view;
+    static const enum upgrade_stage stages[] = { STAGE_LINKING, STAGE_INSTALLING, STAGE_KEEPING,
+                                                 STAGE_RETURNING };
     struct decision decision = { .rule = "test", .names = view_names("b", "c"), .peer = "b" };
     for (int bits = 0; bits < N_VARIATIONS; bits++) {
         view_of_leader(&view);
         vary(&view, bits);
+        decision.stage = stages[bits % 4];
         for (int action = 0; action < ACT_MAX; action++) {
             decision.action = (enum action)action;
             view.policy.standby_cluster = action == ACT_DEMOTE_CLUSTER;

@@ -74,12 +74,14 @@ START_TEST(only_planned_stops_wait)
     for (enum action action = 0; action < ACT_MAX; action++) {
         const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = action });
         size_t at = pause_step(&plan);
-        ck_assert((at < plan.n) == (action == ACT_HANDOVER || action == ACT_RESTART));
+        ck_assert((at < plan.n) ==
+                  (action == ACT_HANDOVER || action == ACT_RESTART || action == ACT_UPGRADE));
         if (at == plan.n)
             continue;
         ck_assert(at > 0 && plan.steps[at].optional);
         ck_assert_int_eq(plan.steps[at].deadline_ms, 2000);
-        ck_assert_int_eq(plan.steps[at + 1].kind, STEP_STOP_FAST);
+        ck_assert_int_eq(plan.steps[at + 1].kind,
+                         action == ACT_UPGRADE ? STEP_BEGIN_UPGRADE : STEP_STOP_FAST);
         ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_DEMOTE));
         ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_FENCE));
         ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_SYNC_REMOVE));
