@@ -54,9 +54,9 @@ START_TEST(follows_the_peer_url_of_a_real_etcd)
     etcd_cluster_stop(&cluster);
     loop_free(loop);
 
-    plain = !stays;
+    plain = true;
     ck_assert_int_eq(stored_members_are_plain(data, secure, &plain, &err), ERR_OK);
-    ck_assert(plain == stays);
+    ck_assert(!plain);
 }
 END_TEST
 
