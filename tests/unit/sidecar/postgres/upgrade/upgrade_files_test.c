@@ -14,7 +14,7 @@
 
 enum { RENAMES_MAX = 10 };
 
-static char top[] = "/tmp/pgvigil-upgrade-XXXXXX";
+static char top[LIMIT_NAME];
 static struct pg_paths paths;
 static int renames_left = -1;
 
@@ -38,6 +38,7 @@ static void make_cluster(const char *data, const char *wal, const char *id)
 
 static void set_up(void)
 {
+    text_copy(top, sizeof(top), "/tmp/pgvigil-upgrade-XXXXXX");
     ck_assert(mkdtemp(top) != NULL && chdir(top) == 0);
     path_join(paths.data, top, "data");
     path_join(paths.conf_dir, top, "data");
@@ -50,7 +51,7 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    ck_assert(dir_remove(top, NULL) == ERR_OK);
+    ck_assert(chdir("/") == 0 && dir_remove(top, NULL) == ERR_OK);
 }
 
 static void interrupted(upgrade_files_fn *move, int at)
