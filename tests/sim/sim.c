@@ -173,6 +173,7 @@ static void reset(struct sim *sim)
     sim->delay_us = 0;
     sim->tainted = false;
     sim->restored = false;
+    sim->upgraded = false;
     sim->restored_rev = 0;
     sim->quiet = false;
     sim->healed_us = 0;
