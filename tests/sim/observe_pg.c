@@ -197,6 +197,7 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->down.wal_verified_to = view->down.wal_read ? node->wal_whole : LSN_NONE;
     view->down.fork_checked = down && node->end_sought_of_us == pg->since_us;
     view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
+    view->down.leftovers = FACT_UNKNOWN;
     if (view->down.ends_by != LSN_NONE)
         view->down.leftovers =
             fact_of(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
