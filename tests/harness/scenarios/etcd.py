@@ -118,7 +118,7 @@ def pause(cluster: Cluster, on: bool = True) -> None:
     wait_for(f"the deadline is {'lifted' if on else 'back'}",
              lambda: bool(json.loads(cluster.key("pgvigil/release")).get("lifted")) == on, 20, 0.1)
     if on:
-        wait_for("the guard says so", lambda: "suspending the fencing deadline" in leader.logs(), 10, 0.2)
+        wait_for("the guard logs it", lambda: "suspending the fencing deadline" in leader.logs(), 10, 0.2)
 
 
 def theirs_etcd(cluster: Any, *argv: str) -> str:

@@ -67,7 +67,7 @@ def wait_no_alarms(*nodes: Node) -> None:
 
 
 def restart(node: Node) -> None:
-    """As a person would: again, where another plan is in progress."""
+    """Retries while another plan is in progress, as an administrator would."""
     def asked() -> bool:
         status, body = node.rest("/restart", "POST", {}, timeout=60)
         assert status in (200, 503), (node, status, body)
@@ -99,7 +99,7 @@ def reason(node: Node) -> str:
 
 
 def freeze_supervisor_and_kill(node: Node) -> None:
-    """For good: the supervisor cannot restart it."""
+    """Permanently: the supervisor cannot restart it."""
     for pid in node.pids(r"^\S*pgvigil-guard --supervise"):
         os.kill(pid, signal.SIGSTOP)
     node.signal(SIDECAR, signal.SIGKILL)
