@@ -17,6 +17,7 @@
 #define KEY_RELEASE "pgvigil/release"     /* the current or last holder of the leader key */
 #define KEY_RENEWED "pgvigil/renewed"     /* the leader's last lease renewal */
 #define KEY_CONFIRMED "pgvigil/confirmed" /* WAL position flushed by synchronous standbys */
+#define KEY_RESERVED "pgvigil/reserved"   /* the timeline of the last promotion that began (V3) */
 #define KEY_TIMELINE "pgvigil/timeline"   /* the timeline that follows the last row of /history */
 #define KEY_REMOTE "pgvigil/remote"       /* standby_cluster, until the promotion is complete */
 #define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */

@@ -8,6 +8,7 @@
 #include "cluster/keys.h"
 #include "cluster/sync_state_json.h"
 #include "cluster/upgrade_json.h"
+#include "json/json.h"
 
 static void key_name(enum txn_key key, const char *member, char ret_name[TXN_NAME_MAX])
 {
@@ -19,7 +20,7 @@ static void key_name(enum txn_key key, const char *member, char ret_name[TXN_NAM
         [TXN_FAILSAFE] = KEY_FAILSAFE,     [TXN_CONFIRMED] = KEY_CONFIRMED,
         [TXN_HISTORY] = KEY_HISTORY,       [TXN_TIMELINE] = KEY_TIMELINE,
         [TXN_UPGRADE] = KEY_UPGRADE,       [TXN_STATUS] = KEY_STATUS,
-        [TXN_LEDGER] = ARCHIVE_LEDGER_KEY,
+        [TXN_LEDGER] = ARCHIVE_LEDGER_KEY, [TXN_RESERVED] = KEY_RESERVED,
     };
     (void)snprintf(ret_name, TXN_NAME_MAX, "%s%s", names[key], key == TXN_DATA_ID ? member : "");
 }
@@ -59,6 +60,13 @@ static void format_failover_value(const struct txn *txn, struct text *to)
     failover_write(to, &failover);
 }
 
+static void format_reserved_value(const struct txn *txn, struct text *to)
+{
+    auto_json json_t *json =
+        json_pack("{s:s, s:I}", "member", txn->self, "timeline", (json_int_t)txn->timeline);
+    json_write(to, json);
+}
+
 void txn_write_value(const struct txn *txn, const struct txn_write *write, const char *given,
                      struct text *to)
 {
@@ -87,6 +95,9 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
         break;
     case TXN_TIMELINE:
         text_addf(to, "%" PRIu32, txn->timeline);
+        break;
+    case TXN_RESERVED:
+        format_reserved_value(txn, to);
         break;
     case TXN_UPGRADE:
         upgrade_write(to, &txn->upgrade);

@@ -287,13 +287,30 @@ static void read_history(const struct etcd_table *table, struct dcs_view *view)
         assign_history_to_peers(table, history, view);
 }
 
+static uint32_t timeline_number(const json_t *json)
+{
+    json_int_t timeline = json_integer_value(json);
+    return timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0;
+}
+
 static void read_timeline(const struct etcd_table *table, struct dcs_view *view)
 {
     const struct etcd_entry *entry = etcd_table_find(table, KEY_TIMELINE);
     auto_json json_t *json =
         entry != NULL ? json_loadb(entry->value, entry->len, JSON_DECODE_ANY, NULL) : NULL;
-    json_int_t timeline = json_integer_value(json);
-    view->timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0;
+    view->timeline = timeline_number(json);
+}
+
+/* A major upgrade rewrites /initialize, and numbers its timelines from 1 again. */
+static void read_reserved_timeline(const struct etcd_table *table, struct dcs_view *view)
+{
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_RESERVED);
+    const struct etcd_entry *initialize = etcd_table_find(table, KEY_INITIALIZE);
+    if (entry == NULL || initialize == NULL || entry->mod_revision < initialize->mod_revision)
+        return;
+    auto_json json_t *json = json_parse_or_null(entry->value, entry->len);
+    view->reserved_timeline = timeline_number(json_object_get(json, "timeline"));
+    (void)text_copy(view->reserved_by, LIMIT_NAME, json_string_or_empty(json, "member"));
 }
 
 /* A record that is older than /initialize describes another cluster. */
@@ -328,6 +345,7 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_failsafe(table, view);
     read_history(table, view);
     read_timeline(table, view);
+    read_reserved_timeline(table, view);
     read_upgrade(table, view);
 
     const struct etcd_entry *config = etcd_table_find(table, KEY_CONFIG);

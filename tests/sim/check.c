@@ -204,6 +204,19 @@ static void check_confirmed(struct sim *sim, int node)
                      node_name(node), (unsigned long long)kv->confirmed.lsn);
 }
 
+/* V3. A restored etcd has forgotten the reserved number, as has a reverted upgrade. */
+void check_new_timeline(struct sim *sim, int branch)
+{
+    const struct branch *own = &sim->branch[branch];
+    for (int at = 0; at < branch && !sim->restored && !sim->upgraded; at++) {
+        const struct branch *other = &sim->branch[at];
+        if (other->promoted != NODE_NONE && other->promoted != own->promoted &&
+            other->system_id == own->system_id && other->timeline.tli == own->timeline.tli)
+            check_broken(sim, "V3", "%s begins timeline %u, as %s did", node_name(own->promoted),
+                         own->timeline.tli, node_name(other->promoted));
+    }
+}
+
 /* L4: the guard has acknowledged a deadline for the lease of the key. */
 static void check_guarded(struct sim *sim, int node)
 {

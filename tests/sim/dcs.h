@@ -98,6 +98,11 @@ struct kv {
     int64_t renewed; /* mod_revision of the trace that each renewal leaves; 0: none */
     int64_t renewed_ttl_ms;
     int64_t history_mod;
+    struct reserved {
+        int64_t mod;
+        uint32_t timeline;
+        int by;
+    } reserved;
     int64_t timeline_mod;
     uint32_t timeline;
     int history_branch, history_author; /* once it was written */

@@ -60,6 +60,8 @@ static struct revisions revisions_of(const struct kv *kv, enum txn_key key, cons
         return modified(true, kv->history_mod);
     case TXN_TIMELINE:
         return modified(true, kv->timeline_mod);
+    case TXN_RESERVED:
+        return modified(true, kv->reserved.mod);
     case TXN_UPGRADE:
         return modified(true, kv->upgrade.mod);
     case TXN_STATUS:
@@ -180,6 +182,9 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
     case TXN_TIMELINE:
         kv->timeline_mod = kv->rev;
         kv->timeline = request->txn->timeline;
+        break;
+    case TXN_RESERVED:
+        kv->reserved = (struct reserved){ kv->rev, txn->timeline, node_index(txn->self) };
         break;
     case TXN_UPGRADE:
         upgrade_put(kv, &txn->upgrade);

@@ -273,6 +273,9 @@ static void fill_keys(struct sim *sim, int i)
     upgrade_get(kv, &dcs->upgrade);
     dcs->optime = kv->optime;
     dcs->timeline = kv->timeline;
+    bool reserved = kv->reserved.mod > kv->initialize.mod;
+    dcs->reserved_timeline = reserved ? kv->reserved.timeline : 0;
+    put_name(dcs->reserved_by, reserved ? kv->reserved.by : NODE_NONE);
     dcs->confirmed_exists = kv->confirmed.exists;
     put_timeline(sim, &dcs->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);
     dcs->confirmed_lsn = kv->confirmed.lsn;

@@ -19,7 +19,8 @@ void check_leader_lived(struct sim *sim, int node);
 void check_promoting(struct sim *sim, int node);
 bool check_acked(struct sim *sim, int node, lsn_t lsn); /* false: it is not counted */
 void check_sync(struct sim *sim);                       /* /sync or somebody's WAL has changed */
-void check_published(struct sim *sim);                  /* pgvigil/confirmed was written */
+void check_new_timeline(struct sim *sim, int branch);
+void check_published(struct sim *sim); /* pgvigil/confirmed was written */
 void check_thawed(struct sim *sim, int host);
 bool check_is_thawing(const struct sim *sim, int node); /* the exception of I1 */
 bool check_keeps_commits(const struct sim *sim); /* no acknowledged commit may have been lost */

@@ -55,6 +55,7 @@ int branch_new(struct sim *sim, int parent, lsn_t fork, uint64_t system_id)
     sim->n_branches++;
     struct branch *branch = &sim->branch[id];
     branch->parent = parent;
+    branch->promoted = NODE_NONE;
     branch->fork = fork;
     branch->acked = LSN_NONE;
     branch->system_id = system_id;
@@ -213,6 +214,8 @@ static void on_promoted(struct sim *sim, const struct event *event)
     if (sim->branch[pg->branch].timeline.tli <= pg->reserved_tli)
         sim->branch[pg->branch].timeline.tli = pg->reserved_tli + 1;
     pg->reserved_tli = 0;
+    sim->branch[pg->branch].promoted = node;
+    check_new_timeline(sim, pg->branch);
     pg->flush += RECORD;
     pg->was_primary = true;
     pg->checkpointed = false;

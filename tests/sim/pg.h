@@ -15,7 +15,8 @@ enum { BRANCHES_MAX = 96, WAITERS_MAX = 8, RECORD = 100 };
 
 /* WAL that one server wrote: everything of `parent` up to `fork`, then its own. */
 struct branch {
-    int parent; /* -1: of an initdb */
+    int parent;   /* -1: of an initdb */
+    int promoted; /* the node whose promotion began it; NODE_NONE: none did */
     lsn_t fork;
     lsn_t acked; /* the last commit that was acknowledged on it; LSN_NONE: none */
     uint64_t system_id;

@@ -2,7 +2,7 @@
  * after the time that it takes. A reply may be lost although it was done. */
 #include <string.h>
 
-#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
 
@@ -431,7 +431,7 @@ static enum outcome promote(struct sim *sim, int i, const struct step *step)
         return DONE;
     if ((pg->state != PG_UP && !step->sessionless) || !pg->postmaster)
         return REFUSED;
-    pg->reserved_tli = history_latest_timeline(&sim->node[i].view.dcs);
+    pg->reserved_tli = gate_used_timeline(&sim->node[i].view, &sim->node[i].machine.run.memory);
     pg_promote(sim, i);
     return DONE;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/upgrade/transactions.h"
 
@@ -52,6 +53,13 @@ static void put_sync(const struct build *b, const struct names *standbys)
     b->txn->standbys = *standbys;
     txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, expected_sync_revision(b));
     txn_put(b->txn, TXN_SYNC, 0);
+}
+
+/* A new primary can commit, and be lost, before it has published its timeline (V3). */
+static void put_reserved_timeline(const struct build *b)
+{
+    b->txn->timeline = gate_used_timeline(b->view, b->in->memory) + 1;
+    txn_put(b->txn, TXN_RESERVED, 0);
 }
 
 /* --- bootstrap --- */
@@ -285,6 +293,8 @@ static enum err_code write_sync(const struct build *b)
                      sync_names_commit_rule(&b->txn->standbys, b->in->step->any).needed;
     for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
         expect_data_id(b, standby);
+    if (b->in->step->reserves_timeline)
+        put_reserved_timeline(b);
     return ERR_OK;
 }
 
@@ -350,6 +360,13 @@ static enum err_code clear_failover(const struct build *b)
     return ERR_OK;
 }
 
+static enum err_code reserve_timeline(const struct build *b)
+{
+    expect_own_leader_key(b);
+    put_reserved_timeline(b);
+    return ERR_OK;
+}
+
 static enum err_code write_history(const struct build *b)
 {
     /* /history does not name the current timeline, which matters once a number was skipped. */
@@ -401,6 +418,7 @@ static const struct {
     [STEP_CLEAR_FAILOVER] = { clear_failover, false },
     [STEP_WRITE_DATA_ID] = { write_data_id, false },
     [STEP_REQUEST_SYNC_REMOVAL] = { request_sync_removal, false },
+    [STEP_RESERVE_TIMELINE] = { reserve_timeline, true },
     [STEP_WRITE_HISTORY] = { write_history, true },
     [STEP_BEGIN_UPGRADE] = { write_upgrade_as_leader, true },
     [STEP_COMMIT_UPGRADE] = { write_upgrade_as_leader, true },
@@ -450,6 +468,8 @@ enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
     }
     if (op->kind == STEP_WRITE_SYNC)
         memory->sync_mod_revision = applied->revision;
+    if (op->kind == STEP_WRITE_SYNC || op->kind == STEP_RESERVE_TIMELINE)
+        memory->reserved_timeline = op->txn.timeline;
     if (op->kind == STEP_WRITE_DATA_ID) {
         memory->data_id_revision = applied->revision;
         memory->data_id_at = applied->now;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -126,7 +127,8 @@ static bool commits_to_promotion(const struct view *view, const struct plan *pla
 {
     return (plan->action == ACT_ACQUIRE || plan->action == ACT_PROMOTE) &&
            view_needs_promotion(view) && memory->sync_mod_revision == 0 &&
-           (kind == STEP_DROP_CONFIRMED || kind == STEP_WRITE_SYNC || kind == STEP_PROMOTE);
+           (kind == STEP_DROP_CONFIRMED || kind == STEP_WRITE_SYNC ||
+            kind == STEP_RESERVE_TIMELINE || kind == STEP_PROMOTE);
 }
 
 struct gate gate_for_step(const struct view *view, const struct plan *plan, size_t at,
@@ -165,11 +167,16 @@ static uint32_t later(uint32_t a, uint32_t b)
 
 uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *memory)
 {
+    if (memory->reserved_timeline != 0)
+        return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
     if (gate_asks_archive(view) && view->pg.has_archived && memory->archived_timeline == 0)
         used += SKIP_MIN + (uint32_t)(view->now.ms % SKIP_RANGE);
-    return used;
+    /* A member that repeats its own attempt keeps the number, unless its data shows that it was used. */
+    uint32_t reserved = view->dcs.reserved_timeline;
+    bool own = reserved > 0 && text_equal(view->dcs.reserved_by, view->self);
+    return later(used, own ? reserved - 1 : reserved);
 }
 
 /* A restored etcd has a primary's keys too, but nobody writes them. */

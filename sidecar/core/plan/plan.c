@@ -76,7 +76,10 @@ static void plan_promote(struct plan_builder *plan)
     if (view->policy.sync_on && view->policy.sync_strict) /* the first commits must wait too */
         add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &no_standbys)->sessionless = closed;
     if (synchronous)
-        add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
+        add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys)->reserves_timeline =
+            true;
+    else
+        add_step(plan, STEP_RESERVE_TIMELINE, QUICK_MS);
     add_step(plan, STEP_PROMOTE, QUICK_MS)->sessionless = closed;
     add_step(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
     add_optional_step(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */

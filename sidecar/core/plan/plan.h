@@ -43,6 +43,7 @@
     X(REQUEST_SYNC_REMOVAL, "ask to leave /sync") /* publishes nosync in our member key */         \
     X(AWAIT_SYNC_REMOVAL,                                                                          \
       "await leaving /sync") /* waits until /sync no longer names this member */                   \
+    X(RESERVE_TIMELINE, "reserve timeline")                                                        \
     X(WRITE_HISTORY, "write history")                                                              \
     /* --- a major upgrade; the first four compare and write its record (U2) --- */                \
     X(BEGIN_UPGRADE, "begin upgrade")                                                              \
@@ -149,6 +150,7 @@ struct step {
     bool needs_clean_stop;
     /* END_REPLAY_BLOCKERS: an earlier attempt to promote may have appended WAL (W1). */
     bool repeated;
+    bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
     bool recovers;                 /* REWIND: pg_rewind may run crash recovery, which writes WAL */

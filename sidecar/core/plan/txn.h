@@ -23,6 +23,7 @@ enum txn_key {
     TXN_FAILOVER,   /* /failover; value: self and candidate, or cleared without one */
     TXN_DATA_ID,    /* data_id; writes use this member's key, comparisons a standby's */
     TXN_TIMELINE,   /* pgvigil/timeline; value: timeline */
+    TXN_RESERVED,   /* pgvigil/reserved; value: self and timeline */
     TXN_UPGRADE,    /* pgvigil/upgrade; value: upgrade */
     TXN_STATUS,     /* /status, which is only deleted */
     TXN_LEDGER,     /* pgvigil/archive, which is only deleted */

@@ -96,6 +96,8 @@ struct failover_request {
     FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \
     FIELD(struct timeline_entry, history_end) /* the last entry of /history; tli 0: none */        \
     FIELD(uint32_t, timeline) /* pgvigil/timeline: the one that follows that entry; 0: absent */   \
+    FIELD(uint32_t, reserved_timeline) /* pgvigil/reserved (V3); 0: absent */                      \
+    TEXT(reserved_by, LIMIT_NAME)                                                                  \
     FIELD(bool, confirmed_exists) /* pgvigil/confirmed exists (S7) */                              \
     FIELD(struct timeline, confirmed)                                                              \
     FIELD(lsn_t, confirmed_lsn)                                                                    \

@@ -379,3 +379,24 @@ def timeline_not_reused(context):
     first.start()
     wait_for("the other follows", lambda: first.name in streaming(second), 90, 0.3)
     assert all(node == first.name for node, _, _ in context.writer.stop().missing(second))
+
+
+@case("timeline-lost-before-published")
+def timeline_lost_before_published(context):
+    """A new primary commits and is lost without /history. Its successor forks at the same position."""
+    first, second = up(context, ttl=5, dcs={**ASYNC, "maximum_lag_on_failover": 1 << 30})
+    cluster = context.cluster
+    first.stop()
+    wait_for("commits on the other", lambda: context.writer.acks[-1].node == second.name, 60)
+    second.sql("create table abandoned as select generate_series(1, 1000)")
+    second.sql("checkpoint", timeout=60)
+    wait_for("/history", lambda: cluster.key("history"), 30, 0.2)
+    assert second.signal(SIDECAR, signal.SIGSTOP)
+    cluster.etcd("del", "/service/demo/history", node=cluster.witness)
+    second.kill()
+    first.start()
+    assert timeline(cluster.wait_leader()) == 3
+    second.start()
+    wait_for("the other follows", lambda: second.name in streaming(first), 90, 0.3)
+    assert all(node == second.name for node, _, _ in context.writer.stop().missing(first))
+    context.compare_copies()

@@ -237,6 +237,20 @@ START_TEST(only_a_valid_number_is_the_recorded_timeline)
 }
 END_TEST
 
+START_TEST(a_reserved_timeline_ends_with_the_system_identifier)
+{
+    put("pgvigil/reserved", "{\"member\":\"b\",\"timeline\":4}");
+    ck_assert_uint_eq(read()->reserved_timeline, 0);
+    put("initialize", "42");
+    ck_assert_uint_eq(read()->reserved_timeline, 0);
+    put("pgvigil/reserved", "{\"member\":\"b\",\"timeline\":2}");
+    ck_assert_uint_eq(read()->reserved_timeline, 2);
+    ck_assert_str_eq(read()->reserved_by, "b");
+    put("pgvigil/reserved", "two");
+    ck_assert_uint_eq(read()->reserved_timeline, 0);
+}
+END_TEST
+
 START_TEST(a_standby_leader_has_the_timeline_that_history_describes)
 {
     put("members/b", "{\"role\":\"standby_leader\",\"timeline\":1}");
@@ -286,6 +300,7 @@ int main(void)
     tcase_add_test(tcase, unreadable_status_and_own_key_claim_nothing);
     tcase_add_test(tcase, an_unusable_history_gives_no_timeline);
     tcase_add_test(tcase, only_a_valid_number_is_the_recorded_timeline);
+    tcase_add_test(tcase, a_reserved_timeline_ends_with_the_system_identifier);
     tcase_add_test(tcase, a_standby_leader_has_the_timeline_that_history_describes);
     tcase_add_test(tcase, a_published_receive_position_is_kept);
     tcase_add_test(tcase, a_failsafe_list_with_an_impossible_name_is_incomplete);

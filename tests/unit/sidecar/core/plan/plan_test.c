@@ -39,13 +39,14 @@ START_TEST(take)
     view.dcs.sync = (struct sync_state){ .exists = false };
     view_edit_peer(&view, "b")->has_key = false;
     /* S7's key is not renewed then: it would bar everybody once its history is too old. */
-    PLANS(&view, ACT_ACQUIRE,
-          "acquire key, guard deadline, end blocking sessions?, drop confirmed, pg_promote, "
-          "await primary, write history?");
+    PLANS(
+        &view, ACT_ACQUIRE,
+        "acquire key, guard deadline, end blocking sessions?, drop confirmed, reserve timeline, pg_promote, "
+        "await primary, write history?");
     view.dcs.confirmed_exists = false;
     PLANS(
         &view, ACT_ACQUIRE,
-        "acquire key, guard deadline, end blocking sessions?, pg_promote, await primary, write history?");
+        "acquire key, guard deadline, end blocking sessions?, reserve timeline, pg_promote, await primary, write history?");
 }
 END_TEST
 

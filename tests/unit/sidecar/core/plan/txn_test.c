@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/text.h"
 #include "sidecar/core/plan/dcs_step.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/txn_result.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -51,9 +52,10 @@ static enum err_code begin(enum step_kind kind)
 /* "leader.create=0 -> leader@700 -sync": comparisons, then puts with their lease, and deletions. */
 static const char *words(const struct txn *txn)
 {
-    static const char *const keys[] = { "leader",   "holder", "renewed",  "sync",      "initialize",
-                                        "failover", "data",   "timeline", "upgrade",   "status",
-                                        "ledger",   "config", "failsafe", "confirmed", "history" };
+    static const char *const keys[] = { "leader",     "holder",   "renewed",   "sync",
+                                        "initialize", "failover", "data",      "timeline",
+                                        "reserved",   "upgrade",  "status",    "ledger",
+                                        "config",     "failsafe", "confirmed", "history" };
     static const char *const fields[] = { "create", "mod", "lease" };
     static char buffer[512];
     auto_text struct text text = text_new(sizeof(buffer));
@@ -431,6 +433,31 @@ START_TEST(a_skipped_timeline_number_is_recorded_even_if_history_is_current)
 }
 END_TEST
 
+START_TEST(a_promotion_reserves_a_timeline_that_no_other_member_has_reserved)
+{
+    reset(view_of_leader);
+    uint32_t next = view.pg.timeline.tli + 1;
+    SENDS(STEP_RESERVE_TIMELINE, LEADING "-> reserved");
+    ck_assert_uint_eq(op.txn.timeline, next);
+
+    view.dcs.reserved_timeline = next + 1;
+    text_copy(view.dcs.reserved_by, LIMIT_NAME, view.self);
+    SENDS(STEP_RESERVE_TIMELINE, LEADING "-> reserved");
+    ck_assert_uint_eq(op.txn.timeline, next + 1);
+    const struct lease_acquisition applied = { .revision = 200, .now = now };
+    ck_assert_int_eq(dcs_step_applied(&op, &keeper, &memory, &applied, NULL), ERR_OK);
+    ck_assert_uint_eq(memory.reserved_timeline, next + 1);
+
+    memory.reserved_timeline = 0;
+    text_copy(view.dcs.reserved_by, LIMIT_NAME, "another");
+    step.reserves_timeline = true;
+    SENDS(STEP_WRITE_SYNC, LEADING "sync.mod=12 -> sync reserved");
+    ck_assert_int_eq(dcs_step_applied(&op, &keeper, &memory, &applied, NULL), ERR_OK);
+    view.dcs.reserved_timeline = 0;
+    ck_assert_uint_eq(gate_used_timeline(&view, &memory), next + 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("txn");
@@ -454,6 +481,7 @@ int main(void)
     tcase_add_test(tcase, an_earlier_attempt_is_recognised_by_all_its_writes);
     tcase_add_test(tcase, a_response_or_another_revision_ends_the_doubt);
     tcase_add_test(tcase, a_skipped_timeline_number_is_recorded_even_if_history_is_current);
+    tcase_add_test(tcase, a_promotion_reserves_a_timeline_that_no_other_member_has_reserved);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
