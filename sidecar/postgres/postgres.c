@@ -285,6 +285,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     pg->system_id = probe->system_id != 0        ? probe->system_id
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
+    pg->newest_history = scan->result.newest_history;
     pg->unobserved = probe->unobserved;
     if (postgres->server.state == PG_STARTING && (probe->stale || probe->starting))
         pg->no_session = probe->stale ? NO_SESSION_FAILING : NO_SESSION_RECOVERING;

@@ -173,9 +173,9 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
                           later(view->pg.foreign_timeline, memory->archived_timeline));
     if (gate_asks_archive(view) && view->pg.has_archived && memory->archived_timeline == 0)
         used += SKIP_MIN + (uint32_t)(view->now.ms % SKIP_RANGE);
-    /* A member that repeats its own attempt keeps the number, unless its data shows that it was used. */
+    /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
-    bool own = reserved > 0 && text_equal(view->dcs.reserved_by, view->self);
+    bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);
     return later(used, own ? reserved - 1 : reserved);
 }
 

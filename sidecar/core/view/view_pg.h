@@ -195,6 +195,7 @@ struct pg_primary_view {
     TEXT(damage, LIMIT_REASON) /* what is wrong with a database's files (H2); "": nothing known */ \
     FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
     FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
+    FIELD(uint32_t, newest_history)   /* the last history file in pg_wal before this start */      \
     FIELD(bool, repository)           /* WAL is archived to the built-in backup repository */      \
     FIELD(bool, has_archived)         /* etcd records that this cluster has archived WAL */        \
     FIELD(bool, pending_reload)       /* the configuration files must be rewritten and reloaded */ \

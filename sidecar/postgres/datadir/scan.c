@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/programs.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 enum { RESCAN_MS = 5000, RETRY_MS = 500, CONTROL_MS = 10000 };
 
@@ -36,7 +37,7 @@ struct scan_job {
     struct datadir_scan *scan;
     struct pg_paths paths;
     struct datadir dir;
-    uint32_t tli;
+    uint32_t tli, newest_history;
     struct timeline timeline;
     char *config;
     json_t *saved;
@@ -67,6 +68,7 @@ static void free_job(void *arg)
 static void read_history(void *arg)
 {
     struct scan_job *job = arg;
+    job->newest_history = timelines_newest(job->paths.data);
     job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
 }
 
@@ -75,6 +77,7 @@ static void on_history(void *arg)
     struct scan_job *job = arg;
     struct datadir_scan *scan = job->scan;
     scan->work = source_free(scan->work);
+    scan->partial.newest_history = job->newest_history;
     if (job->code == ERR_OK)
         scan->partial.timeline = job->timeline;
     else

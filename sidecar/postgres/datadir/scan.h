@@ -15,6 +15,7 @@ struct scan_result {
     bool control_known;
     struct controldata control;
     struct timeline timeline; /* the history up to pg_control's timeline; tli 0: not known */
+    uint32_t newest_history;  /* the highest timeline with a history file */
 };
 
 struct scan_state {

@@ -140,7 +140,7 @@ enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign
     return code;
 }
 
-static uint32_t newest_history_timeline(const char *data)
+uint32_t timelines_newest(const char *data)
 {
     char path[LIMIT_PATH];
     struct wal_file file;
@@ -162,7 +162,7 @@ enum err_code timelines_release_unused(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
-    uint32_t tli = newest_history_timeline(data);
+    uint32_t tli = timelines_newest(data);
     for (; code == ERR_OK && tli > 1 && is_reservation_file(wal_history_path(path, data, tli));
          tli--)
         code = file_remove(path, err);

@@ -449,6 +449,9 @@ START_TEST(a_promotion_reserves_a_timeline_that_no_other_member_has_reserved)
     ck_assert_uint_eq(memory.reserved_timeline, next + 1);
 
     memory.reserved_timeline = 0;
+    view.pg.newest_history = next + 1; /* that attempt crashed after it wrote the history file */
+    ck_assert_uint_eq(gate_used_timeline(&view, &memory), next + 1);
+    view.pg.newest_history = 0;
     text_copy(view.dcs.reserved_by, LIMIT_NAME, "another");
     step.reserves_timeline = true;
     SENDS(STEP_WRITE_SYNC, LEADING "sync.mod=12 -> sync reserved");
