@@ -9,6 +9,7 @@
 #include "cluster/tls_json.h"
 #include "settings/parameters.h"
 #include "sidecar/api/state.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
 static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
@@ -88,12 +89,12 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     return extras;
 }
 
-/* Adds pgvigil_fork, the history entry that the primary's timeline follows, if its timeline number
+/* Adds pgvigil_fork, the history entry that the leader's timeline follows, if its timeline number
  * skipped a value. /history does not name the current timeline. */
 static void add_timeline_fork_point(const struct view *view, json_t *extras)
 {
     const struct timeline *timeline = &view->pg.timeline;
-    if (!view_is_primary(view) || timeline->n == 0)
+    if (!(view_is_primary(view) || is_running_standby_leader(view)) || timeline->n == 0)
         return;
     const struct timeline_entry *last = &timeline->entries[timeline->n - 1];
     if (last->tli + 1 != timeline->tli)

@@ -6,6 +6,8 @@ enum {
     /* Several earlier segments are tried, because a streaming standby can be ahead of the
      * archive. */
     EARLIER_SEGMENTS_MAX = 16,
+    /* A primary can be lost before it has archived the files of the timelines that it skipped. */
+    ABSENT_HISTORIES_MAX = 3,
     HISTORY_FILES_MAX = 64, /* the most timelines to skip that do not continue this one */
 };
 
@@ -68,6 +70,12 @@ static enum archive_verdict try_next_history_file(struct archive_end *search)
     return ++search->tried < HISTORY_FILES_MAX ? ARCHIVE_UNCHECKED : ARCHIVE_UNPROVEN;
 }
 
+/* Recovery looks for a later timeline only up to the first history file that is missing. */
+static enum archive_verdict verdict_for_later_timeline(const struct archive_end *search)
+{
+    return search->absent > 0 ? ARCHIVE_HAS_GAP : ARCHIVE_HAS_MORE;
+}
+
 /* Handles the fetch of a later timeline's history file. Skips a timeline that forked before the
  * current position, as after a test promotion, because recovery cannot follow it. */
 static enum archive_verdict handle_history_result(struct archive_end *search,
@@ -75,13 +83,17 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
 {
     const struct timeline_entry *fork = &fetch->fork;
     if (fetch->outcome == FETCH_NOTHING)
-        return enter_stage(search, STAGE_EARLIER_SEGMENT);
+        return search->remote_confirmed || ++search->absent == ABSENT_HISTORIES_MAX
+                   ? enter_stage(search, STAGE_EARLIER_SEGMENT)
+                   : try_next_history_file(search);
+    if (fetch->outcome == FETCH_SKIPPED)
+        return try_next_history_file(search);
     if (fork->tli == 0)
         return ARCHIVE_FAILS;
     if (fork->tli != search->timeline.tli || fork->switch_at < search->position)
         return try_next_history_file(search);
     if (fork->switch_at > search->position)
-        return ARCHIVE_HAS_MORE;
+        return verdict_for_later_timeline(search);
     search->stage = STAGE_CHILD_TIMELINE;
     return ARCHIVE_UNCHECKED;
 }
@@ -112,7 +124,7 @@ enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const 
     case STAGE_HISTORY:
         return handle_history_result(search, fetch);
     case STAGE_CHILD_TIMELINE:
-        return found ? ARCHIVE_HAS_MORE : try_next_history_file(search);
+        return found ? verdict_for_later_timeline(search) : try_next_history_file(search);
     case STAGE_EARLIER_SEGMENT:
         return handle_earlier_segment_result(search, found);
     case STAGE_RECHECK:

@@ -3,8 +3,8 @@
  *
  * That command reports a missing file and a failure in the same way. The end of the archive is
  * therefore accepted only if all of these hold: the next segment and the one after it are missing,
- * with the same exit status; the next timeline's history file is missing; an earlier segment can be
- * fetched; and the next segment is still missing after that. */
+ * with the same exit status; the next timelines' history files are missing; an earlier segment can
+ * be fetched; and the next segment is still missing after that. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -18,6 +18,7 @@ enum fetch_outcome {
     FETCH_NOTHING, /* the command delivered no file */
     FETCH_SAME,    /* the file equals the one in pg_wal */
     FETCH_NEW,
+    FETCH_SKIPPED, /* the empty history file of a skipped timeline (V3) */
 };
 
 struct fetch {
@@ -50,6 +51,7 @@ struct archive_end {
     enum archive_stage stage;
     uint64_t missing; /* the first segment that the archive lacks */
     int status;       /* the exit status of restore_command for that segment */
+    unsigned absent;  /* the number of history files that the archive lacks */
     unsigned tried;   /* the number of files tried in this stage */
 };
 

@@ -153,7 +153,7 @@ static const char fetch_script[] =
     " [ $status -le 125 ] || exit 1;"
     " if [ $status != 0 ] || [ ! -f " FETCHED " ]; then echo nothing $status;"
     " elif [ \"${1%.history}\" != \"$1\" ]; then"
-    " echo new $(grep '^[0-9]' " FETCHED " | tail -n 1 | cut -f 1,2);"
+    " echo new $(grep -e '^[0-9]' -e '^# Reserved' " FETCHED " | tail -n 1 | cut -f 1,2);"
     " elif cmp -s " FETCHED " \"pg_wal/$1\"; then echo same; else echo new; fi; rm -f " FETCHED;
 
 static struct fetch parse_fetch_result(const struct tool_result *result)
@@ -168,7 +168,7 @@ static struct fetch parse_fetch_result(const struct tool_result *result)
         fetch.outcome = FETCH_SAME;
     if (!text_starts_with(output, "new"))
         return fetch;
-    fetch.outcome = FETCH_NEW;
+    fetch.outcome = text_starts_with(output, "new #") ? FETCH_SKIPPED : FETCH_NEW;
     uint32_t tli = (uint32_t)strtoul(output + strlen("new"), &rest, 10);
     (void)text_copy(position, sizeof(position), rest + strspn(rest, " "));
     position[strcspn(position, " \n")] = '\0';

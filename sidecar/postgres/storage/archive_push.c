@@ -20,7 +20,7 @@ struct archive_push {
     char name[WAL_NAME_MAX];
     enum push_source source;
     uint64_t segment_size;
-    bool present;
+    bool present, library;
     char *archive_command, *restore_command;
 };
 
@@ -89,6 +89,8 @@ static void add_absence_check(const struct archive_push *push, struct text *scri
     text_add(script, "[ $status = 0 ] || exit 1\nstatus=1\n");
     add_archive_check(push, push->name, "", script);
     text_add(script, "[ $status = 1 ] || exit 0\n");
+    if (push->library && push->present)
+        text_addf(script, ": >pg_wal/archive_status/%s.ready && exit 0\n", push->name);
 }
 
 static void run_archive_command(struct archive_push *push)
@@ -163,7 +165,7 @@ static void on_settings_queried(void *arg, const struct session_answer *answer)
     }
     struct locate_job *job = mem_struct(struct locate_job);
     job->push = push;
-    job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
+    push->library = job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
     job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
     job->reservation = push->source == PUSH_RESERVATION;
     job->segment_size = push->segment_size;

@@ -107,6 +107,23 @@ def skipped_timeline(context):
     assert Program(cluster.witness).steps("--latest") == "ab"
 
 
+@case("skipped-timeline-archive-library")
+def skipped_with_library(context):
+    """A member was lost between its reservation and its promotion. The archive gets that history file too."""
+    parameters = {"archive_mode": "on", "archive_library": "basic_archive",
+                  "basic_archive.archive_directory": "/shared"}
+    cluster = context.up(shared=True, dcs={"postgresql": {"parameters": parameters,
+                                                          "recovery_conf": {"restore_command": "cp /shared/%f %p"}}})
+    writer = context.load(pause=0.02)
+    cluster.etcd("put", "/service/demo/pgvigil/reserved", '{"member": "lost", "timeline": 2}')
+    new = switch_over(cluster)
+    assert timeline(new) == 3
+    wanted = {"00000002.history", "00000003.history"} | write_segments(new, 1)
+    wait_for("both history files", lambda: wanted <= set(new.exec("ls", "/shared").split()), 150, 0.5)
+    assert not writer.stop().missing(new)
+    context.compare_copies()
+
+
 @case("switch-padding-in-recycled-file")
 def switch_padding(context):
     """The stream breaks in the padding after a switch record. The successor's copy of that segment is the same."""

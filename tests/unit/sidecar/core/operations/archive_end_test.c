@@ -16,7 +16,7 @@ enum { SEGMENT = 16 << 20, POSITION = 5 * SEGMENT + 4096 };
 static const struct archive {
     const char *same, *new; /* files that equal the local ones, and others */
     const char *failing;    /* exits with another status than a missing file */
-    const char *hanging;
+    const char *hanging, *skipped;
     lsn_t fork;
     bool vouched, streams;
     enum archive_verdict verdict;
@@ -43,6 +43,18 @@ static const struct archive {
       .fork = POSITION,
       .verdict = ARCHIVE_HAS_MORE },
     { .same = FILE_4, .new = "00000002.history", .verdict = ARCHIVE_FAILS },
+    { .same = FILE_4, .skipped = "00000002.history", .verdict = ARCHIVE_ENDS },
+    { .same = FILE_4,
+      .skipped = "00000002.history",
+      .new = "00000003.history",
+      .fork = POSITION + 8,
+      .verdict = ARCHIVE_HAS_MORE },
+    { .same = FILE_4, .new = "00000004.history", .fork = POSITION + 8, .verdict = ARCHIVE_HAS_GAP },
+    { .same = FILE_4,
+      .new = "00000003.history 000000030000000000000005",
+      .fork = POSITION,
+      .verdict = ARCHIVE_HAS_GAP },
+    { .same = FILE_4, .new = "00000003.history", .fork = POSITION - 8, .verdict = ARCHIVE_ENDS },
 };
 
 static bool lists(const char *names, const char *name)
@@ -56,6 +68,8 @@ static struct fetch fetch_from(const struct archive *archive, const struct archi
     archive_end_next_file(search, name);
     if (lists(archive->hanging, name))
         return (struct fetch){ .outcome = FETCH_BROKEN };
+    if (lists(archive->skipped, name))
+        return (struct fetch){ .outcome = FETCH_SKIPPED };
     if (lists(archive->same, name))
         return (struct fetch){ .outcome = FETCH_SAME };
     if (lists(archive->new, name))
