@@ -12,7 +12,7 @@
 #include "ctl/operation.h"
 
 enum { RESTART_WAIT_MS = 330000, REQUEST_MS = 20000, OUTCOME_WAIT_MS = 6 * 3600 * 1000 };
-enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20 };
+enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20, ALARM_POLLS = 5, ALARM_POLL_MS = 250 };
 
 struct job {
     const char *method;      /* NULL: POST */
@@ -125,16 +125,25 @@ static json_t *restart_body(const struct ctl_args *args, const char *schedule)
     return body;
 }
 
-/* A member before 0.5.0 gives the reason only in an alarm. */
-static void print_start_alarm(struct ctl *ctl, const json_t *member)
+/* A member before 0.5.0 reports only in an alarm that it is down or runs on its fallback
+ * configuration. Polls several times, so that the alarm of an earlier failure can clear. */
+static bool started_as_configured(struct ctl *ctl, const json_t *member)
 {
-    loop_run_for(ctl->loop, 1000); /* alarms follow the server's state */
-    auto_json json_t *status = fetch_status(ctl, member);
-    const char *message = ctl_alarm_message(status, "start-failed");
-    if (message == NULL)
-        message = ctl_alarm_message(status, "config-rejected");
-    if (message != NULL)
-        fprintf(stderr, "  %s\n", message);
+    for (int polls = 1;; polls++) {
+        auto_json json_t *status = fetch_status(ctl, member);
+        const char *reason = ctl_alarm_message(status, "start-failed");
+        if (reason == NULL)
+            reason = status != NULL ? ctl_alarm_message(status, "config-rejected")
+                                    : "its REST API does not answer";
+        if (reason == NULL)
+            return true;
+        if (polls == ALARM_POLLS) {
+            fprintf(stderr, "Failed: restart for member %s: %s\n",
+                    json_string_or_empty(member, "name"), reason);
+            return false;
+        }
+        loop_run_for(ctl->loop, ALARM_POLL_MS);
+    }
 }
 
 static int restart_members(struct ctl *ctl, const json_t *members, const struct job *job)
@@ -148,10 +157,10 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
         struct operation operation;
         bool begun =
             ctl_operation_from_answer(&answer, &operation) && operation.scheduled_at.ms == 0;
-        bool good = (!begun || await_operation(ctl, member, job, &operation)) &&
+        bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
+        bool good = (begun ? await_operation(ctl, member, job, &operation)
+                           : !attempted || started_as_configured(ctl, member)) &&
                     print_outcome(member, job, &answer);
-        if (text_starts_with(answer.body, "restart failed"))
-            print_start_alarm(ctl, member);
         if (!good && !excluded)
             return skip_remaining_members(members, i, job);
         status = good ? status : CTL_FAILED;
