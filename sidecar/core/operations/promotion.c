@@ -48,7 +48,7 @@ static const char *archive_obstacle(const struct view *view)
     static const char *const obstacles[] = {
         [ARCHIVE_UNCHECKED] = "restore_command has not shown the end of the archive yet",
         [ARCHIVE_HAS_MORE] = "the archive has WAL that has not been replayed yet",
-        [ARCHIVE_HAS_GAP] = "restore_command delivers a later WAL segment, but not the next one",
+        [ARCHIVE_HAS_GAP] = "restore_command delivers a later WAL file, but not the next one",
         [ARCHIVE_FAILS] = "restore_command fails or hangs",
         [ARCHIVE_UNPROVEN] = "restore_command does not even deliver WAL that was already replayed",
         [ARCHIVE_ENDS] = NULL,
