@@ -158,6 +158,8 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
         bool begun =
             ctl_operation_from_answer(&answer, &operation) && operation.scheduled_at.ms == 0;
         bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
+        if (attempted && answer.status != 200)
+            loop_run_for(ctl->loop, 1000); /* alarms follow the server's state */
         bool good = (begun ? await_operation(ctl, member, job, &operation)
                            : !attempted || started_as_configured(ctl, member)) &&
                     print_outcome(member, job, &answer);
