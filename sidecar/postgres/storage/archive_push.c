@@ -89,8 +89,8 @@ static void add_absence_check(const struct archive_push *push, struct text *scri
     text_add(script, "[ $status = 0 ] || exit 1\nstatus=1\n");
     add_archive_check(push, push->name, "", script);
     text_add(script, "[ $status = 1 ] || exit 0\n");
-    if (push->library && push->present)
-        text_addf(script, ": >pg_wal/archive_status/%s.ready && exit 0\n", push->name);
+    if (push->library && push->present) /* a later attempt finds it in the archive */
+        text_addf(script, ": >pg_wal/archive_status/%s.ready\n", push->name);
 }
 
 static void run_archive_command(struct archive_push *push)
@@ -131,11 +131,10 @@ static void check_file_in_pg_wal(void *arg)
     if (wal_clear_padding(job->wal, job->name, job->segment_size, NULL) != ERR_OK)
         return;
     job->present = file_exists(path_join(path, job->wal, job->name));
-    job->queued =
-        job->present && ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
-                         wal_is_ready(job->wal, job->name) ||
-                         (job->library && !job->reservation &&
-                          wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
+    job->queued = job->present && !(job->reservation && job->library) &&
+                  ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
+                   wal_is_ready(job->wal, job->name) ||
+                   (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
 }
 
 static void on_pg_wal_checked(void *arg)

@@ -120,6 +120,7 @@ def skipped_with_library(context):
     assert timeline(new) == 3
     wanted = {"00000002.history", "00000003.history"} | write_segments(new, 1)
     wait_for("both history files", lambda: wanted <= set(new.exec("ls", "/shared").split()), 150, 0.5)
+    wait_for("that is recorded", lambda: ledger(cluster).get("histories") == 2, 30)
     assert not writer.stop().missing(new)
     context.compare_copies()
 
