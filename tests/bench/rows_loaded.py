@@ -43,9 +43,9 @@ class LoadedPatroni(PatroniCluster):
     def config_of(self, node):
         """Replay after pg_rewind starts at a spread checkpoint's redo point, whose WAL Patroni does not keep.
 
-        Two intervals' worth is enough, and pg_rewind would copy any more."""
+        This is two intervals at 1,800 transactions a second; pg_rewind would copy any more."""
         config = with_parameters(super().config_of(node))
-        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "512MB"
+        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "1280MB"
         return config
 
 
