@@ -1,6 +1,7 @@
 {{- if include "pgvigil.enabled" . }}
 {{- include "pgvigil.refuseUnswitchedRestore" . }}
 {{- include "pgvigil.refuseImport" . }}
+{{- include "pgvigil.refuseForgottenSource" . }}
 {{- if include "pgvigil.restore" . }}
 {{- include "pgvigil.refuseRestore" . }}
 apiVersion: v1

@@ -1,5 +1,9 @@
 """A new release with the data of a plain PostgreSQL pod, as docs/install/import.md describes."""
+import pytest
+
 from kubelab.cluster import wait_for
+from kubelab.release import CHART
+from lab.docker import CommandFailed
 
 from . import case
 
@@ -41,8 +45,13 @@ def imported(context):
                             f"--from-literal=uri=postgresql://shop:{password}@{address}/shop")
         wait_for("the Event", lambda: "password authentication" in release.kubectl("get", "events"), 240, 2)
         assert release.event("OperationFailed") and release.primary() is None
+        without_source = ("upgrade", release.name, CHART, "--dry-run=server", "--set=storage.wal.size=1Gi")
+        with pytest.raises(CommandFailed, match="an empty database would start"):
+            release.helm(*without_source)
+        release.helm(*without_source, "--set=restore.enabled=false")
         release.upgrade(**{"import.secret": "right"})
         primary = release.wait_healthy(300)
+        release.helm(*without_source)
         uri = release.secret(f"{release.name}-app", "uri")
         query = "update pgbench_branches set bbalance = 1 returning (select count(*) from pgbench_accounts)"
         wait_for("the application's login",
