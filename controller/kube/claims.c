@@ -50,7 +50,10 @@ static int64_t creation_ms(const json_t *object)
 static enum claim_binding binding_of(const json_t *object, const struct claim *claim)
 {
     const char *volume = json_text_at_path(object, "spec.volumeName");
-    if (claim->created_ms == 0 || claim->uid[0] == '\0' ||
+    /* Velero restores files into a claim that looks new and empty. */
+    bool restored =
+        json_object_get(json_at_path(object, "metadata.labels"), "velero.io/restore-name") != NULL;
+    if (restored || claim->created_ms == 0 || claim->uid[0] == '\0' ||
         json_at_path(object, "spec.selector") != NULL ||
         json_at_path(object, "spec.dataSource") != NULL ||
         json_at_path(object, "spec.dataSourceRef") != NULL)

@@ -162,6 +162,16 @@ START_TEST(a_claim_that_may_lead_to_older_data_is_foreign)
 }
 END_TEST
 
+START_TEST(a_claim_that_velero_restores_is_foreign)
+{
+    change(json_pack("{s:{s:s},s:{s:s}}", "metadata", "creationTimestamp", "2026-01-01T00:00:00Z",
+                     "status", "phase", "Pending"));
+    ck_assert_int_eq(claim->binding, BINDING_NONE);
+    change(json_pack("{s:{s:{s:s}}}", "metadata", "labels", "velero.io/restore-name", "r"));
+    ck_assert_int_eq(claim->binding, BINDING_FOREIGN);
+}
+END_TEST
+
 START_TEST(a_labelled_claim_is_protected_from_pruning)
 {
     struct retention retention = { .claims = &world.claims };
@@ -205,6 +215,7 @@ int main(void)
     tcase_add_test(tcase, automatic_growth_needs_valid_percentages);
     tcase_add_loop_test(tcase, a_claim_that_may_lead_to_older_data_is_foreign, 0,
                         sizeof(bindings) / sizeof(bindings[0]));
+    tcase_add_test(tcase, a_claim_that_velero_restores_is_foreign);
     tcase_add_test(tcase, a_labelled_claim_is_protected_from_pruning);
     tcase_add_test(tcase, the_deletion_of_a_claim_in_the_pod_template_is_seen);
     suite_add_tcase(suite, tcase);
