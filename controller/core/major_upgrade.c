@@ -45,12 +45,13 @@ static bool is_rolled_back(const struct rollout_view *view)
     return false;
 }
 
-/* Returns true if new pods would have only the new version, although the data is still old. */
+/* Returns true if new pods would have only the new version, although the data may still be old. */
 static bool lacks_old_programs(const struct rollout_view *view)
 {
+    int major = data_major(view);
     for (size_t i = 0; view->upgrade.attempt == 0 && i < view->pods->n; i++) {
         const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
-        if (pod->from < pod->to && pod->from == data_major(view) &&
+        if (pod->from < pod->to && (major == 0 || major == pod->from) &&
             strcmp(pod->new_image, view->image) == 0)
             return true;
     }
@@ -142,7 +143,12 @@ struct rollout_decision major_upgrade_review(const struct rollout_view *view,
     if ((upgrade_is_active(&view->cluster->upgrade) && step.action == ROLLOUT_DONE) ||
         (major_upgrade_is_running(view) && (idle || disturbs_upgrade(view, &step))))
         return wait_for(NULL, "a major upgrade is in progress");
-    if (lacks_old_programs(view) && (idle || recreates_data_pod(&step)))
+    bool incomplete = lacks_old_programs(view);
+    if (incomplete && data_major(view) == 0 && recreates_data_pod(&step) && step.pod->was_ready)
+        return wait_for(
+            NULL,
+            "waiting for the leader to report its version of PostgreSQL; if it cannot, restore upgrade.from");
+    if (incomplete && data_major(view) != 0 && (idle || recreates_data_pod(&step)))
         return wait_for(
             "UpgradeIncomplete",
             "the data has not been upgraded, so postgres.image cannot read it without upgrade.from. "

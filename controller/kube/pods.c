@@ -112,7 +112,9 @@ static void read_upgrade(const json_t *object, struct pod_upgrade *upgrade)
 {
     (void)text_copy(upgrade->old_image, sizeof(upgrade->old_image),
                     json_text_at_path(object, "metadata.annotations.pgvigil/upgrade-from"));
-    (void)text_copy(upgrade->new_image, sizeof(upgrade->new_image), pod_postgres_image(object));
+    /* Not the container's image, which an admission webhook may have rewritten. */
+    (void)text_copy(upgrade->new_image, sizeof(upgrade->new_image),
+                    json_text_at_path(object, "metadata.annotations.pgvigil/upgrade-to"));
     size_t at;
     const json_t *container;
     json_array_foreach (json_at_path(object, "status.initContainerStatuses"), at, container) {

@@ -76,6 +76,7 @@ def major_upgrade(release):
                                    "global": {"imageRegistry": "mirror.test"}, "upgrade": {"from": old, **upgrade}})
         pods = one(objects, "StatefulSet", "shop")
         assert pods["spec"]["template"]["metadata"]["annotations"]["pgvigil/upgrade-from"] == f"mirror.test/{old}"
+        assert pods["spec"]["template"]["metadata"]["annotations"]["pgvigil/upgrade-to"] == f"mirror.test/{new}"
         assert "pre-upgrade" in one(objects, "Job", "shop-upgrade-check")["metadata"]["annotations"]["helm.sh/hook"]
         return json.loads(pods["metadata"]["annotations"]["pgvigil/upgrade"])
 

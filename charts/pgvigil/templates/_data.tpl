@@ -80,6 +80,7 @@ metadata:
     {{- end }}
     {{- with $from }}
     pgvigil/upgrade-from: {{ include "pgvigil.image" (dict "root" $ "image" .) | quote }}
+    pgvigil/upgrade-to: {{ include "pgvigil.image" (dict "root" $ "image" $.Values.postgres.image) | quote }}
     {{- end }}
     {{- /* Webhooks for workload identity read the ServiceAccount only when a pod is created. */}}
     {{- with and (include "pgvigil.usesPgbackrest" .) ((.Values.backup).serviceAccount).annotations }}

@@ -53,6 +53,23 @@ START_TEST(a_rollback_proceeds_only_if_the_upgrade_was_undone)
 }
 END_TEST
 
+START_TEST(the_old_programs_stay_until_the_data_is_known_to_be_new)
+{
+    view.revision[0] = 'x';
+    view.upgrade.attempt = 0;
+    (void)text_copy(view.image, sizeof(view.image), "new");
+    ck_assert_str_eq(after(0).step.event, "UpgradeIncomplete");
+    view.leader_major = 0;
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    ck_assert_ptr_null(after(0).step.event);
+    view.leader_major = 18;
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    view.leader_major = 0;
+    enter(UPGRADE_DONE);
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+}
+END_TEST
+
 START_TEST(a_terminating_member_waits_for_the_commit)
 {
     enter(UPGRADE_RUNNING);
@@ -85,6 +102,7 @@ int main(void)
     tcase_add_test(tcase, the_value_is_harmless_on_new_data_without_a_record);
     tcase_add_test(tcase, a_refusal_is_shown_until_the_next_request);
     tcase_add_test(tcase, a_rollback_proceeds_only_if_the_upgrade_was_undone);
+    tcase_add_test(tcase, the_old_programs_stay_until_the_data_is_known_to_be_new);
     tcase_add_test(tcase, a_terminating_member_waits_for_the_commit);
     tcase_add_test(tcase, each_phase_is_reported_once);
     suite_add_tcase(suite, tcase);

@@ -21,6 +21,20 @@ static json_t *example(void)
                      "ip", "fd00::1");
 }
 
+START_TEST(the_images_of_an_upgrade_come_from_annotations)
+{
+    auto_json json_t *object = example();
+    json_object_set_new(
+        json_object_get(object, "metadata"), "annotations",
+        json_pack("{s:s,s:s}", "pgvigil/upgrade-from", "old", "pgvigil/upgrade-to", "new"));
+    struct pod pod;
+    struct err err;
+    ck_assert_int_eq(pod_from_json(object, "role", &pod, &err), ERR_OK);
+    ck_assert_str_eq(pod.upgrade.old_image, "old");
+    ck_assert_str_eq(pod.upgrade.new_image, "new");
+}
+END_TEST
+
 START_TEST(a_pod)
 {
     auto_json json_t *object = example();
@@ -230,6 +244,7 @@ int main(void)
 {
     Suite *suite = suite_create("pods");
     TCase *tcase = tcase_create("pods");
+    tcase_add_test(tcase, the_images_of_an_upgrade_come_from_annotations);
     tcase_add_test(tcase, a_pod);
     tcase_add_test(tcase, shared_claims_are_not_its_own);
     tcase_add_test(tcase, a_pod_that_is_not_heard_of);
