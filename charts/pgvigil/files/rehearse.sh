@@ -14,7 +14,7 @@ if ! version=$(psql -XAt -U postgres -d postgres -c 'SHOW server_version_num'); 
     exit
   fi
   echo "Obstacle: the rehearsal cannot log in to $PGHOST as postgres. Repair the cluster, or allow that in" \
-    "postgresql.hba. Set upgrade.check.enabled=false to go on without a rehearsal."
+    "postgresql.hba. To go on without a rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks."
   exit 1
 fi
 if [ $((version / 10000)) = "$new" ]; then
