@@ -144,10 +144,12 @@ struct rollout_decision major_upgrade_review(const struct rollout_view *view,
         (major_upgrade_is_running(view) && (idle || disturbs_upgrade(view, &step))))
         return wait_for(NULL, "a major upgrade is in progress");
     bool incomplete = lacks_old_programs(view);
-    if (incomplete && data_major(view) == 0 && recreates_data_pod(&step) && step.pod->was_ready)
+    if (incomplete && data_major(view) == 0 && recreates_data_pod(&step) && step.pod->was_ready &&
+        step.pod->upgrade.to != 0)
         return wait_for(
             NULL,
-            "waiting for the leader to report its version of PostgreSQL; if it cannot, restore upgrade.from");
+            "waiting for the leader to report its version of PostgreSQL; if it cannot, restore "
+            "upgrade.from with upgrade.check.enabled=false");
     if (incomplete && data_major(view) != 0 && (idle || recreates_data_pod(&step)))
         return wait_for(
             "UpgradeIncomplete",

@@ -62,6 +62,9 @@ START_TEST(the_old_programs_stay_until_the_data_is_known_to_be_new)
     view.leader_major = 0;
     ck_assert_int_eq(action(), ROLLOUT_WAIT);
     ck_assert_ptr_null(after(0).step.event);
+    db[1].upgrade = (struct pod_upgrade){ 0 };
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    db[1].upgrade = db[0].upgrade;
     view.leader_major = 18;
     ck_assert_int_eq(action(), ROLLOUT_DELETE);
     view.leader_major = 0;
