@@ -90,7 +90,9 @@ class RouteGaps:
             # One blocking call: polling with kubectl would take processor time from the failover.
             output = pool.submit(self.client.exec, "python3", "/script/routes.py",
                                  json.dumps(connection_strings(release)), timeout=150)
-            self.client.exec("sh", "-c", "until rm /tmp/ready 2>/dev/null; do sleep 0.1; done", timeout=70)
+            self.client.exec("sh", "-c", "timeout 70 sh -c 'until rm /tmp/ready; do sleep 0.1; done'", timeout=80,
+                             check=False)
+            assert not output.done(), output.result()
             began = time.time()
             repair = self.faults[fault](release, primary)
             try:
