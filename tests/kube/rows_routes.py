@@ -1,4 +1,4 @@
-"""Rows of tests/kube/bench: the write gaps through db-primary and db-pooler, and of direct clients in the same fault."""
+"""Rows of tests/kube/bench: write gaps through db-primary and db-pooler, and of direct clients in the same fault."""
 import functools
 import itertools
 import json
@@ -7,11 +7,12 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from samples import Row, at_most
+
 from cases.pooler import POOLER, from_app_secret, move_poolers_off_data_nodes, wait_poolers
 from kubelab.client import Client
 from kubelab.cluster import wait_for
 from kubelab.release import Release
-from samples import Row, at_most
 
 # Removes the given primary, and returns the function that repairs the damage.
 Fault = Callable[[Release, str], Callable[[], object]]
