@@ -243,6 +243,7 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
     X(CLEAR_FAILOVER)                                                                              \
     X(WRITE_DATA_ID)                                                                               \
     X(REQUEST_SYNC_REMOVAL)                                                                        \
+    X(RESERVE_TIMELINE)                                                                            \
     X(WRITE_HISTORY)                                                                               \
     X(STOP_UNMANAGED)                                                                              \
     X(HANDED_OVER)                                                                                 \
