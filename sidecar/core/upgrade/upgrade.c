@@ -1,7 +1,6 @@
 #include "sidecar/core/upgrade/upgrade.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "base/text.h"
 #include "sidecar/core/health/replay_stall.h"
@@ -29,7 +28,7 @@ bool upgrade_files_are_obsolete(const struct view *view)
 bool upgrade_holds_primary(const struct view *view)
 {
     return view->dcs.upgrade.phase == UPGRADE_RUNNING && view->dcs.reachable &&
-           strcmp(view->dcs.leader, view->dcs.upgrade.leader) == 0;
+           text_equal(view->dcs.leader, view->dcs.upgrade.leader);
 }
 
 /* --- the record --- */
@@ -46,7 +45,7 @@ static bool has_failed(const struct view *view, char why[LIMIT_REASON])
     const struct upgrade *record = &view->dcs.upgrade;
     const struct upgrade_memory *memory = &view->memory.upgrade;
     bool undoes =
-        view->upgrade.files.stage == STAGE_LINKING && strcmp(record->leader, view->self) == 0;
+        view->upgrade.files.stage == STAGE_LINKING && text_equal(record->leader, view->self);
     if (memory->running || (!undoes && !leads_as_primary(view)))
         return false;
     if (memory->failure[0] != '\0')
@@ -107,7 +106,7 @@ bool upgrade_next_record(const struct view *view, struct upgrade *ret_record)
         return false;
     if (is_complete(view, ret_record->reason))
         ret_record->phase = UPGRADE_DONE;
-    return strcmp(ret_record->reason, record->reason) != 0;
+    return !text_equal(ret_record->reason, record->reason);
 }
 
 /* --- this member --- */
