@@ -67,6 +67,7 @@ static enum err_code export_login(const struct config *config, struct err *err)
     export_unless_null("PGDATABASE", config->postgresql.database);
     export_unless_null("PGSSLMODE", login->sslmode);
     export_unless_null("PGSSLKEY", login->sslkey);
+    export_unless_null("PGVIGIL_SUPERUSER_SSLPASSWORD", login->sslpassword);
     export_unless_null("PGSSLCERT", login->sslcert);
     export_unless_null("PGSSLROOTCERT", login->sslrootcert);
     export_unless_null("PGSSLCRL", login->sslcrl);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
@@ -29,6 +30,23 @@ struct rehearsal {
     double pause_s; /* 0: the twin was not upgraded */
 };
 
+/* libpq has no variable for sslpassword, and a command line is public. */
+static enum err_code offer_key_password(const char *private_dir, struct err *err)
+{
+    char path[LIMIT_PATH];
+    const char *password = getenv("PGVIGIL_SUPERUSER_SSLPASSWORD");
+    if (password == NULL || password[0] == '\0')
+        return ERR_OK;
+    if (strchr(password, '\n') != NULL || strchr(" \t\r", password[strlen(password) - 1]) != NULL)
+        return err_set(err, ERR_INVALID,
+                       "the rehearsal cannot use an sslpassword with a line break or a trailing "
+                       "space; give the client key another one");
+    auto_text struct text service = text_newf(LIMIT_FILE, "[primary]\nsslpassword=%s\n", password);
+    (void)setenv("PGSERVICEFILE", path_join(path, private_dir, "service"), 1);
+    (void)setenv("PGSERVICE", "primary", 1);
+    return file_replace_in_directory(private_dir, "service", &service, err);
+}
+
 static enum err_code connect_to_primary(struct rehearsal *rehearsal, struct err *err)
 {
     const struct upgrade_options *options = rehearsal->options;
@@ -41,6 +59,8 @@ static enum err_code connect_to_primary(struct rehearsal *rehearsal, struct err 
         rehearsal->to != 0 ? ERR_OK : tool_read_major(options->new_bin, &rehearsal->to, err);
     if (code == ERR_OK)
         code = tool_find_programs(rehearsal->to, options->new_bin, rehearsal->new_bin, err);
+    if (code == ERR_OK)
+        code = offer_key_password(rehearsal->private_dir, err);
     return code == ERR_OK ? survey_server(&rehearsal->survey, rehearsal->new_bin, err) : code;
 }
 

@@ -90,6 +90,30 @@ def ordinary(context):
     print(said)
 
 
+@case("rehearsal-encrypted-key")
+def encrypted_key(context):
+    """The superuser's client key needs sslpassword."""
+    cluster = context.up(**majors.V17_TO_18.options())
+    primary = cluster.wait_leader()
+    password = "it's #1 = s3cret"
+    primary.exec("sh", "-ec", """cd /tmp; openssl req -x509 -nodes -subj /CN=postgres -keyout plain.key -out own.crt
+        openssl pkey -in plain.key -aes256 -passout stdin -out locked.key""", stdin=password)
+    for setting in ("ssl_cert_file = '/tmp/own.crt'", "ssl_key_file = '/tmp/plain.key'", "ssl = on"):
+        primary.sql(f"alter system set {setting}")
+    primary.sql("select pg_reload_conf()")
+    wait_for("TLS", lambda: primary.sql("show ssl") == [("on",)], 30)
+
+    def check(sslpassword):
+        login = {"MODE": "require", "CERT": "/tmp/own.crt", "KEY": "/tmp/locked.key", "PASSWORD": sslpassword}
+        return primary.exec("env", *(f"PATRONI_SUPERUSER_SSL{key}={value}" for key, value in login.items()),
+                            "PGVIGIL_NAME=elsewhere", "sh", "-c", "pgvigilctl upgrade --to 18 --check 2>&1",
+                            check=False, timeout=240)
+    with untouched(context):
+        for given, expected in (("wrong", "locked.key"), ("s3cret\nport=1", "line break"), (password, "Success")):
+            said = check(given)
+            assert expected in said and "s3cret" not in said, said
+
+
 @case("rehearsal-debian")
 def debian(context):
     """pg_upgrade --check accepts Debian's 17.12 for 18.6, and the upgrade then fails."""
