@@ -50,10 +50,9 @@ static void choose_bin_dir(struct server *server)
         dir[0] = '\0';
 }
 
-enum err_code server_read_major(struct server *server, int *ret_major, struct err *err)
+static enum err_code read_major(const struct server *server, int *ret_major, struct err *err)
 {
     auto_text struct text output = text_new(LIMIT_PATH);
-    choose_bin_dir(server);
     enum err_code code = capture_output(server, "postgres", "--version", &output, err);
     const char *printed = text_str(&output);
     if (code == ERR_OK)
@@ -61,11 +60,25 @@ enum err_code server_read_major(struct server *server, int *ret_major, struct er
     return code;
 }
 
+enum err_code server_read_major(struct server *server, int *ret_major, struct err *err)
+{
+    choose_bin_dir(server);
+    return read_major(server, ret_major, err);
+}
+
+/* During a major upgrade, the chart's image is newer than the backups. */
+#define PREVIOUS_BIN "/usr/pgsql-previous/bin/"
+
 enum err_code server_find_programs(struct server *server, const char *version, struct err *err)
 {
     int found = 0;
     server->version = (int)strtol(version, NULL, 10);
     enum err_code code = server_read_major(server, &found, err);
+    if (code == ERR_OK && found > server->version && server->options->command == COMMAND_VERIFY &&
+        file_exists(PREVIOUS_BIN "postgres")) {
+        (void)text_copy(server->bin_dir, LIMIT_PATH, PREVIOUS_BIN);
+        code = read_major(server, &found, err);
+    }
     if (code == ERR_OK && found != server->version)
         return err_set(err, ERR_INVALID,
                        "the backups are of PostgreSQL %s, but the programs are version %d; use "

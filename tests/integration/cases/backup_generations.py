@@ -36,6 +36,10 @@ def major_upgrade(context):
     moment = primary.sql("select clock_timestamp()::text")[0][0]
     primary.sql("insert into steps values ('b')")
 
+    spare = cluster.witness  # like the chart's Job with upgrade.from
+    spare.exec("ln", "-s", f"{majors.bin_dir(17)}/..", "/usr/pgsql-previous", user="root")
+    program(spare, "verify", "--scratch=/tmp", f"--bin-dir={majors.bin_dir(18)}")
+
     print(primary.ctl("upgrade", "--to", "18", "--force", timeout=300))
     report = backup.wait_backups(primary, ["full", "full"])
     assert [entry["version"] for entry in report["backups"]] == [17, 18], report
@@ -45,7 +49,6 @@ def major_upgrade(context):
     assert old in primary.ctl("backup", "list")
     context.settle()
 
-    spare = cluster.witness
     assert restored_steps(spare, 17, f"--time={moment}") == "a"
     assert restored_steps(spare, 17, "--latest", f"--backup={old}") == "ab"
     assert restored_steps(spare, 18, "--latest") == "abc"
