@@ -58,6 +58,8 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
         return "the primary's data is damaged; see its alarm data-damaged";
     if (request->to <= view->upgrade.major)
         return "the cluster has this major version or a later one already";
+    if (view->upgrade.subscribes && view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM)
+        return "before version 17, a subscription loses its tables and position; stop the publisher's writes, let it catch up and disable it. After the upgrade, enable it and run REFRESH PUBLICATION WITH (copy_data = false)";
     unsigned lost = view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM ? view->upgrade.logical_slots
                                                                    : view->upgrade.idle_slots;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
@@ -119,5 +121,7 @@ const char *upgrade_revert_objection(const struct view *view)
     bool kept = files->stage == STAGE_KEPT;
     if ((kept ? files->system_id : view->pg.system_id) != dcs->upgrade.old_system_id)
         return "this member has no data of the old version; choose another, or restore a backup";
+    if (!kept && view->pg.down.wrong_version)
+        return "this member lacks the old version's programs; install them first (Helm: restore upgrade.from)";
     return NULL;
 }

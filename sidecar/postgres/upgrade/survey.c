@@ -129,8 +129,10 @@ void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)
     view->upgrade.survey = survey->answered;
     view->upgrade.finding = survey->finding;
     view->upgrade.major = version_major(pg_server_version(survey->server));
-    if (view->pg.state == PG_UP)
-        count_slots(survey, view);
+    if (view->pg.state != PG_UP)
+        return;
+    view->upgrade.subscribes = probe_state(survey->server->probe)->facts.subscriptions > 0;
+    count_slots(survey, view);
 }
 
 void upgrade_survey_done(struct upgrade_survey *survey)

@@ -75,6 +75,10 @@ START_TEST(a_request_is_judged_until_the_stop)
     other()->upgrade.own_slots = false;
     view.upgrade.major = 16;
     fails("logical slots");
+    view.upgrade.subscribes = true;
+    fails("subscription");
+    view.upgrade.major = 17;
+    fails("switchover");
     view.upgrade.major = 18;
     fails("already");
     view.pg.damage[0] = 'x';
@@ -153,6 +157,9 @@ START_TEST(only_a_recent_request_reverts)
     DECIDES(&view, "upgrade", ACT_REVERT_UPGRADE);
     ck_assert_int_eq(upgrade_build_txn(&view, STEP_REVERT_UPGRADE, &txn, NULL), ERR_OK);
     ck_assert(txn.system_id == view.pg.system_id && names_has(&txn.standbys, "a"));
+    view.pg.down.wrong_version = true;
+    ck_assert(strstr(upgrade_revert_objection(&view), "programs"));
+    view.pg.down.wrong_version = false;
     view.pg.system_id = 0;
     ck_assert(strstr(upgrade_revert_objection(&view), "no data"));
     view.pg.system_id = NEW_ID;
