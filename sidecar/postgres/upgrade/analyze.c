@@ -15,19 +15,43 @@ enum {
 
 static void find_next_database(struct upgrade_analyze *analyze);
 
+/* A plain ANALYZE ends at the first table that fails. */
+static const char each_table_sql[] =
+    "DO $$DECLARE name text; failure text; BEGIN"
+    " FOR name IN SELECT oid::regclass FROM pg_class"
+    "  WHERE relkind IN ('r', 'm', 'p') AND relpersistence <> 't' LOOP"
+    "  BEGIN EXECUTE 'ANALYZE ' || name;"
+    "  EXCEPTION WHEN OTHERS THEN failure := concat_ws('; ', failure, name || ': ' || sqlerrm); END;"
+    "  COMMIT;"
+    " END LOOP;"
+    " IF failure IS NOT NULL THEN RAISE '%', failure; END IF; END$$";
+
+static struct session *session_of_pass(const struct upgrade_analyze *analyze)
+{
+    return analyze->pass == ANALYZE_ROUGHLY ? analyze->rough : analyze->full;
+}
+
 static void on_analyzed(void *arg, const struct session_answer *answer)
 {
     struct upgrade_analyze *analyze = arg;
     if (answer->code != ERR_OK) {
-        log_warn(
-            "upgrade: ANALYZE failed in database \"%s\": %s; run \"vacuumdb --analyze-only\" there",
-            analyze->database, answer->err->text);
+        log_warn("upgrade: ANALYZE failed in database \"%s\": %s. Correct that (an index's function "
+                 "may need ALTER FUNCTION ... SET search_path), and run ANALYZE there",
+                 analyze->database, answer->err->text);
         analyze->failed |= analyze->pass == ANALYZE_FULLY;
     }
     analyze->done_oid = analyze->oid;
     session_close(analyze->rough);
     session_close(analyze->full);
     find_next_database(analyze);
+}
+
+static void on_first_attempt(void *arg, const struct session_answer *answer)
+{
+    if (answer->code == ERR_OK)
+        on_analyzed(arg, answer);
+    else
+        session_run(session_of_pass(arg), each_table_sql, ANALYZE_MS, on_analyzed, arg);
 }
 
 static void on_next_database(void *arg, const struct session_answer *answer)
@@ -43,8 +67,7 @@ static void on_next_database(void *arg, const struct session_answer *answer)
     } else {
         analyze->oid = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
         session_copy_column(answer->result, 1, analyze->database, sizeof(analyze->database));
-        session_run(analyze->pass == ANALYZE_ROUGHLY ? analyze->rough : analyze->full, "ANALYZE",
-                    ANALYZE_MS, on_analyzed, analyze);
+        session_run(session_of_pass(analyze), "ANALYZE", ANALYZE_MS, on_first_attempt, analyze);
     }
 }
 

@@ -179,13 +179,19 @@ def own_archive(context):
 
 @case("major-upgrade-missed")
 def missed(context):
-    """A standby is away during the upgrade, and returns without the old version's programs."""
+    """A standby is away during the upgrade, and returns without the old version's programs.
+    A table that the new version cannot analyze does not affect the others."""
     cluster = up(context, majors.V16_TO_17, data=3)
     late = cluster.data[2]
     late.stop()
-    cluster.wait_leader(other_than=late)
+    primary = cluster.wait_leader(other_than=late)
+    primary.sql(f"""create function one() returns int immutable return 1;
+        create function f(int) returns int immutable language plpgsql as 'begin return one(); end';
+        create table bad as select 1 as n; create index on bad (f(n)); {TABLES}""", timeout=30)
     upgrade.request(cluster, 17)
-    upgrade.wait_end(cluster, "done")
+    assert "ANALYZE failed" in upgrade.wait_end(cluster, "done")
+    assert primary.sql("select count(*) from pg_stats where tablename = 't'") == [(2,)]
+    primary.sql("drop table bad")
     cluster.image = IMAGE
     late.recreate()
     upgrade.wait_whole(cluster, 17)
