@@ -48,7 +48,8 @@ static enum err_code read_source(const struct job *job, const char *database, co
                       err);
 }
 
-/* Policies do not apply to a table's owner. */
+/* Policies do not apply to a table's owner unless they are forced, and the new owner is no member
+ * of the source's roles. */
 static enum err_code check_row_security(const json_t *database, const char *owner, struct err *err)
 {
     const json_t *name;
@@ -59,6 +60,13 @@ static enum err_code check_row_security(const json_t *database, const char *owne
                 err, ERR_REFUSED,
                 "tables of role %s have row security policies, which %s would bypass as their new "
                 "owner; list the database in import.databases, which keeps the owners",
+                json_string_value(name), owner);
+    json_array_foreach (json_object_get(database, "forced_roles"), i, name)
+        if (owner != NULL && !text_equal(json_string_value(name), owner))
+            return err_set(
+                err, ERR_REFUSED,
+                "row security policies for role %s would not apply to the new owner %s; list the "
+                "database in import.databases, which keeps roles and memberships",
                 json_string_value(name), owner);
     return ERR_OK;
 }
@@ -160,7 +168,7 @@ static enum err_code copy_databases(const struct job *job, struct err *err)
         const char *from = json_string_or_empty(database, "datname"),
                    *to = json_string_or_empty(database, "target");
         progress_print("importing database %s", from);
-        if (import_copy_data(&job->import, from, to, err) != ERR_OK)
+        if (import_copy_data(&job->import, from, to, json_string_or_empty(database, "date_style"), err) != ERR_OK)
             return err_wrap(err, "database %s", from);
         progress_print("importing database %s (analyzing)", from);
         if (run_script(job, to, database, import_finish_database_sql, err) != ERR_OK)
@@ -194,6 +202,8 @@ static enum err_code add_remedy(const struct job *job, struct err *err)
           "Install the extension (Helm: use a postgres.image that has it), or drop it on the source" },
         { "permission denied", "Connect to the source as a role that can read everything" },
         { "row-level security", "Connect to the source as a role with BYPASSRLS" },
+        { "user mapping not found", "List the database in import.databases, which keeps the owners" },
+        { "does not exist", "If a function uses that name, run ALTER FUNCTION ... SET search_path on the source" },
     };
     static const char full[] = "No space left on device";
     auto_text struct text log = text_new(LIMIT_LOG_LINE);

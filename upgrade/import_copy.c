@@ -136,8 +136,7 @@ static void build_restore(const struct import *import, struct command_line *comm
         command_add(command, "--role=%s", import->owner);
 }
 
-enum err_code import_copy_data(const struct import *import, const char *from, const char *to,
-                               struct err *err)
+enum err_code import_copy_data(const struct import *import, const char *from, const char *to, const char *date_style, struct err *err)
 {
     auto_command struct command_line dump = { .n = 0 }, restore = { .n = 0 };
     struct stage dumping = { import }, restoring = { import, from, clock_mono() };
@@ -161,6 +160,7 @@ enum err_code import_copy_data(const struct import *import, const char *from, co
     if (code != ERR_OK)
         return code;
     import_use_target(import, to);
+    (void)setenv("PGDATESTYLE", date_style, 1); /* overrides PGOPTIONS */
     build_restore(import, &restore);
     code = subprocess_run(&reader, &restored, err);
     if (code != ERR_OK || restored != 0)

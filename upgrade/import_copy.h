@@ -20,6 +20,6 @@ void import_use_target(const struct import *import, const char *database);
 /* Types, functions and empty tables. */
 enum err_code import_copy_schema(const struct import *import, const char *from, const char *to,
                                  struct err *err);
-/* The rows of one snapshot, then indexes, constraints and triggers. */
-enum err_code import_copy_data(const struct import *import, const char *from, const char *to,
-                               struct err *err);
+/* The rows of one snapshot, then indexes, constraints and triggers. Materialized views are computed
+ * with `date_style`. */
+enum err_code import_copy_data(const struct import *import, const char *from, const char *to, const char *date_style, struct err *err);

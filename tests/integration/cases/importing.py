@@ -137,6 +137,28 @@ def corrected(context):
     assert value(finish(context, source, "shop"), "shop", "table slow") == 1
 
 
+@case("import-meaning")
+def meaning(context):
+    """Policies, dates and settings keep their meaning, or the import says that they would not."""
+    cluster = context.make(edit=ONE)
+    source = Source(cluster)
+    source.psql(SCHEMA)
+    source.psql("""create role tenants; create role app in role tenants;
+        alter system set DateStyle = 'ISO, DMY'; select pg_reload_conf(); set DateStyle = 'ISO, DMY';
+        create table days as select '03/04/2020' as written;
+        create materialized view months as select extract(month from written::date) from days;
+        alter table days enable row level security, force row level security;
+        create policy mine on days to tenants using (true)""", user="postgres")
+    source.offer("postgres", PASSWORDS["postgres"])
+    cluster.start()
+    wait_failure(cluster, "role tenants")
+    source.psql("alter policy mine on days to app", user="postgres")
+    primary = finish(context, source, "app")
+    assert value(primary, "app", "table months") == 4
+    assert "had DateStyle=ISO, DMY" in primary.logs() and "had TimeZone" not in primary.logs()
+    assert primary.sql("select rolconfig from pg_roles where rolname = 'app'") == [(None,)]
+
+
 @case("import-volume-full")
 def volume_full(context):
     """The failed attempt is removed, and the next one succeeds."""
