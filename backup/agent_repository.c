@@ -210,17 +210,26 @@ static bool can_expire_separately(struct agent *agent)
            output_expire_is_equivalent(text_str(&of_backup), text_str(&of_expire));
 }
 
+/* pgBackRest does not notice a missing file, so only earlier backups may have it. The sidecar can
+ * find the damage while a backup runs. */
+static bool must_keep_backups(struct agent *agent, const json_t *catalog)
+{
+    auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
+    return output_must_keep_backups(catalog) || json_true_at(agent->instructions, "damaged") ||
+           json_true_at(latest, "damaged");
+}
+
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     static const char *const expire[] = { "expire", NULL };
     if (!can_expire_separately(agent))
         return store_backup(agent, type,
-                            !output_must_keep_backups(json_at_path(agent->status, "catalog")), err);
+                            !must_keep_backups(agent, json_at_path(agent->status, "catalog")), err);
     auto_json json_t *catalog = NULL;
     enum err_code code = store_backup(agent, type, false, err);
     if (code == ERR_OK)
         code = read_catalog(agent, &catalog, err);
-    if (code != ERR_OK || output_must_keep_backups(catalog))
+    if (code != ERR_OK || must_keep_backups(agent, catalog))
         return code;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,

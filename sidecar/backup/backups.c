@@ -257,13 +257,13 @@ static void send_instructions(struct backups *backups)
         return;
     mailbox_set_instructions(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*}", "archive_stuck",
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b}", "archive_stuck",
                   archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role", backups->role,
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->server->config->postgresql.superuser.username, "request",
                   backups->request, "history", timeline_history_json(backups), "cluster",
-                  identity_json(backups), "predecessor", predecessor_json(backups)));
+                  identity_json(backups), "predecessor", predecessor_json(backups), "damaged", backups->view->pg.damage[0] != '\0'));
 }
 
 static void on_status_polled(void *arg)

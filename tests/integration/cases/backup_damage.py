@@ -1,0 +1,27 @@
+"""Backups of a primary that has lost a file."""
+from lab import backup
+from lab.cluster import wait_for
+from scenarios.backups import VOLUME, begin
+from scenarios.rejoin import PGDATA
+
+from . import case
+
+
+@case("backup-missing-file")
+def missing_file(context):
+    """The last backup with the file stays until the damage is repaired."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "1"})
+    backup.wait_backups(primary, ["full"])
+    primary.sql("create table t with (autovacuum_enabled = off) as select 1", timeout=60)
+    sound = backup.take(cluster, "full")
+    path = f"{PGDATA}/" + primary.sql("select pg_relation_filepath('t')")[0][0]
+    primary.exec("mv", path, "/tmp/file")
+    wait_for("the alarm", lambda: "data-damaged" in primary.alarms(), 120, 0.5)
+    backup.take(cluster, "full")
+    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == sound
+    primary.exec("mv", "/tmp/file", path)
+    wait_for("the end of the alarm", lambda: "data-damaged" not in primary.alarms(), 120, 0.5)
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full"])
+    context.settle()
