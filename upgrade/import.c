@@ -203,7 +203,7 @@ static enum err_code add_remedy(const struct job *job, struct err *err)
         { "permission denied", "Connect to the source as a role that can read everything" },
         { "row-level security", "Connect to the source as a role with BYPASSRLS" },
         { "user mapping not found", "List the database in import.databases, which keeps the owners" },
-        { "does not exist", "If a function uses that name, run ALTER FUNCTION ... SET search_path on the source" },
+        { "does not exist", "If that is a name in a function's body, run ALTER FUNCTION ... SET search_path on the source" },
     };
     static const char full[] = "No space left on device";
     auto_text struct text log = text_new(LIMIT_LOG_LINE);

@@ -28,7 +28,7 @@ const char import_read_database_sql[] = READ_ONLY
     " 'role_settings', (SELECT jsonb_object_agg(rolname, coalesce(rolconfig, '{}')) FROM pg_roles),"
     " 'date_style', current_setting('DateStyle'),"
     " 'session', ARRAY(SELECT n || '=' || current_setting(n)"
-    "  FROM unnest('{DateStyle,TimeZone,default_text_search_config,lc_monetary}'::text[]) n"
+    "  FROM unnest('{TimeZone,default_text_search_config,lc_monetary}'::text[]) n"
     "  UNION SELECT s FROM pg_db_role_setting, unnest(setconfig) s"
     "  WHERE setdatabase = d.oid AND setrole = 0 AND s ~ '^[^=]*[.]'),"
     " 'exempt_owners', ARRAY(SELECT DISTINCT pg_get_userbyid(relowner) FROM pg_class c"
@@ -90,7 +90,7 @@ const char import_create_database_sql[] =
     "SELECT format('database %I had %s on the source, which affects the meaning of its values;"
     " set that in postgresql.parameters too', :'db'::jsonb->>'target', s)"
     " FROM jsonb_array_elements_text(:'db'::jsonb->'session') s"
-    " WHERE s !~ '=(ISO, MDY|(Etc/)?(UTC|GMT)|pg_catalog.english|(C|en_US)([.].*)?)$'"
+    " WHERE s !~ '=((Etc/)?(UTC|GMT)|pg_catalog.english|(C|en_US)([.].*)?)$'"
     " AND NOT :'db'::jsonb->'settings' @> jsonb_build_array(jsonb_build_object('role', NULL, 'list', ARRAY[s]));"
     /* Materialized views are computed again, and money is parsed, with the source's settings. */
     APPLY_SETTINGS
@@ -98,6 +98,10 @@ const char import_create_database_sql[] =
     " :'db'::jsonb->'session')";
 
 const char import_finish_database_sql[] =
+    /* Indexes on expressions were built with the source's DateStyle. */
+    "SELECT set_config('DateStyle', :'db'::jsonb->>'date_style', false) AS style \\gset\n"
+    "SELECT format('ALTER DATABASE %I SET DateStyle FROM CURRENT', current_database())"
+    " WHERE :'style' <> 'ISO, MDY' \\gexec\n"
     "ANALYZE; SET session_replication_role = replica;" /* no event triggers */
     /* The chart's init SQL is for an empty database, and could not be undone in this one. */
     "SELECT format('ALTER ROLE SESSION_USER IN DATABASE %1$I RESET ALL;"

@@ -143,7 +143,7 @@ def meaning(context):
     cluster = context.make(edit=ONE)
     source = Source(cluster)
     source.psql(SCHEMA)
-    source.psql("""create role tenants; create role app in role tenants;
+    source.psql("""create role tenants; create role app in role tenants; alter system set TimeZone = 'Asia/Tokyo';
         alter system set DateStyle = 'ISO, DMY'; select pg_reload_conf(); set DateStyle = 'ISO, DMY';
         create table days as select '03/04/2020' as written;
         create materialized view months as select extract(month from written::date) from days;
@@ -155,7 +155,8 @@ def meaning(context):
     source.psql("alter policy mine on days to app", user="postgres")
     primary = finish(context, source, "app")
     assert value(primary, "app", "table months") == 4
-    assert "had DateStyle=ISO, DMY" in primary.logs() and "had TimeZone" not in primary.logs()
+    assert value(primary, "app", "select extract(month from written::date) from days") == 4
+    assert "had TimeZone=Asia/Tokyo" in primary.logs() and "had lc_monetary" not in primary.logs()
     assert primary.sql("select rolconfig from pg_roles where rolname = 'app'") == [(None,)]
 
 
