@@ -168,7 +168,8 @@ static enum err_code copy_databases(const struct job *job, struct err *err)
         const char *from = json_string_or_empty(database, "datname"),
                    *to = json_string_or_empty(database, "target");
         progress_print("importing database %s", from);
-        if (import_copy_data(&job->import, from, to, json_string_or_empty(database, "date_style"), err) != ERR_OK)
+        if (import_copy_data(&job->import, from, to, json_string_or_empty(database, "date_style"),
+                             err) != ERR_OK)
             return err_wrap(err, "database %s", from);
         progress_print("importing database %s (analyzing)", from);
         if (run_script(job, to, database, import_finish_database_sql, err) != ERR_OK)
@@ -202,8 +203,10 @@ static enum err_code add_remedy(const struct job *job, struct err *err)
           "Install the extension (Helm: use a postgres.image that has it), or drop it on the source" },
         { "permission denied", "Connect to the source as a role that can read everything" },
         { "row-level security", "Connect to the source as a role with BYPASSRLS" },
-        { "user mapping not found", "List the database in import.databases, which keeps the owners" },
-        { "does not exist", "If that is a name in a function's body, run ALTER FUNCTION ... SET search_path on the source" },
+        { "user mapping not found",
+          "List the database in import.databases, which keeps the owners" },
+        { "does not exist",
+          "If that is a name in a function's body, run ALTER FUNCTION ... SET search_path on the source" },
     };
     static const char full[] = "No space left on device";
     auto_text struct text log = text_new(LIMIT_LOG_LINE);

@@ -136,7 +136,8 @@ static void build_restore(const struct import *import, struct command_line *comm
         command_add(command, "--role=%s", import->owner);
 }
 
-enum err_code import_copy_data(const struct import *import, const char *from, const char *to, const char *date_style, struct err *err)
+enum err_code import_copy_data(const struct import *import, const char *from, const char *to,
+                               const char *date_style, struct err *err)
 {
     auto_command struct command_line dump = { .n = 0 }, restore = { .n = 0 };
     struct stage dumping = { import }, restoring = { import, from, clock_mono() };

@@ -22,4 +22,5 @@ enum err_code import_copy_schema(const struct import *import, const char *from, 
                                  struct err *err);
 /* The rows of one snapshot, then indexes, constraints and triggers. Materialized views are computed
  * with `date_style`. */
-enum err_code import_copy_data(const struct import *import, const char *from, const char *to, const char *date_style, struct err *err);
+enum err_code import_copy_data(const struct import *import, const char *from, const char *to,
+                               const char *date_style, struct err *err);

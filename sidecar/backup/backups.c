@@ -263,7 +263,8 @@ static void send_instructions(struct backups *backups)
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->server->config->postgresql.superuser.username, "request",
                   backups->request, "history", timeline_history_json(backups), "cluster",
-                  identity_json(backups), "predecessor", predecessor_json(backups), "damaged", backups->view->pg.damage[0] != '\0'));
+                  identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
+                  backups->view->pg.damage[0] != '\0'));
 }
 
 static void on_status_polled(void *arg)

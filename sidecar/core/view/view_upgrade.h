@@ -39,7 +39,7 @@ struct upgrade_files {
     FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                       \
     FIELD(enum upgrade_finding, finding)                                                           \
     FIELD(bool, own_slots)                                                                         \
-    FIELD(bool, subscribes) /* a subscription has a running worker */ \
+    FIELD(bool, subscribes) /* a subscription has a running worker */                              \
     FIELD(unsigned, logical_slots)                                                                 \
     FIELD(unsigned, idle_slots) /* those of them without a consumer */                             \
     FIELD(bool, has_statistics) /* the new primary has at least rough ones */                      \

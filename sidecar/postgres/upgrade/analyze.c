@@ -35,9 +35,10 @@ static void on_analyzed(void *arg, const struct session_answer *answer)
 {
     struct upgrade_analyze *analyze = arg;
     if (answer->code != ERR_OK) {
-        log_warn("upgrade: ANALYZE failed in database \"%s\": %s. Correct that (an index's function "
-                 "may need ALTER FUNCTION ... SET search_path), and run ANALYZE there",
-                 analyze->database, answer->err->text);
+        log_warn(
+            "upgrade: ANALYZE failed in database \"%s\": %s. Correct that (an index's function "
+            "may need ALTER FUNCTION ... SET search_path), and run ANALYZE there",
+            analyze->database, answer->err->text);
         analyze->failed |= analyze->pass == ANALYZE_FULLY;
     }
     analyze->done_oid = analyze->oid;
