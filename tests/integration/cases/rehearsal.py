@@ -98,8 +98,8 @@ def encrypted_key(context):
     password = "it's #1 = s3cret"
     primary.exec("sh", "-ec", """cd /tmp; openssl req -x509 -nodes -subj /CN=postgres -keyout plain.key -out own.crt
         openssl pkey -in plain.key -aes256 -passout stdin -out locked.key""", stdin=password)
-    for setting in ("ssl_cert_file = '/tmp/own.crt'", "ssl_key_file = '/tmp/plain.key'", "ssl = on"):
-        primary.sql(f"alter system set {setting}")
+    primary.exec("tee", "-a", f"{DATA}/pg/data/postgresql.auto.conf",
+                 stdin="ssl = on\nssl_cert_file = '/tmp/own.crt'\nssl_key_file = '/tmp/plain.key'\n")
     primary.sql("select pg_reload_conf()")
     wait_for("TLS", lambda: primary.sql("show ssl") == [("on",)], 30)
 
