@@ -399,15 +399,27 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     return history_decide_repair(view, decision, verdict);
 }
 
+/* Can the voters elect one of themselves without the last leader's vote (S9)? */
+static bool voters_suffice(const struct view *view)
+{
+    int ready = 0;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        ready += view_peer_can_take_over(view, peer) && (!peer->asked || peer->answered);
+    }
+    return ready > view->dcs.sync.quorum;
+}
+
 /* A crashed primary's files are compared only before it starts (W3). It stays down for that while
- * a successor responds that can lead without it, also until its own earlier key has expired. */
+ * a successor responds that can lead without it, also until its own earlier key has expired.
+ * Without /sync it may have the only copy of some commits, so it starts and joins the race. */
 static bool awaits_comparison(const struct view *view, const struct peer *successor)
 {
     const struct dcs_view *dcs = &view->dcs;
     bool able =
         !successor->asked || (successor->answered && successor->position >= dcs->confirmed_lsn);
     return able && !view->pg.down.clean_stop && sync_mode_is_active(&dcs->sync) &&
-           dcs->sync.quorum == 0 && strcmp(dcs->failover.candidate, view->self) != 0 &&
+           voters_suffice(view) && strcmp(dcs->failover.candidate, view->self) != 0 &&
            !failsafe_excludes_member(view, successor->member.name) &&
            mono_diff(view->now, view->pg.state_since) < 2 * view->policy.ttl_ms;
 }

@@ -69,6 +69,22 @@ START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
 }
 END_TEST
 
+START_TEST(a_damaged_standby_waits_for_the_primary_in_every_mode)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync.quorum = 1;
+    if (_i == 0)
+        view.dcs.sync = (struct sync_state){ .exists = false };
+    other()->state = MEMBER_STOPPED;
+    view_edit_peer(&view, "b")->asked = true;
+    view.pg.standby.upstream[0] = '\0';
+    damage();
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "damaged");
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_PROMOTE), GATE_CLOSED);
+}
+END_TEST
+
 START_TEST(a_damaged_last_primary_yields_only_to_a_complete_copy)
 {
     struct member member = { .damaged = false };
@@ -283,6 +299,7 @@ int main(void)
     Suite *suite = suite_create("core/gate");
     TCase *tests = tcase_create("rules");
     tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
+    tcase_add_loop_test(tests, a_damaged_standby_waits_for_the_primary_in_every_mode, 0, 2);
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
     tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
     tcase_add_test(tests, a_plan_waits_for_the_evidence_and_ends_without_it);

@@ -120,6 +120,12 @@ START_TEST(waits_for_the_successor)
     DECIDES(&view, "successor-comes", ACT_WAIT);
     view.dcs.sync.quorum = 1;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    struct peer *voter = view_add_peer(&view, "c");
+    view.dcs.sync.standbys = view_names("b", "c");
+    DECIDES(&view, "successor-comes", ACT_WAIT);
+    voter->asked = true;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    voter->has_key = false;
     view.pg.state_since = view.now;
     view.pg.down.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
