@@ -410,6 +410,8 @@ bool candidate_decide_resumption(const struct view *view, struct decision *decis
     }
     const char *delay = view->dcs.leader_exists ? "its previous leader key has not expired yet"
                                                 : reason_to_delay_acquiring_key(view, text);
+    if (delay == NULL)
+        delay = gate_for_leading(view).why;
     decision->resumes = decision->poll_peers = true;
     for (size_t i = 0; i < view->dcs.n_peers && delay == NULL; i++)
         if (view->dcs.peers[i].has_key && !view->dcs.peers[i].asked)

@@ -16,6 +16,7 @@ enum {
     SUSPECT_MS = 2000,  /* the interval while there is damage, or logins fail */
     FRESH_MS = 1000,    /* a search that began this recently need not be repeated */
     REST_FACTOR = 20,   /* with many databases, the pause is this many times a search's duration */
+    ATTEMPTS_MAX = 4, /* for a database whose findings differ each time */
     TIMEOUT_MS = 60000, /* long, because a login that waits for a lock would outlive it */
 };
 
@@ -36,14 +37,16 @@ struct damage_check {
 
     struct search {
         int64_t done_oid, oid;
-        unsigned passed;
+        unsigned passed, attempts;
         char name[4 * LIMIT_NAME]; /* in UTF-8 */
         char suspicion[LIMIT_REASON];
-        bool keeps_damage; /* the damaged database could not be checked */
+        bool found;
+        bool keeps_damage; /* a database has failed, or the damaged one could not be checked */
     } search;
 };
 
 static void find_next_database(struct damage_check *check);
+static void synchronize_file(struct damage_check *check);
 
 static bool is_searching(const struct damage_check *check)
 {
@@ -76,18 +79,22 @@ static void on_file_accessed(void *arg)
     struct damage_check *check = job->check;
     check->work = source_free(check->work);
     check->unread = !job->writes && !job->succeeded;
-    if (job->succeeded) {
+    if (job->succeeded && !job->writes)
         check->damage = job->damage;
-        check->unsaved = false;
-    }
+    if (job->succeeded && check->unsaved) /* it changed during the write */
+        synchronize_file(check);
+    check->unsaved |= job->writes && !job->succeeded;
     pg_server_changed(check->server);
 }
 
 /* Saves a new finding, or else loads the saved one. */
 static void synchronize_file(struct damage_check *check)
 {
+    if (check->work != NULL)
+        return;
     struct file_job *job = mem_struct(struct file_job);
     *job = (struct file_job){ .check = check, .damage = check->damage, .writes = check->unsaved };
+    check->unsaved = false;
     memcpy(job->data, check->server->paths.data, sizeof(job->data));
     check->work = loop_work(check->server->loop, access_file, on_file_accessed, free, job);
 }
@@ -102,23 +109,49 @@ static void end_search(struct damage_check *check)
     pg_server_changed(check->server);
 }
 
+/* Only one lost file is tracked. On a standby, replay can hide the loss of any other. */
+static void record_lost_file(struct damage_check *check, const PGresult *lost)
+{
+    struct damage *damage = &check->damage;
+    int64_t filenode = strtoll(PQgetvalue(lost, 0, 1), NULL, 10);
+    bool tracks = damage->lost_filenode != 0;
+    bool known = filenode == damage->lost_filenode && check->search.oid == damage->lost_database;
+    bool several = PQntuples(lost) > 1 || (tracks && !known);
+    if (several && !damage->untracked && probe_state(check->server->probe)->facts.in_recovery)
+        damage->untracked = check->unsaved = true;
+    if (known || (tracks && check->search.found))
+        return;
+    check->unsaved = true;
+    damage->lost_database = check->search.oid;
+    damage->lost_filenode = filenode;
+    damage->lost_at_s = strtoll(PQgetvalue(lost, 0, 2), NULL, 10);
+}
+
+/* The alarm names a search's first finding. */
 static void record_damage(struct damage_check *check, const PGresult *lost)
 {
     struct damage *damage = &check->damage;
-    const struct search *search = &check->search;
-    bool untracked = PQntuples(lost) > 1 && probe_state(check->server->probe)->facts.in_recovery;
-    if (strcmp(damage->text, search->suspicion) == 0 && (damage->untracked || !untracked))
-        return;
-    check->unsaved = true;
-    damage->untracked |= untracked;
-    memcpy(damage->text, search->suspicion, sizeof(damage->text));
-    damage->database = search->oid;
-    int64_t filenode = lost != NULL ? strtoll(PQgetvalue(lost, 0, 1), NULL, 10) : 0;
-    if (filenode == 0 || filenode == damage->lost_filenode)
-        return;
-    damage->lost_database = search->oid;
-    damage->lost_filenode = filenode;
-    damage->lost_at_s = strtoll(PQgetvalue(lost, 0, 2), NULL, 10);
+    struct search *search = &check->search;
+    if (lost != NULL)
+        record_lost_file(check, lost);
+    if (!search->found && strcmp(damage->text, search->suspicion) != 0) {
+        memcpy(damage->text, search->suspicion, sizeof(damage->text));
+        damage->database = search->oid;
+        check->unsaved = true;
+    }
+    search->found = true;
+    if (check->unsaved)
+        synchronize_file(check);
+    pg_server_changed(check->server);
+}
+
+static void leave_database(struct damage_check *check)
+{
+    struct search *search = &check->search;
+    search->done_oid = search->oid;
+    search->suspicion[0] = '\0';
+    search->attempts = 0;
+    find_next_database(check);
 }
 
 /* A finding counts when it is made twice, because a concurrent DROP also removes files. `lost` is the
@@ -134,13 +167,16 @@ static void suspect(struct damage_check *check, const char *finding, const PGres
     text_make_printable(text);
     if (strcmp(text, search->suspicion) == 0) {
         record_damage(check, lost);
-        end_search(check);
-    } else if (search->suspicion[0] == '\0') {
+    } else if (++search->attempts < ATTEMPTS_MAX) {
         memcpy(search->suspicion, text, sizeof(text));
         find_next_database(check);
-    } else {
-        end_search(check);
+        return;
     }
+    search->keeps_damage = true;
+    if (search->oid != 0)
+        leave_database(check);
+    else
+        end_search(check);
 }
 
 static void on_files_checked(void *arg, const struct session_answer *answer)
@@ -155,27 +191,33 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
                        PQgetvalue(answer->result, 0, 0));
         suspect(check, finding, answer->result);
     } else {
-        search->keeps_damage |= answer->code != ERR_OK && search->oid == check->damage.database;
+        search->keeps_damage |= answer->code != ERR_OK && (search->oid == check->damage.database || search->oid == check->damage.lost_database);
         search->passed += answer->code == ERR_OK;
-        search->done_oid = search->oid;
-        search->suspicion[0] = '\0';
-        find_next_database(check);
+        leave_database(check);
     }
 }
 
 /* An extension's access method may keep no file, and a standby has none for unlogged relations. A
- * lost file is back only if it is older than its loss. */
+ * lost file is back only if it is older than its loss.
+ *
+ * An empty file counts as lost if it is a B-tree (403) that was built, or a table with a visibility
+ * map, which VACUUM truncates under the same lock. relpages alone can be out of date. */
 static void check_files(struct damage_check *check, struct session *session)
 {
     const struct damage *damage = &check->damage;
     auto_text struct text sql = text_newf(
         LIMIT_FILE,
-        "SELECT pg_relation_filepath(oid), pg_relation_filenode(oid), floor(extract(epoch FROM now()))"
-        " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384"
-        " AND pg_relation_filepath(oid) IS NOT NULL"
-        " AND coalesce((pg_stat_file(pg_relation_filepath(oid), true)).modification, 'infinity')"
+        "SELECT path, pg_relation_filenode(oid), floor(extract(epoch FROM now()))"
+        " FROM (SELECT oid, relam, relpages, relallvisible, pg_relation_filepath(oid) AS path"
+        " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384 OFFSET 0) AS c,"
+        " pg_stat_file(path, true) AS f WHERE path IS NOT NULL"
+        " AND (coalesce(f.modification, 'infinity')"
         " >= CASE pg_relation_filenode(oid) WHEN '%" PRId64 "' THEN to_timestamp(%" PRId64 ")"
-        " ELSE 'infinity' END LIMIT 2",
+        " ELSE 'infinity' END"
+        " OR CASE WHEN f.size > 0 OR relpages <= 0 THEN false WHEN relam = 403 THEN true"
+        " WHEN relallvisible > 0 AND (pg_stat_file(path || '_vm', true)).size > 0"
+        " THEN oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
+        " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT 2",
         damage->lost_database == check->search.oid ? damage->lost_filenode : 0, damage->lost_at_s);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
@@ -249,6 +291,11 @@ static void search_if_due(struct damage_check *check, const struct view *view)
 void damage_check_update(struct damage_check *check, struct view *view)
 {
     struct pg_view *pg = &view->pg;
+    if (check->awaited_since.ms == 0) { /* a stopped server can become the leader too (V2) */
+        check->awaited_since = view->now;
+        check->loaded = true;
+        synchronize_file(check);
+    }
     check->loaded &= pg->state != PG_DOWN;
     if (pg->state != PG_DOWN && !check->loaded && check->work == NULL) {
         check->loaded = true;

@@ -1,5 +1,6 @@
 """H1, H2: the sound copy wins, and a fault that a takeover cannot cure moves nothing."""
 import contextlib
+import json
 import signal
 
 import psycopg2
@@ -14,6 +15,7 @@ from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 from . import case, now
 
 DAMAGED = "data-damaged"
+FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
 
 
 def table_file(primary, standby, database):
@@ -87,6 +89,48 @@ def two_files(context):
     replace_damaged(context, primary, standby, "postgres")
 
 
+@case("damaged-in-two-databases")
+def two_databases(context):
+    """The same across databases. A new sidecar knows the finding while PostgreSQL is down."""
+    primary, standby = up(context)
+    standby.exec("rm", table_file(primary, standby, "postgres"), table_file(primary, standby, "app"))
+    standby.ctl("restart", standby.name, "--force")
+    wait_for("both findings", lambda: json.loads(standby.exec("cat", FINDING))["untracked"], 60, 0.3)
+    psql(primary, "update kept set generate_series = 0 where generate_series = 500", "app")
+    psql(primary, "drop table kept")
+    catch_up(primary, standby)
+    holds("the finding", 6, lambda: DAMAGED in standby.alarms())
+    primary.ctl("pause", "--wait")
+    standby.kill()
+    standby.start()
+    wait_alarm(standby, DAMAGED)
+    assert not standby.pids("postgres: startup")
+    primary.ctl("resume", "--wait")
+    replace_damaged(context, primary, standby, "app")
+
+
+@case("damaged-file-emptied")
+def emptied(context):
+    """An emptied table or index is found, but not a table that VACUUM has truncated before it updated pg_class."""
+    primary, standby = up(context)
+    for sql in ("create table gone as select 1", "vacuum freeze gone", "delete from gone"):
+        psql(primary, sql)
+
+    def is_truncated():
+        psql(primary, "vacuum gone")
+        return psql(primary, "select pg_relation_size('gone')") == "0"
+    wait_for("the truncation", is_truncated, 60, 0.5)
+    psql(primary, "update pg_class set relpages = 1, relallvisible = 1 where relname = 'gone'")
+    psql(primary, "create table indexed (n int primary key)")
+    index = PGDATA + "/" + psql(primary, "select pg_relation_filepath('indexed_pkey')")
+    for path in (index, table_file(primary, standby, "app")):
+        standby.exec("truncate", "-s0", path)
+        standby.ctl("restart", standby.name, "--force")
+        wait_alarm(standby, DAMAGED, path.removeprefix(PGDATA + "/"))
+        replace_damaged(context, primary, standby, "app")
+    assert DAMAGED not in primary.logs()
+
+
 @case("damaged-file-created-again")
 def created_again(context):
     """Replay creates a lost file again, without its rows. The finding outlasts that and a restart."""
@@ -156,7 +200,8 @@ def not_seen_in_ddl(context):
     primary, standby = up(context)
     churn = ("create table t (n serial primary key, t text);", "create unlogged table u (n serial primary key);",
              "create table p (n int primary key) partition by list (n);", "vacuum full t, pg_class;", "truncate t;",
-             "drop table t, u, p;")
+             "insert into t select generate_series(1, 500);", "vacuum freeze t;", "delete from t;", "vacuum t;",
+             "reindex table concurrently t;", "drop table t, u, p;")
     for _ in range(8):
         psql(primary, 'create database "base/1 x"')
         primary.signal("walsender replicator .*streaming", signal.SIGTERM)
