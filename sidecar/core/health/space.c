@@ -19,6 +19,13 @@ enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uin
     return retained > wal.free ? SLOT_RELEASE : SLOT_WARN;
 }
 
+/* The changed pages are taken to be as large as their WAL. That is only an estimate, so it holds
+ * back nothing on a volume that is not low. */
+bool space_allows_rewind(struct volume volume, uint64_t wal)
+{
+    return !space_is_low(volume, false) || volume.free >= space_required(volume, 2 * wal);
+}
+
 /* The reserve is bounded by `bytes`, so that a small database can be cloned on a large volume that
  * is mostly used by something else. */
 uint64_t space_required(struct volume volume, uint64_t bytes)

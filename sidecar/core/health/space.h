@@ -34,5 +34,8 @@ enum slot_pressure {
 /* Rates the WAL that a slot retains. Up to `kept_anyway` (wal_keep_size) it costs no space. */
 enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uint64_t kept_anyway);
 
+/* Is there room to retry a rewind, which copies the `wal` that the leader has written since? */
+bool space_allows_rewind(struct volume volume, uint64_t wal);
+
 /* The free space required to add `bytes` to the volume and still keep a reserve. */
 uint64_t space_required(struct volume volume, uint64_t bytes);

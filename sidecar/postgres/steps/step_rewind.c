@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "postgres/inherited.h"
 #include "sidecar/core/health/login_fault.h"
+#include "sidecar/core/health/space.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -48,12 +49,13 @@ static bool is_connection_failure(const char *output)
 
 /* Makes a failure for lack of space ERR_LIMIT, which is retried. Only for data that pg_rewind is
  * known not to have changed. */
-static void note_lack_of_space(struct err *err, const char *output)
+static void note_lack_of_space(struct pg_op *op, struct err *err, const char *output)
 {
     if (strstr(output, "No space left on device") == NULL &&
         strstr(output, "Disk quota exceeded") == NULL &&
         strstr(output, "Check free disk space") == NULL)
         return;
+    op->activity->rewind_lacked_space = true;
     err->code = ERR_LIMIT;
     (void)err_wrap(err, "the volume is full, and nothing was rewound; enlarge it, or replace this "
                         "member's data with \"pgvigilctl reinit\"");
@@ -174,6 +176,7 @@ static bool switch_login(struct pg_op *op, const char *output)
 static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
+    op->activity->rewind_lacked_space = false;
     if (tool_check_result(result, "pg_rewind", &err) != ERR_OK &&
         is_connection_failure(result->output))
         err.code = ERR_UNREACHABLE;
@@ -184,7 +187,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     if (err.code == ERR_LIMIT) /* the command is too long, which no retry changes */
         err.code = ERR_INVALID;
     if (err.code == ERR_SYSTEM && !source_reported_error(result->output))
-        note_lack_of_space(&err, result->output);
+        note_lack_of_space(op, &err, result->output);
     op_state(op, struct rewind)->err = err;
     bool again = err.code != ERR_OK && err.code != ERR_LIMIT &&
                  (switch_login(op, result->output) ||
@@ -250,6 +253,7 @@ static void run_rewind(struct pg_op *op)
 struct recovery_job {
     struct conf_files files;
     uint64_t segment_size;
+    uint64_t wal_to_copy; /* 0: the free space is not checked */
     bool no_server;
     struct conf_survey *survey; /* result */
     char moved_log[LIMIT_PATH]; /* result */
@@ -285,6 +289,16 @@ static enum err_code write_for_recovery(const struct pg_paths *paths, void *arg,
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
+/* With a little more space than at the last attempt, pg_rewind would begin to copy and then fail. */
+static enum err_code check_space(const struct pg_paths *paths, uint64_t wal_to_copy, struct err *err)
+{
+    char wal[LIMIT_PATH];
+    if (wal_to_copy == 0 || (space_allows_rewind(volume_measure(paths->data), wal_to_copy) &&
+        space_allows_rewind(volume_measure(path_join(wal, paths->data, "pg_wal")), wal_to_copy)))
+        return ERR_OK;
+    return err_set(err, ERR_LIMIT, "No space left on device for pg_rewind: less than 10%% is free");
+}
+
 /* pg_rewind runs crash recovery itself, in single-user mode, which standby.signal forbids. The file
  * is removed here, and the next start as a standby recreates it. The configuration is written
  * first, because that recovery reads it.
@@ -297,6 +311,8 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
     static const char content[] = "pg_rewind\n";
     struct recovery_job *job = arg;
     enum err_code code = write_for_recovery(paths, job, err);
+    if (code == ERR_OK)
+        code = check_space(paths, job->wal_to_copy, err);
     if (code != ERR_OK)
         return code;
     const char *log = conf_survey_configured_value(job->survey, "log_directory");
@@ -321,7 +337,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         return;
     }
     struct err failure = *err;
-    note_lack_of_space(&failure, err->text);
+    note_lack_of_space(op, &failure, err->text);
     op_finish(op, failure.code, &failure);
 }
 
@@ -330,6 +346,8 @@ static struct recovery_job *new_recovery_job(struct pg_op *op)
     struct recovery_job *job = mem_struct(struct recovery_job);
     job->no_server = op_is_locked_without_server(op);
     job->segment_size = op->found->control.segment_size;
+    if (op->activity->rewind_lacked_space)
+        job->wal_to_copy = job->segment_size + (op->source_position > op->position ? op->source_position - op->position : 0);
     conf_generate(op->conf, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
     struct text conf = text_new(CONF_FILE_MAX);

@@ -53,6 +53,9 @@ def rewind_retried(context):
         return cluster.leader() is new
     wait_for("the failover", batch_job_until_failover, 120, 0.2)
     wait_for("the alarm", lambda: "volume is full" in old.alarms().get("operation-failed", ""), 90, 0.3)
+    resize_volume(old, int(old.exec("df", "-m", "--output=used", DATA).split()[1]) + 18)
+    seen = len(old.logs())
+    wait_for("two retries that do not begin", lambda: old.logs()[seen:].count("less than 10% is free") > 1, 120, 0.5)
     resize_volume(old, 900)
     assert context.settle() is new
     assert not old_directories(old) and "pg_basebackup" not in old.logs().partition("volume is full")[2]
