@@ -154,10 +154,11 @@ bool gate_continues_timeline(const struct view *view, enum err_code code)
     return code == ERR_OK || (code != ERR_CONFLICT && !view->pg.has_archived);
 }
 
-/* With any other restore_command, PostgreSQL asks the archive itself. */
+/* A standby cluster's restore_command reads the archive of its remote. */
 bool gate_asks_archive(const struct view *view)
 {
-    return view->pg.repository && !view->memory.saw_primary;
+    bool own = view->pg.has_archived && view->memory.promotion.cleared_for == 0;
+    return (view->pg.repository || own) && !view->memory.saw_primary;
 }
 
 static uint32_t later(uint32_t a, uint32_t b)

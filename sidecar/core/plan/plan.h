@@ -81,7 +81,7 @@
     X(READ_WAL, "read local WAL") /* from the latest checkpoint to the confirmed position */       \
     /* fails with ERR_CONFLICT if the archive has WAL from after the shutdown checkpoint (V2) */   \
     X(CHECK_ARCHIVE, "check the archive")                                                          \
-    X(LIST_TIMELINES, "list archived timelines") /* in the built-in backup repository (V3) */      \
+    X(LIST_TIMELINES, "list archived timelines") /* before the promotion chooses one (V3) */       \
     X(CHECK_WAL_PAST_FORK, "find end of WAL")    /* searches for a record at or after step.lsn */  \
     X(TRIM_WAL, "trim WAL")                      /* removes all records at or after step.lsn */    \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \

@@ -12,7 +12,7 @@
 
 #define FETCHED "pg_wal/pgvigil_check"
 
-enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8 };
+enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8, RECENT_SEGMENTS = 4 };
 
 struct listing {
     uint32_t newest;
@@ -64,7 +64,7 @@ static void after_listing(struct pg_op *op, const struct tool_result *result)
         op_done(op);
 }
 
-void pg_list_timelines(struct pg_op *op)
+static void list_repository(struct pg_op *op)
 {
     auto_free char *command = backup_list_archive_command(op->server->config);
     run_script(op, command, on_listed, after_listing);
@@ -79,7 +79,7 @@ static void after_fetch(struct pg_op *op, const struct tool_result *result)
     else if (result->code != ERR_OK || result->exit_code != 0)
         op_fail(op, ERR_UNREACHABLE, "restore_command does not deliver the last archived segment");
     else if (op->repository)
-        pg_list_timelines(op);
+        list_repository(op);
     else
         op_done(op);
 }
@@ -128,4 +128,69 @@ void pg_check_archive(struct pg_op *op)
     }
     text_add(&script, "exit 0");
     run_script(op, text_str(&script), NULL, after_fetch);
+}
+
+/* --- STEP_LIST_TIMELINES --- */
+
+static void fetch_next_history(struct pg_op *op);
+
+static void after_history_fetch(struct pg_op *op, const struct tool_result *result)
+{
+    struct listing *listing = op_state(op, struct listing);
+    if (result->code == ERR_OK && result->exit_code == FOUND_LATER_WAL) {
+        listing->newest++;
+        fetch_next_history(op);
+    } else if (result->code == ERR_OK && result->exit_code == 0) {
+        op->memory->archived_timeline = listing->newest;
+        op_done(op);
+    } else {
+        op_fail(op, ERR_UNREACHABLE, "restore_command delivers no recent file of this cluster");
+    }
+}
+
+/* The history file of a skipped timeline is empty. */
+static void add_history_fetch(struct text *script, const char *command, uint32_t tli, int status)
+{
+    char name[WAL_NAME_MAX];
+    (void)snprintf(name, sizeof(name), "%08X.history", tli);
+    text_add(script, "rm -f " FETCHED "; ");
+    archive_shell_command(command, FETCHED, name, script);
+    text_addf(script, " && [ -e " FETCHED " ] && exit %d\n", status);
+}
+
+/* PostgreSQL takes any failure for a free number. Here it counts only if another file arrives.
+ * Without both commands, skipped numbers would leave a gap in the archive that ends a restore. */
+static void fetch_next_history(struct pg_op *op)
+{
+    uint32_t newest = op_state(op, struct listing)->newest;
+    uint64_t size = op->found->control.segment_size;
+    auto_free char *command = conf_parameter(op->conf, true, "restore_command");
+    const char *library = conf_configured_value(op->conf, "archive_library");
+    if (command == NULL || command[0] == '\0' || (library != NULL && library[0] != '\0')) {
+        op->memory->archived_timeline = newest;
+        op_done(op);
+        return;
+    }
+    auto_text struct text script = text_newf(LIMIT_FILE, "trap 'rm -f " FETCHED "' EXIT\n");
+    add_history_fetch(&script, command, newest + 1, FOUND_LATER_WAL);
+    if (newest > 1)
+        add_history_fetch(&script, command, newest, 0);
+    uint64_t current = size != 0 ? op->position / size : 0;
+    for (uint64_t back = 1; back <= RECENT_SEGMENTS && back < current; back++) {
+        char name[WAL_NAME_MAX];
+        add_fetch(&script, command, wal_file_name((struct wal_file){ op->timeline, current - back }, size, name));
+        text_add(&script, " && exit 0\n");
+    }
+    text_add(&script, "exit 1");
+    run_script(op, text_str(&script), NULL, after_history_fetch);
+}
+
+void pg_list_timelines(struct pg_op *op)
+{
+    if (op->repository) {
+        list_repository(op);
+        return;
+    }
+    op_state(op, struct listing)->newest = op->timeline;
+    fetch_next_history(op);
 }

@@ -2,7 +2,7 @@
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.docker import docker, in_network_of
-from scenarios.archive import current_segment, ledger, small_wal, wait_quiet, write_segments
+from scenarios.archive import current_segment, ledger, small_wal, wait_archived, wait_quiet, write_segments
 from scenarios.members import roles, wait_alarm
 from scenarios.rejoin import PGDATA, catch_up, timeline
 from scenarios.restore import Program, archive_all, step, switch_over, with_backups
@@ -31,11 +31,15 @@ def while_stopped(cluster, script):
         node.on_volume(f"cd {DATA}; mkdir -p pg snapshot; {script}")
 
 
+def hold_shared_volume(cluster):
+    """It is a tmpfs, which lasts only while a container has it."""
+    return docker("run", "-d", "--label", f"pgvigil={cluster.name}", "--network", "none", "-v",
+                  f"{cluster.name}-shared:/shared", "--entrypoint", "sleep", cluster.image, "3600").strip()
+
+
 def return_to_snapshots(context, archive_down):
     cluster = with_backups(context, ttl=5)
-    # The shared volume is a tmpfs, which lasts only while a container has it.
-    holder = docker("run", "-d", "--label", f"pgvigil={cluster.name}", "--network", "none", "-v",
-                    f"{cluster.name}-shared:/shared", "--entrypoint", "sleep", cluster.image, "3600").strip()
+    holder = hold_shared_volume(cluster)
     step(cluster, "a")
     context.writer.stop()
     while_stopped(cluster, "cp -a pg etcd snapshot/")
@@ -73,6 +77,33 @@ def snapshots(context):
 def snapshots_with_archive_down(context):
     """The same while the repository cannot be read. The cluster starts, on a timeline that is far ahead."""
     return_to_snapshots(context, archive_down=True)
+
+
+@case("snapshots-with-own-archive")
+def snapshots_with_own_archive(context):
+    """The same with commands that overwrite. Numbers are skipped only while they fail, and leave no gap."""
+    cluster = context.up(shared=True, ttl=5, dcs={"postgresql": {
+        "parameters": {"archive_mode": "on", "archive_command": "test ! -e /shared/down && cp %p /shared/%f"},
+        "recovery_conf": {"restore_command": "test ! -e /shared/down && cp /shared/%f %p"}}})
+    holder = hold_shared_volume(cluster)
+    wait_archived(cluster, write_segments(cluster.wait_leader(), 1))
+    wait_for("the archiver's progress in etcd", lambda: ledger(cluster), 30)
+    while_stopped(cluster, "cp -a pg etcd snapshot/")
+    cluster.start()
+    cluster.wait_healthy()
+    wait_archived(cluster, write_segments(switch_over(cluster), 1))
+    for down in (False, True):
+        while_stopped(cluster, "rm -r pg etcd; cp -a snapshot/* .")
+        docker("exec", holder, "sh", "-c", "md5sum /shared/0000000[23]* >/shared/sums")
+        if down:
+            docker("exec", holder, "touch", "/shared/down")
+        cluster.start()
+        primary = cluster.wait_healthy()
+        chosen = timeline(primary)
+        assert chosen > 16 if down else chosen == 3, chosen
+        primary.exec("rm", "-f", "/shared/down")
+        wait_archived(cluster, write_segments(primary, 1) | {f"{n:08X}.history" for n in range(2, chosen + 1)})
+        primary.exec("md5sum", "-c", "/shared/sums")
 
 
 @case("skipped-timeline-restored")

@@ -229,6 +229,8 @@ START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
                       9);
     const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_PROMOTE });
     ck_assert(plan.steps[0].kind == STEP_LIST_TIMELINES && plan.steps[0].optional);
+    view.pg.repository = false;
+    ck_assert_uint_ge(gate_used_timeline(&view, &nothing), own + 16);
     view.dcs.renewed_mod_revision++;
     gate_update_memory(&view);
     ck_assert(!gate_asks_archive(&view) && gate_used_timeline(&view, &nothing) == own);
