@@ -109,22 +109,33 @@ static void end_search(struct damage_check *check)
     pg_server_changed(check->server);
 }
 
-/* Only one lost file is tracked. On a standby, replay can hide the loss of any other. */
-static void record_lost_file(struct damage_check *check, const PGresult *lost)
+static bool has_damage_in(const struct damage *damage, int64_t database)
+{
+    for (size_t i = 0; i < damage->n_lost; i++)
+        if (damage->lost[i].database == database)
+            return true;
+    return damage->database == database;
+}
+
+/* Replaces the current database's lost files by the rows of check_files. */
+static void record_lost_files(struct damage_check *check, const PGresult *rows)
 {
     struct damage *damage = &check->damage;
-    int64_t filenode = strtoll(PQgetvalue(lost, 0, 1), NULL, 10);
-    bool tracks = damage->lost_filenode != 0;
-    bool known = filenode == damage->lost_filenode && check->search.oid == damage->lost_database;
-    bool several = PQntuples(lost) > 1 || (tracks && !known);
-    if (several && !damage->untracked && probe_state(check->server->probe)->facts.in_recovery)
-        damage->untracked = check->unsaved = true;
-    if (known || (tracks && check->search.found))
-        return;
-    check->unsaved = true;
-    damage->lost_database = check->search.oid;
-    damage->lost_filenode = filenode;
-    damage->lost_at_s = strtoll(PQgetvalue(lost, 0, 2), NULL, 10);
+    size_t before = damage->n_lost;
+    damage->n_lost = 0;
+    for (size_t i = 0; i < before; i++)
+        if (damage->lost[i].database != check->search.oid)
+            damage->lost[damage->n_lost++] = damage->lost[i];
+    for (int row = 0; row < PQntuples(rows); row++) {
+        if (damage->n_lost == LOST_FILES_MAX) {
+            check->unsaved |= !damage->untracked;
+            damage->untracked = true;
+            break;
+        }
+        damage->lost[damage->n_lost++] = (struct lost_file){ check->search.oid, strtoll(PQgetvalue(rows, row, 1), NULL, 10), strtoll(PQgetvalue(rows, row, 2), NULL, 10) };
+        check->unsaved |= PQgetvalue(rows, row, 3)[0] == 't';
+    }
+    check->unsaved |= damage->n_lost != before;
 }
 
 /* The alarm names a search's first finding. */
@@ -133,7 +144,7 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
     struct damage *damage = &check->damage;
     struct search *search = &check->search;
     if (lost != NULL)
-        record_lost_file(check, lost);
+        record_lost_files(check, lost);
     if (!search->found && strcmp(damage->text, search->suspicion) != 0) {
         memcpy(damage->text, search->suspicion, sizeof(damage->text));
         damage->database = search->oid;
@@ -154,8 +165,8 @@ static void leave_database(struct damage_check *check)
     find_next_database(check);
 }
 
-/* A finding counts when it is made twice, because a concurrent DROP also removes files. `lost` is the
- * row of a missing file, or NULL. */
+/* A finding counts when it is made twice, because a concurrent DROP also removes files. `lost` has the
+ * rows of missing files, or is NULL. */
 static void suspect(struct damage_check *check, const char *finding, const PGresult *lost)
 {
     struct search *search = &check->search;
@@ -191,7 +202,9 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
                        PQgetvalue(answer->result, 0, 0));
         suspect(check, finding, answer->result);
     } else {
-        search->keeps_damage |= answer->code != ERR_OK && (search->oid == check->damage.database || search->oid == check->damage.lost_database);
+        search->keeps_damage |= answer->code != ERR_OK && has_damage_in(&check->damage, search->oid);
+ if (answer->code == ERR_OK)
+ record_lost_files(check, answer->result);
         search->passed += answer->code == ERR_OK;
         leave_database(check);
     }
@@ -205,20 +218,24 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
 static void check_files(struct damage_check *check, struct session *session)
 {
     const struct damage *damage = &check->damage;
+    auto_text struct text known = text_new(LIMIT_FILE);
+    for (size_t i = 0; i < damage->n_lost; i++)
+        if (damage->lost[i].database == check->search.oid)
+            text_addf(&known, " WHEN '%" PRId64 "' THEN %" PRId64, damage->lost[i].filenode, damage->lost[i].at_s);
     auto_text struct text sql = text_newf(
         LIMIT_FILE,
-        "SELECT path, pg_relation_filenode(oid), floor(extract(epoch FROM now()))"
-        " FROM (SELECT oid, relam, relpages, relallvisible, pg_relation_filepath(oid) AS path"
+        "SELECT path, pg_relation_filenode(oid),"
+        " coalesce(lost_at, floor(extract(epoch FROM now()))), lost_at IS NULL"
+        " FROM (SELECT oid, relam, relpages, relallvisible, pg_relation_filepath(oid) AS path,"
+        " CASE pg_relation_filenode(oid) WHEN '0' THEN 0%s END AS lost_at"
         " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384 OFFSET 0) AS c,"
         " pg_stat_file(path, true) AS f WHERE path IS NOT NULL"
-        " AND (coalesce(f.modification, 'infinity')"
-        " >= CASE pg_relation_filenode(oid) WHEN '%" PRId64 "' THEN to_timestamp(%" PRId64 ")"
-        " ELSE 'infinity' END"
+        " AND (f.size IS NULL OR f.modification >= to_timestamp(lost_at)"
         " OR CASE WHEN f.size > 0 OR relpages <= 0 THEN false WHEN relam = 403 THEN true"
         " WHEN relallvisible > 0 AND (pg_stat_file(path || '_vm', true)).size > 0"
         " THEN oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
-        " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT 2",
-        damage->lost_database == check->search.oid ? damage->lost_filenode : 0, damage->lost_at_s);
+        " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT %d",
+ text_str(&known), LOST_FILES_MAX + 1);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
 
@@ -236,7 +253,7 @@ static void on_next_database(void *arg, const struct session_answer *answer)
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
         search->keeps_damage |=
-            check->damage.untracked && probe_state(check->server->probe)->facts.in_recovery;
+            check->damage.untracked;
         if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
             check->damage = (struct damage){ .database = 0 };
             check->unsaved = true;
@@ -247,15 +264,16 @@ static void on_next_database(void *arg, const struct session_answer *answer)
 
 static void find_next_database(struct damage_check *check)
 {
-    char sql[LIMIT_URL];
-    (void)snprintf(sql, sizeof(sql),
+    auto_text struct text sql = text_newf(LIMIT_FILE,
                    "SELECT oid, datname, datname = current_database() FROM pg_database"
                    " WHERE oid > '%" PRId64 "' AND datconnlimit <> -2"
-                   " AND (datallowconn AND NOT datistemplate OR oid = '%" PRId64
-                   "') ORDER BY oid LIMIT 1",
+                   " AND (datallowconn AND NOT datistemplate OR oid IN ('%" PRId64 "'",
                    check->search.done_oid, check->damage.database);
+    for (size_t i = 0; i < check->damage.n_lost; i++)
+        text_addf(&sql, ",'%" PRId64 "'", check->damage.lost[i].database);
+    text_add(&sql, ")) ORDER BY oid LIMIT 1");
     session_close(check->other);
-    session_run(check->catalog, sql, TIMEOUT_MS, on_next_database, check);
+    session_run(check->catalog, text_str(&sql), TIMEOUT_MS, on_next_database, check);
 }
 
 static bool routine_search_is_due(const struct damage_check *check, const struct view *view)

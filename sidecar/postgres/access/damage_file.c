@@ -18,10 +18,12 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
          json_parse(text_str(&text), text.len, file_name, &json, NULL) != ERR_OK))
         return false;
     *ret_damage = (struct damage){ .database = json_int_at(json, "database"),
-                                   .lost_database = json_int_at(json, "lost_database"),
-                                   .lost_filenode = json_int_at(json, "lost_filenode"),
-                                   .lost_at_s = json_int_at(json, "lost_at"),
                                    .untracked = json_true_at(json, "untracked") };
+    const json_t *lost = json_object_get(json, "lost");
+    for (size_t i = 0; i < json_array_size(lost) && i < LOST_FILES_MAX; i++) {
+        const json_t *file = json_array_get(lost, i);
+        ret_damage->lost[ret_damage->n_lost++] = (struct lost_file){ json_int_at(file, "database"), json_int_at(file, "filenode"), json_int_at(file, "at") };
+    }
     const char *message = json_string_value(json_object_get(json, "message"));
     (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
     return true;
@@ -34,11 +36,12 @@ bool damage_file_write(const char *data, const struct damage *damage)
     if (damage->text[0] == '\0')
         return file_remove(path, NULL) == ERR_OK;
     auto_text struct text text = text_new(LIMIT_FILE);
-    auto_json json_t *json =
-        json_pack("{s:s,s:I,s:I,s:I,s:I,s:b}", "message", damage->text, "database",
-                  (json_int_t)damage->database, "lost_database", (json_int_t)damage->lost_database,
-                  "lost_filenode", (json_int_t)damage->lost_filenode, "lost_at",
-                  (json_int_t)damage->lost_at_s, "untracked", damage->untracked);
+    json_t *lost = json_array();
+    for (size_t i = 0; i < damage->n_lost; i++) {
+        const struct lost_file *file = &damage->lost[i];
+        json_array_append_new(lost, json_pack("{s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode", (json_int_t)file->filenode, "at", (json_int_t)file->at_s));
+    }
+    auto_json json_t *json = json_pack("{s:s,s:I,s:o,s:b}", "message", damage->text, "database", (json_int_t)damage->database, "lost", lost, "untracked", damage->untracked);
     if (json == NULL)
         return false;
     json_write(&text, json);

@@ -95,7 +95,7 @@ def two_databases(context):
     primary, standby = up(context)
     standby.exec("rm", table_file(primary, standby, "postgres"), table_file(primary, standby, "app"))
     standby.ctl("restart", standby.name, "--force")
-    wait_for("both findings", lambda: json.loads(standby.exec("cat", FINDING))["untracked"], 60, 0.3)
+    wait_for("both findings", lambda: len(json.loads(standby.exec("cat", FINDING))["lost"]) == 2, 60, 0.3)
     psql(primary, "update kept set generate_series = 0 where generate_series = 500", "app")
     psql(primary, "drop table kept")
     catch_up(primary, standby)
@@ -107,6 +107,29 @@ def two_databases(context):
     assert not standby.pids("postgres: startup")
     primary.ctl("resume", "--wait")
     replace_damaged(context, primary, standby, "app")
+
+
+@case("damaged-primary-partly-repaired")
+def partly_repaired(context):
+    """Crash recovery creates two lost files again. The alarm lasts until both tables are dropped."""
+    primary, standby = up(context)
+    psql(primary, "create table other as select generate_series(1, 500)")
+    paths = {"kept": table_file(primary, standby, "postgres"),
+             "other": PGDATA + "/" + psql(primary, "select pg_relation_filepath('other')")}
+    psql(primary, "insert into kept values (0); insert into other values (0)")
+    primary.exec("rm", *paths.values())
+    standby.stop()
+    wait_for("both findings", lambda: len(json.loads(primary.exec("cat", FINDING))["lost"]) == 2, 60, 0.3)
+    kill_postmaster(primary)
+    wait_for("the recovery", lambda: int(psql(primary, "select count(*) from kept")) < 500, 60, 0.5)
+    first, second = sorted(paths, key=lambda table: paths[table].removeprefix(PGDATA + "/") not in
+                           primary.alarms()[DAMAGED])
+    psql(primary, f"drop table {first}")
+    wait_alarm(primary, DAMAGED, paths[second].removeprefix(PGDATA + "/"))
+    psql(primary, f"drop table {second}")
+    standby.start()
+    wait_no_alarms(primary, standby)
+    assert context.settle() is primary
 
 
 @case("damaged-file-emptied")
