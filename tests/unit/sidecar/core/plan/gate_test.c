@@ -158,6 +158,10 @@ START_TEST(a_damaged_leader_is_not_copied)
     view.pg.dir = DATA_DIR_EMPTY;
     DECIDES(&view, "clone", ACT_WAIT);
     ck_assert(alarm_has("Repair") && verdict(ACT_CLONE, STEP_BASE_BACKUP) == GATE_CLOSED);
+    const struct step clone = { .kind = STEP_BASE_BACKUP, .name = "b" };
+    ck_assert_int_eq(step_check_condition(&view, &clone, &nothing), AWAIT_FAILED);
+    other()->damaged = false;
+    ck_assert_int_ne(step_check_condition(&view, &clone, &nothing), AWAIT_FAILED);
 }
 END_TEST
 
