@@ -392,8 +392,10 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     if (!scan->spec.server->paths_valid)
         pg->dir = DATA_DIR_BROKEN;
     pg->down.wrong_version = scan->state.dir_known && scan->state.result.wrong_version;
-    if (pg->down.wrong_version) /* the member may have missed an upgrade */
+    if (pg->down.wrong_version) { /* the member may have missed an upgrade */
         pg->system_id = scan->state.result.dir.system_id;
+        pg->down.rewinding = scan->state.result.dir.rewinding;
+    }
     pg->down.restored_by_hand =
         scan->state.dir_known && scan->state.result.dir.manual_restore != NULL;
     pg->in_recovery = scan->state.result.dir.standby_signal;

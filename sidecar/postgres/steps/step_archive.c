@@ -121,6 +121,7 @@ static void archive_next_file(struct pg_op *op)
 void pg_archive_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
+    uint64_t system_id = scan->result.control_known ? scan->result.control.system_id : scan->result.dir.system_id;
     if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
         op_run_after(op, 10, pg_archive_wal);
     else if (!scan->dir_known)
@@ -129,7 +130,7 @@ void pg_archive_wal(struct pg_op *op)
     else if (scan->result.control_known && scan->result.control.system_id == op->system_id &&
              !scan->result.dir.rewinding)
         archive_next_file(op);
-    else if (scan->result.control_known && scan->result.control.system_id == op->predecessor)
+    else if (op->predecessor != 0 && system_id == op->predecessor)
         op_work(op, move_spool_aside, op_finish);
     else
         op_done(op);
