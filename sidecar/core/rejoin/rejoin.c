@@ -48,6 +48,8 @@ void rejoin_update_memory(struct view *view)
 {
     const struct lease_holder *former = &view->dcs.holder;
     char *rewinder = view->memory.rewinder;
+    if (!view->dcs.loaded || !view->dcs.reachable)
+        view->memory.dcs_away_at = view->now;
     if (view_other_leads(view) || has_rejoined(view, rewinder)) {
         rewinder[0] = '\0';
     } else if (!view->dcs.leader_exists && !view->lease.owns_key &&

@@ -399,13 +399,26 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     return history_decide_repair(view, decision, verdict);
 }
 
-/* Can the voters elect one of themselves without the last leader's vote (S9)? */
+/* How long a successor has had to take over. */
+static int64_t takeover_ms(const struct view *view)
+{
+    struct mono down = view->pg.state_since, away = view->memory.dcs_away_at;
+    return mono_diff(view->now, mono_before(down, away) ? away : down);
+}
+
+/* A new pod's first polls can fail. Nobody can lead anyway while its earlier key lasts. */
+static bool may_respond(const struct view *view, const struct peer *peer)
+{
+    return !peer->asked || peer->answered || (view->dcs.leader_exists && takeover_ms(view) < view->policy.ttl_ms / 2);
+}
+
+/* Can the standbys in /sync elect one of themselves without the last leader's vote (S9)? */
 static bool voters_suffice(const struct view *view)
 {
     int ready = 0;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        ready += view_peer_can_take_over(view, peer) && (!peer->asked || peer->answered);
+        ready += view_peer_can_take_over(view, peer) && may_respond(view, peer);
     }
     return ready > view->dcs.sync.quorum;
 }
@@ -417,11 +430,11 @@ static bool awaits_comparison(const struct view *view, const struct peer *succes
 {
     const struct dcs_view *dcs = &view->dcs;
     bool able =
-        !successor->asked || (successor->answered && successor->position >= dcs->confirmed_lsn);
+        successor->answered ? successor->position >= dcs->confirmed_lsn : may_respond(view, successor);
     return able && !view->pg.down.clean_stop && sync_mode_is_active(&dcs->sync) &&
            voters_suffice(view) && strcmp(dcs->failover.candidate, view->self) != 0 &&
            !failsafe_excludes_member(view, successor->member.name) &&
-           mono_diff(view->now, view->pg.state_since) < 2 * view->policy.ttl_ms;
+           takeover_ms(view) < 2 * view->policy.ttl_ms;
 }
 
 /* Keeps a former primary down while a successor is about to be promoted, so that the timelines can

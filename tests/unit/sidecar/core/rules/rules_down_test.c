@@ -108,12 +108,15 @@ START_TEST(waits_for_the_successor)
     view.pg.down.clean_stop = false;
     view.pg.state_since = mono_add(view.now, -2 * VIEW_TTL_MS);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.memory.dcs_away_at = mono_add(view.now, -VIEW_TTL_MS);
+    DECIDES(&view, "successor-comes", ACT_WAIT);
     view.pg.state_since = mono_add(view.now, -2000);
     view.dcs.leader_exists = true;
     view.dcs.leader_lease = VIEW_OTHER_LEASE;
     ck_assert(DECIDES(&view, "successor-comes", ACT_WAIT).poll_peers);
-    view.dcs.leader_exists = false;
     view_edit_peer(&view, "b")->asked = true;
+    DECIDES(&view, "successor-comes", ACT_WAIT);
+    view.dcs.leader_exists = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view_edit_peer(&view, "b")->answered = true;
     view_edit_peer(&view, "b")->position = VIEW_LSN;
