@@ -5,11 +5,12 @@ import signal
 
 import psycopg2
 
-from lab.cluster import wait_for
+from lab import majors, upgrade
+from lab.cluster import DATA, IMAGE, wait_for
 from lab.docker import docker
 from scenarios import evidence
 from scenarios.members import psql, wait_alarm, wait_no_alarms
-from scenarios.rejoin import PGDATA, catch_up, kill_postmaster
+from scenarios.rejoin import PGDATA, catch_up, kill_postmaster, old_directories
 from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 
 from . import case, now
@@ -215,6 +216,27 @@ def postgres_database_alone(context):
     standby.start()
     first_commit(context, standby, now())
     replace_damaged(context, standby, primary, "app")
+
+
+@case("major-upgrade-missed-half-rewound")
+def half_rewound(context):
+    """A member returns without the old programs. Its half-rewound data and its unarchived WAL are moved aside."""
+    cluster = context.make(**majors.V16_TO_17.options(lambda node, config: None), data=3)
+    cluster.start()
+    cluster.wait_leader(120)
+    upgrade.wait_whole(cluster, 16)
+    late, segment = cluster.data[2], "000000010000000000000002"
+    late.stop()
+    late.on_volume(f"cd {DATA}/pg; mkdir -p data.unarchived; touch pgvigil/rewinding data.unarchived/{segment};"
+                   " chown -R --reference=data data.unarchived pgvigil")
+    cluster.wait_leader(other_than=late)
+    upgrade.request(cluster, 17)
+    upgrade.wait_end(cluster, "done")
+    cluster.image = IMAGE
+    late.recreate()
+    upgrade.wait_whole(cluster, 17)
+    assert old_directories(late) and not evidence.planned(late, "keep old data")
+    assert late.exec("sh", "-c", f"ls {PGDATA}.unarchived.old-*").split() == [segment]
 
 
 @case("damage-not-seen-in-ddl")

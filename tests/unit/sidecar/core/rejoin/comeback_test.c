@@ -165,6 +165,9 @@ START_TEST(last_leader_resumes_after_a_clean_shutdown)
     const struct plan plan = plan_for_decision(&view, &decision);
     ck_assert_int_eq(plan.steps[1].kind, STEP_GUARD_DEADLINE);
     ck_assert_int_eq(plan.steps[plan.n - 1].kind, STEP_START_PRIMARY);
+    view.pg.checking = true; /* a saved finding of damage is being read */
+    DECIDES(&view, "resume-primary", ACT_WAIT);
+    view.pg.checking = false;
     view_edit_peer(&view, "b")->asked = false;
     ck_assert(DECIDES(&view, "resume-primary", ACT_WAIT).poll_peers);
     view_of_stopped_leader(&view);
