@@ -231,9 +231,11 @@ static void check_files(struct damage_check *check, struct session *session)
         " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384 OFFSET 0) AS c,"
         " pg_stat_file(path, true) AS f WHERE path IS NOT NULL"
         " AND (f.size IS NULL OR f.modification >= to_timestamp(lost_at)"
-        " OR CASE WHEN f.size > 0 OR relpages <= 0 THEN false WHEN relam = 403 THEN true"
-        " WHEN relallvisible > 0 AND (pg_stat_file(path || '_vm', true)).size > 0"
-        " THEN oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
+        " OR CASE WHEN f.size > 0 OR relpages <= 0 AND lost_at IS NULL THEN false"
+        " WHEN relam = 403 THEN true"
+        " WHEN (relallvisible > 0 OR lost_at IS NOT NULL)"
+        " AND (pg_stat_file(path || '_vm', true)).size > 0"
+        " THEN lost_at IS NOT NULL OR oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
         " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT %d",
  text_str(&known), LOST_FILES_MAX + 1);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
@@ -252,8 +254,9 @@ static void on_next_database(void *arg, const struct session_answer *answer)
         check_files(check,
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
-        search->keeps_damage |=
-            check->damage.untracked;
+        if (answer->code == ERR_OK && !search->keeps_damage && check->damage.untracked)
+            (void)text_copy(check->damage.text, sizeof(check->damage.text), "too many files were lost to verify their repair; the runbook shows how to clear this");
+        search->keeps_damage |= check->damage.untracked;
         if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
             check->damage = (struct damage){ .database = 0 };
             check->unsaved = true;

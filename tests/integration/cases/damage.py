@@ -151,6 +151,9 @@ def emptied(context):
         standby.exec("truncate", "-s0", path)
         standby.ctl("restart", standby.name, "--force")
         wait_alarm(standby, DAMAGED, path.removeprefix(PGDATA + "/"))
+        psql(primary, f"update pg_class set relpages = 0 where relfilenode = {path.rpartition('/')[2]}",
+             "postgres" if path == index else "app")
+        holds("the finding outlasts new statistics", 5, lambda: DAMAGED in standby.alarms())
         replace_damaged(context, primary, standby, "app")
     assert DAMAGED not in primary.logs()
 
