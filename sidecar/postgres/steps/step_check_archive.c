@@ -158,6 +158,17 @@ static void add_history_fetch(struct text *script, const char *command, uint32_t
     text_addf(script, " && [ -e " FETCHED " ] && exit %d\n", status);
 }
 
+static bool writes_archive(const struct pg_conf *conf)
+{
+    static const char *const placeholders[] = { "", ":", "true", "/bin/true", "/usr/bin/true" };
+    auto_free char *library = conf_parameter(conf, true, "archive_library");
+    auto_free char *command = conf_parameter(conf, true, "archive_command");
+    bool writes = command != NULL;
+    for (size_t i = 0; writes && i < sizeof(placeholders) / sizeof(placeholders[0]); i++)
+        writes = strcmp(command, placeholders[i]) != 0;
+    return writes || (library != NULL && library[0] != '\0');
+}
+
 /* PostgreSQL takes any failure for a free number. Here it counts only if another file arrives.
  * Without both commands, skipped numbers would leave a gap in the archive that ends a restore. */
 static void fetch_next_history(struct pg_op *op)
@@ -165,8 +176,7 @@ static void fetch_next_history(struct pg_op *op)
     uint32_t newest = op_state(op, struct listing)->newest;
     uint64_t size = op->found->control.segment_size;
     auto_free char *command = conf_parameter(op->conf, true, "restore_command");
-    const char *library = conf_configured_value(op->conf, "archive_library");
-    if (command == NULL || command[0] == '\0' || (library != NULL && library[0] != '\0')) {
+    if (command == NULL || command[0] == '\0' || !writes_archive(op->conf)) {
         op->memory->archived_timeline = newest;
         op_done(op);
         return;
