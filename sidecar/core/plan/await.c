@@ -226,7 +226,8 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
 static enum await check_clone(const struct view *view, const struct step *step)
 {
     const struct peer *source = view_peer(view, step->name);
-    return source != NULL && source->member.damaged ? AWAIT_FAILED : check_data_directory_ready(view, step);
+    return source != NULL && source->member.damaged ? AWAIT_FAILED
+                                                    : check_data_directory_ready(view, step);
 }
 
 /* These steps are complete as soon as their operation succeeds. They are listed explicitly so that

@@ -409,7 +409,8 @@ static int64_t takeover_ms(const struct view *view)
 /* A new pod's first polls can fail. Nobody can lead anyway while its earlier key lasts. */
 static bool may_respond(const struct view *view, const struct peer *peer)
 {
-    return !peer->asked || peer->answered || (view->dcs.leader_exists && takeover_ms(view) < view->policy.ttl_ms / 2);
+    return !peer->asked || peer->answered ||
+           (view->dcs.leader_exists && takeover_ms(view) < view->policy.ttl_ms / 2);
 }
 
 /* Can the standbys in /sync elect one of themselves without the last leader's vote (S9)? */
@@ -429,8 +430,8 @@ static bool voters_suffice(const struct view *view)
 static bool awaits_comparison(const struct view *view, const struct peer *successor)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool able =
-        successor->answered ? successor->position >= dcs->confirmed_lsn : may_respond(view, successor);
+    bool able = successor->answered ? successor->position >= dcs->confirmed_lsn
+                                    : may_respond(view, successor);
     return able && !view->pg.down.clean_stop && sync_mode_is_active(&dcs->sync) &&
            voters_suffice(view) && strcmp(dcs->failover.candidate, view->self) != 0 &&
            !failsafe_excludes_member(view, successor->member.name) &&

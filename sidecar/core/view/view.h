@@ -200,8 +200,8 @@ struct replay_memory {
     /* start as primary has failed. */                                                             \
     FIELD(enum fact, may_resume)                                                                   \
     /* since when a peer has been starting while this standby races; 0: none is */                 \
-    FIELD(struct mono, rival_starts_since) \
-    FIELD(struct mono, dcs_away_at) /* etcd was last unreachable; 0: never */                                                        \
+    FIELD(struct mono, rival_starts_since)                                                         \
+    FIELD(struct mono, dcs_away_at) /* etcd was last unreachable; 0: never */                      \
     /* V3: a primary has written to etcd since this process first read it, at that revision */     \
     FIELD(bool, saw_primary)                                                                       \
     FIELD(int64_t, primary_revision)                                                               \

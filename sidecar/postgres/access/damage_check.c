@@ -16,7 +16,7 @@ enum {
     SUSPECT_MS = 2000,  /* the interval while there is damage, or logins fail */
     FRESH_MS = 1000,    /* a search that began this recently need not be repeated */
     REST_FACTOR = 20,   /* with many databases, the pause is this many times a search's duration */
-    ATTEMPTS_MAX = 4, /* for a database whose findings differ each time */
+    ATTEMPTS_MAX = 4,   /* for a database whose findings differ each time */
     TIMEOUT_MS = 60000, /* long, because a login that waits for a lock would outlive it */
 };
 
@@ -132,7 +132,9 @@ static void record_lost_files(struct damage_check *check, const PGresult *rows)
             damage->untracked = true;
             break;
         }
-        damage->lost[damage->n_lost++] = (struct lost_file){ check->search.oid, strtoll(PQgetvalue(rows, row, 1), NULL, 10), strtoll(PQgetvalue(rows, row, 2), NULL, 10) };
+        damage->lost[damage->n_lost++] =
+            (struct lost_file){ check->search.oid, strtoll(PQgetvalue(rows, row, 1), NULL, 10),
+                                strtoll(PQgetvalue(rows, row, 2), NULL, 10) };
         check->unsaved |= PQgetvalue(rows, row, 3)[0] == 't';
     }
     check->unsaved |= damage->n_lost != before;
@@ -202,9 +204,10 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
                        PQgetvalue(answer->result, 0, 0));
         suspect(check, finding, answer->result);
     } else {
-        search->keeps_damage |= answer->code != ERR_OK && has_damage_in(&check->damage, search->oid);
- if (answer->code == ERR_OK)
- record_lost_files(check, answer->result);
+        search->keeps_damage |=
+            answer->code != ERR_OK && has_damage_in(&check->damage, search->oid);
+        if (answer->code == ERR_OK)
+            record_lost_files(check, answer->result);
         search->passed += answer->code == ERR_OK;
         leave_database(check);
     }
@@ -221,7 +224,8 @@ static void check_files(struct damage_check *check, struct session *session)
     auto_text struct text known = text_new(LIMIT_FILE);
     for (size_t i = 0; i < damage->n_lost; i++)
         if (damage->lost[i].database == check->search.oid)
-            text_addf(&known, " WHEN '%" PRId64 "' THEN %" PRId64, damage->lost[i].filenode, damage->lost[i].at_s);
+            text_addf(&known, " WHEN '%" PRId64 "' THEN %" PRId64, damage->lost[i].filenode,
+                      damage->lost[i].at_s);
     auto_text struct text sql = text_newf(
         LIMIT_FILE,
         "SELECT path, pg_relation_filenode(oid),"
@@ -237,7 +241,7 @@ static void check_files(struct damage_check *check, struct session *session)
         " AND (pg_stat_file(path || '_vm', true)).size > 0"
         " THEN lost_at IS NOT NULL OR oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
         " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT %d",
- text_str(&known), LOST_FILES_MAX + 1);
+        text_str(&known), LOST_FILES_MAX + 1);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
 
@@ -255,7 +259,9 @@ static void on_next_database(void *arg, const struct session_answer *answer)
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
         if (answer->code == ERR_OK && !search->keeps_damage && check->damage.untracked)
-            (void)text_copy(check->damage.text, sizeof(check->damage.text), "too many files were lost to verify their repair; the runbook shows how to clear this");
+            (void)text_copy(
+                check->damage.text, sizeof(check->damage.text),
+                "too many files were lost to verify their repair; the runbook shows how to clear this");
         search->keeps_damage |= check->damage.untracked;
         if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
             check->damage = (struct damage){ .database = 0 };
@@ -267,11 +273,12 @@ static void on_next_database(void *arg, const struct session_answer *answer)
 
 static void find_next_database(struct damage_check *check)
 {
-    auto_text struct text sql = text_newf(LIMIT_FILE,
-                   "SELECT oid, datname, datname = current_database() FROM pg_database"
-                   " WHERE oid > '%" PRId64 "' AND datconnlimit <> -2"
-                   " AND (datallowconn AND NOT datistemplate OR oid IN ('%" PRId64 "'",
-                   check->search.done_oid, check->damage.database);
+    auto_text struct text sql =
+        text_newf(LIMIT_FILE,
+                  "SELECT oid, datname, datname = current_database() FROM pg_database"
+                  " WHERE oid > '%" PRId64 "' AND datconnlimit <> -2"
+                  " AND (datallowconn AND NOT datistemplate OR oid IN ('%" PRId64 "'",
+                  check->search.done_oid, check->damage.database);
     for (size_t i = 0; i < check->damage.n_lost; i++)
         text_addf(&sql, ",'%" PRId64 "'", check->damage.lost[i].database);
     text_add(&sql, ")) ORDER BY oid LIMIT 1");

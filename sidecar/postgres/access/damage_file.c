@@ -22,7 +22,9 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
     const json_t *lost = json_object_get(json, "lost");
     for (size_t i = 0; i < json_array_size(lost) && i < LOST_FILES_MAX; i++) {
         const json_t *file = json_array_get(lost, i);
-        ret_damage->lost[ret_damage->n_lost++] = (struct lost_file){ json_int_at(file, "database"), json_int_at(file, "filenode"), json_int_at(file, "at") };
+        ret_damage->lost[ret_damage->n_lost++] =
+            (struct lost_file){ json_int_at(file, "database"), json_int_at(file, "filenode"),
+                                json_int_at(file, "at") };
     }
     const char *message = json_string_value(json_object_get(json, "message"));
     (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
@@ -39,9 +41,13 @@ bool damage_file_write(const char *data, const struct damage *damage)
     json_t *lost = json_array();
     for (size_t i = 0; i < damage->n_lost; i++) {
         const struct lost_file *file = &damage->lost[i];
-        json_array_append_new(lost, json_pack("{s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode", (json_int_t)file->filenode, "at", (json_int_t)file->at_s));
+        json_array_append_new(
+            lost, json_pack("{s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode",
+                            (json_int_t)file->filenode, "at", (json_int_t)file->at_s));
     }
-    auto_json json_t *json = json_pack("{s:s,s:I,s:o,s:b}", "message", damage->text, "database", (json_int_t)damage->database, "lost", lost, "untracked", damage->untracked);
+    auto_json json_t *json =
+        json_pack("{s:s,s:I,s:o,s:b}", "message", damage->text, "database",
+                  (json_int_t)damage->database, "lost", lost, "untracked", damage->untracked);
     if (json == NULL)
         return false;
     json_write(&text, json);

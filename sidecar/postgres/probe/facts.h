@@ -61,7 +61,7 @@ struct pg_activity {
     int clone_percent;
     char last_error[512];       /* error of the last failed step or start; cleared on success */
     struct mono no_space_until; /* until then, the view reports no disk space for a clone */
-    bool rewind_lacked_space; /* since pg_rewind last ran with another result */
+    bool rewind_lacked_space;   /* since pg_rewind last ran with another result */
 };
 
 struct pg_facts {

@@ -121,7 +121,8 @@ static void archive_next_file(struct pg_op *op)
 void pg_archive_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
-    uint64_t system_id = scan->result.control_known ? scan->result.control.system_id : scan->result.dir.system_id;
+    uint64_t system_id =
+        scan->result.control_known ? scan->result.control.system_id : scan->result.dir.system_id;
     if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
         op_run_after(op, 10, pg_archive_wal);
     else if (!scan->dir_known)

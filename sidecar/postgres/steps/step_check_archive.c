@@ -188,7 +188,8 @@ static void fetch_next_history(struct pg_op *op)
     uint64_t current = size != 0 ? op->position / size : 0;
     for (uint64_t back = 1; back <= RECENT_SEGMENTS && back < current; back++) {
         char name[WAL_NAME_MAX];
-        add_fetch(&script, command, wal_file_name((struct wal_file){ op->timeline, current - back }, size, name));
+        add_fetch(&script, command,
+                  wal_file_name((struct wal_file){ op->timeline, current - back }, size, name));
         text_add(&script, " && exit 0\n");
     }
     text_add(&script, "exit 1");

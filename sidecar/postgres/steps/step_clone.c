@@ -476,6 +476,7 @@ static void begin_method(struct pg_op *op)
 void pg_base_backup(struct pg_op *op, bool *clear_orphans)
 {
     clone_state(op)->clear_orphans = clear_orphans;
+    op->activity->rewind_lacked_space = false;
     if (find_usable_method(op))
         pg_ensure_version_known(op,
                                 begin_method); /* the connection string depends on the version */

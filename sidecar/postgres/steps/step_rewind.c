@@ -290,11 +290,13 @@ static enum err_code write_for_recovery(const struct pg_paths *paths, void *arg,
 }
 
 /* With a little more space than at the last attempt, pg_rewind would begin to copy and then fail. */
-static enum err_code check_space(const struct pg_paths *paths, uint64_t wal_to_copy, struct err *err)
+static enum err_code check_space(const struct pg_paths *paths, uint64_t wal_to_copy,
+                                 struct err *err)
 {
     char wal[LIMIT_PATH];
-    if (wal_to_copy == 0 || (space_allows_rewind(volume_measure(paths->data), wal_to_copy) &&
-        space_allows_rewind(volume_measure(path_join(wal, paths->data, "pg_wal")), wal_to_copy)))
+    if (wal_to_copy == 0 ||
+        (space_allows_rewind(volume_measure(paths->data), wal_to_copy) &&
+         space_allows_rewind(volume_measure(path_join(wal, paths->data, "pg_wal")), wal_to_copy)))
         return ERR_OK;
     return err_set(err, ERR_LIMIT, "No space left on device for pg_rewind: less than 10%% is free");
 }
@@ -347,7 +349,9 @@ static struct recovery_job *new_recovery_job(struct pg_op *op)
     job->no_server = op_is_locked_without_server(op);
     job->segment_size = op->found->control.segment_size;
     if (op->activity->rewind_lacked_space)
-        job->wal_to_copy = job->segment_size + (op->source_position > op->position ? op->source_position - op->position : 0);
+        job->wal_to_copy =
+            job->segment_size +
+            (op->source_position > op->position ? op->source_position - op->position : 0);
     conf_generate(op->conf, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
     struct text conf = text_new(CONF_FILE_MAX);
