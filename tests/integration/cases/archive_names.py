@@ -86,6 +86,8 @@ def snapshots_with_own_archive(context):
         "parameters": {"archive_mode": "on", "archive_command": "test ! -e /shared/down && cp %p /shared/%f"},
         "recovery_conf": {"restore_command": "test ! -e /shared/down && cp /shared/%f %p"}}})
     holder = hold_shared_volume(cluster)
+    context.load(pause=0.02)
+    context.writer.stop()
     wait_archived(cluster, write_segments(cluster.wait_leader(), 1))
     wait_for("the archiver's progress in etcd", lambda: ledger(cluster), 30)
     while_stopped(cluster, "cp -a pg etcd snapshot/")
@@ -104,6 +106,7 @@ def snapshots_with_own_archive(context):
         primary.exec("rm", "-f", "/shared/down")
         wait_archived(cluster, write_segments(primary, 1) | {f"{n:08X}.history" for n in range(2, chosen + 1)})
         primary.exec("md5sum", "-c", "/shared/sums")
+        assert not context.writer.missing(primary)
 
 
 @case("skipped-timeline-restored")
