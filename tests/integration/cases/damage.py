@@ -154,7 +154,10 @@ def emptied(context):
         psql(primary, f"update pg_class set relpages = 0 where relfilenode = {path.rpartition('/')[2]}",
              "postgres" if path == index else "app")
         holds("the finding outlasts new statistics", 5, lambda: DAMAGED in standby.alarms())
-        replace_damaged(context, primary, standby, "app")
+        if path == index:
+            psql(primary, "reindex table indexed")
+            wait_no_alarms(standby)
+    replace_damaged(context, primary, standby, "app")
     assert DAMAGED not in primary.logs()
 
 
