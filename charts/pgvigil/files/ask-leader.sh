@@ -8,7 +8,10 @@ if [ "${INSTALLED:-}" = "$WANTED" ]; then
 fi
 for _ in 1 2; do
   if ctl list | grep -q version-mismatch; then
-    touch /previous/repair
+    # With data that is still old, these values would start an upgrade that nobody has rehearsed.
+    if ctl operations -f tsv | cut -f2-5 | tr -s '\t' ' ' | grep -Eq "^upgrade $new (committed|succeeded)"; then
+      touch /previous/repair
+    fi
     answer="a member reports version-mismatch; restore its image first"
     break
   fi

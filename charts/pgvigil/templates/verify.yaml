@@ -49,6 +49,9 @@ spec:
           initContainers:
             {{- include "pgvigil.prepareContainer" . | nindent 12 }}
             {{- include "pgvigil.pgbackrestInit" . | nindent 12 }}
+            {{- with (.Values.upgrade).from }}
+            {{- include "pgvigil.upgradeInit" (dict "root" $ "old" . "new" $.Values.postgres.image) | trim | nindent 12 }}
+            {{- end }}
           containers:
             - name: verify
               image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
@@ -79,6 +82,9 @@ spec:
               volumeMounts:
                 - {name: scratch, mountPath: /scratch}
                 - {name: tmp, mountPath: /tmp, subPath: verify}
+                {{- if (.Values.upgrade).from }}
+                - {name: tmp, mountPath: /usr/pgsql-previous, subPath: previous, readOnly: true}
+                {{- end }}
                 {{- include "pgvigil.passwdMounts" . | nindent 16 }}
                 {{- include "pgvigil.pgbackrestMount" . | nindent 16 }}
                 {{- include "pgvigil.repositoryMounts" $repository | nindent 16 }}

@@ -177,6 +177,15 @@ def own_archive(context):
     wait_for("both histories", lambda: len({primary.exec("cat", path) for path in histories}) == 2, 30)
 
 
+def hook_sees_repair(node, to):
+    """Whether the chart's hook would do without a rehearsal if a member had the wrong image."""
+    script = (majors.SETUP / "../../charts/pgvigil/files/ask-leader.sh").read_text()
+    for old, new in (("-c /etc/pgvigil/config/data.yml", ""),
+                     ("/previous/", ""), ("ctl list", "echo version-mismatch")):
+        script = script.replace(old, new)
+    return "repair" in node.exec("sh", "-ec", f"cd $(mktemp -d); WANTED=x; echo 16 {to} >majors\n{script}\nls")
+
+
 @case("major-upgrade-missed")
 def missed(context):
     """A standby is away during the upgrade, and returns without the old version's programs.
@@ -188,13 +197,19 @@ def missed(context):
     primary.sql(f"""create function one() returns int immutable return 1;
         create function f(int) returns int immutable language plpgsql as 'begin return one(); end';
         create table bad as select 1 as n; create index on bad (f(n)); {TABLES}""", timeout=30)
+    assert not hook_sees_repair(primary, 17)
     upgrade.request(cluster, 17)
     assert "ANALYZE failed" in upgrade.wait_end(cluster, "done")
     assert primary.sql("select count(*) from pg_stats where tablename = 't'") == [(2,)]
     primary.sql("drop table bad")
+    assert hook_sees_repair(primary, 17) and not hook_sees_repair(primary, 18)
+    spool = f"{upgrade.PGDATA}.unarchived"
+    late.on_volume(f"mkdir -p {spool} && echo old >{spool}/00000009.history")
     cluster.image = IMAGE
     late.recreate()
     upgrade.wait_whole(cluster, 17)
+    kept = late.exec("sh", "-c", f"ls {spool}*/00000009.history")
+    assert not kept.startswith(f"{spool}/"), kept
     wait_for("no alarm", lambda: not late.alarms(), 30)
     context.settle()
     context.compare_copies()

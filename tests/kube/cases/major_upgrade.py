@@ -15,6 +15,7 @@ from .backup import listed, secret
 from .generated_secrets import wait_event
 from .getting_started import ROOT
 from .mistakes import alarms, check_failover, wait_rolled_out
+from .pitr import verify
 from .pooler import POOLER, PooledWriter, postgres_image
 from .pooler_nodes import applications
 from .versions import MAJOR
@@ -133,6 +134,9 @@ def production(context):
         before = release.uids()
         upgrade(release, f"--set=upgrade.check.image={NEW}")
         assert "pause" in rehearsal(release) and release.uids() == before and release.sql(MAJOR) == ["17"]
+        release.kubectl("apply", "--server-side", "--force-conflicts", "--field-manager=helm", "-f", "-",
+                        stdin=release.helm("template", *chart, UPGRADE, "--show-only=templates/verify.yaml"))
+        verify(release)  # the old backup, in the new image
         context.begin_watch()
         writer = context.writer = PooledWriter(release).start()
         began = writer.now()
