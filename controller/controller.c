@@ -156,6 +156,7 @@ static void on_reconcile(void *arg)
     if (pods_known)
         secrets_update_from_pods(controller->secrets);
     secrets_set_active(controller->secrets, holds_lease && pods_known);
+    roles_set_has_data(controller->roles, cluster->known && cluster->configured && primary != NULL);
     roles_set_active(controller->roles, holds_lease);
     if (controller->rollout_runner != NULL && !(holds_lease && pods_known))
         rollout_runner_stand_by(controller->rollout_runner, cluster);

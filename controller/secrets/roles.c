@@ -15,6 +15,7 @@
 #include "etcd/table.h"
 
 #define FILE_KEY "roles.json"
+#define IMPORTED_KEY "imported"
 
 enum {
     ROUND_MS = 10000,
@@ -28,6 +29,7 @@ enum {
 struct roles {
     struct roles_spec spec;
     bool active;
+    bool imports, has_data;
     struct kube_object map;
     struct kube_refresh *refresh;
     struct source *timer;
@@ -92,13 +94,14 @@ static json_t *roles_secret_updates(void *arg, const json_t *data)
     struct roles *roles = arg;
     auto_json json_t *previous = parse_roles_json(json_string_at(data, FILE_KEY));
     auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
-    if (json_equal(file, previous))
+    bool marks = roles->imports && roles->has_data && json_object_get(data, IMPORTED_KEY) == NULL;
+    if (json_equal(file, previous) && !marks)
         return NULL;
     auto_text struct text text = json_to_text(file, LIMIT_HTTP_BODY);
     if (roles->last_error[0] == '\0')
         log_info("roles: writing the Secret %s-roles", roles->spec.options->release);
     roles->written = true;
-    return json_pack("{s:s}", FILE_KEY, text_str(&text));
+    return json_pack("{s:s,s:s*}", FILE_KEY, text_str(&text), IMPORTED_KEY, marks ? "true" : NULL);
 }
 
 static void on_roles_secret_done(void *arg, const json_t *data, const struct err *err)
@@ -214,6 +217,7 @@ static void on_config_map(void *arg, const json_t *object)
     auto_json json_t *owner =
         json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
                   json_string_at(metadata, "name"), "uid", json_string_at(metadata, "uid"));
+    roles->imports = json_at_path(object, "data.import") != NULL;
     if (object != NULL && declared == NULL)
         log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
                  roles->spec.options->release);
@@ -242,6 +246,12 @@ void roles_set_active(struct roles *roles, bool active)
         return;
     roles->active = active;
     restart_secrets_pass(roles);
+}
+
+void roles_set_has_data(struct roles *roles, bool has_data)
+{
+    if (roles != NULL)
+        roles->has_data = has_data;
 }
 
 struct roles *roles_new(const struct roles_spec *spec)

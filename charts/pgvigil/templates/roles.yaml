@@ -9,4 +9,7 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 data:
   roles.json: {{ toJson $declared | quote }}
+  {{- if include "pgvigil.import" . }}
+  import: "true"
+  {{- end }}
 {{ end -}}

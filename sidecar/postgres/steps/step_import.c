@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/password.h"
@@ -37,7 +38,13 @@ static void after_removal(struct pg_op *op, enum err_code code, const struct err
     const char *cause = op_state(op, struct import)->failure.text;
     if (code != ERR_OK)
         log_warn("import: %s", err->text);
-    bootstrap_fail_after_backoff(op, "import failed", cause, strlen(cause));
+    /* Long attempts that keep failing must not occupy the source most of the time. */
+    static const char after_long[] = "import failed (restart this member to retry at once)";
+    int64_t attempt_ms = op_elapsed_ms(op);
+    bool is_long = bootstrap_pause_ms(attempt_ms, false) > bootstrap_pause_ms(attempt_ms, true);
+    bool repeated = text_starts_with(op->activity->last_error, after_long);
+    bootstrap_fail_after_backoff(op, is_long ? after_long : "import failed", cause, strlen(cause),
+                                 !repeated);
 }
 
 /* The attempt may have filled the volume, so it is removed before the pause. */
@@ -149,13 +156,14 @@ static void add_plan(const struct pg_op *op, struct arguments *env)
 }
 
 struct uri_job {
-    char *path, *uri;
+    char *path, *done_file, *uri;
 };
 
 static void drop_uri_job(void *arg)
 {
     struct uri_job *job = arg;
     free(job->path);
+    free(job->done_file);
     password_free(job->uri);
     free(job);
 }
@@ -164,6 +172,12 @@ static enum err_code read_uri(const struct pg_paths *paths, void *arg, struct er
 {
     struct uri_job *job = arg;
     (void)paths;
+    if (job->done_file != NULL && file_exists(job->done_file))
+        return err_set(
+            err, ERR_REFUSED,
+            "this cluster has had data before, so the source may be outdated. Restore a "
+            "backup or, to import again, remove %s (Helm: delete the Secret <release>-roles)",
+            job->done_file);
     if (password_read_file(job->path, &job->uri, err) != ERR_OK)
         return err_wrap(
             err, "could not read the source's URI (Helm: check import.secret and import.key)");
@@ -207,9 +221,10 @@ static bool is_valid_section(const json_t *section)
             return false;
     if (json_string_at(section, "uri_file") == NULL)
         return false;
+    size_t keys = json_object_size(section) - (json_string_at(section, "done_file") != NULL);
     if (json_array_size(list) > 0)
-        return json_object_size(section) == 2;
-    return json_object_size(section) == 3 && is_name(json_object_get(section, "database")) &&
+        return keys == 2;
+    return keys == 3 && is_name(json_object_get(section, "database")) &&
            is_name(json_object_get(section, "owner"));
 }
 
@@ -227,5 +242,6 @@ void import_into_new_cluster(struct pg_op *op, op_fn *imported)
     }
     struct uri_job *job = mem_struct(struct uri_job);
     job->path = mem_strdup(json_string_at(section, "uri_file"));
+    job->done_file = mem_strdup(json_string_at(section, "done_file"));
     op_work_with_job(op, job, drop_uri_job, read_uri, run_program);
 }

@@ -34,13 +34,19 @@ static void fail_with_last_error(struct pg_op *op)
     op_fail(op, ERR_SYSTEM, "%s", op->activity->last_error);
 }
 
+int64_t bootstrap_pause_ms(int64_t attempt_ms, bool capped)
+{
+    int64_t pause_ms = PAUSE_FACTOR * attempt_ms;
+    if (pause_ms < PAUSE_MIN_MS)
+        return PAUSE_MIN_MS;
+    return capped && pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
+}
+
 void bootstrap_fail_after_backoff(struct pg_op *op, const char *headline, const char *cause,
-                                  size_t len)
+                                  size_t len, bool capped)
 {
     struct err err;
-    int64_t pause_ms = PAUSE_FACTOR * op_elapsed_ms(op);
-    pause_ms = pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms;
-    pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
+    int64_t pause_ms = bootstrap_pause_ms(op_elapsed_ms(op), capped);
     (void)err_set(&err, ERR_SYSTEM, "%s: %.*s", headline, (int)len, cause);
     log_error("%s; retrying in %lld s", err.text, (long long)(pause_ms / 1000));
     op_set_last_error(op, err.text);
@@ -86,7 +92,7 @@ static void after_program(struct pg_op *op, const struct tool_result *result)
         line = "pgvigil-restore is not in PATH; set bootstrap.restore.program to its path";
     else
         line = err.text;
-    bootstrap_fail_after_backoff(op, "restore failed", line, strcspn(line, "\n"));
+    bootstrap_fail_after_backoff(op, "restore failed", line, strcspn(line, "\n"), true);
 }
 
 /* Adds one key of bootstrap.restore as an option. Ignoring an unknown key could restore to the
@@ -153,7 +159,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     }
     op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);
     if (err.code != ERR_OK)
-        bootstrap_fail_after_backoff(op, "restore failed", err.text, strlen(err.text));
+        bootstrap_fail_after_backoff(op, "restore failed", err.text, strlen(err.text), true);
     else
         op_run_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                        after_program);

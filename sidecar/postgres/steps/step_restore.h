@@ -13,4 +13,6 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored);
 
 /* Reports the error at once (alarm operation-failed), but fails the step only after a pause. */
 void bootstrap_fail_after_backoff(struct pg_op *op, const char *headline, const char *cause,
-                                  size_t len);
+                                  size_t len, bool capped);
+/* That pause, after an attempt of the given duration. */
+int64_t bootstrap_pause_ms(int64_t attempt_ms, bool capped);

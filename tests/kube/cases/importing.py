@@ -29,9 +29,17 @@ def start_source(release, image):
     return release.get("pod", "source")["status"]["podIP"]
 
 
+def lose_all_volumes(release):
+    wait_for("the record of the import", lambda: "imported" in release.get("secret", f"{release.name}-roles")["data"],
+             60, 1)
+    release.kubectl("delete", "pvc", "--all", "--wait=false")
+    release.kubectl("delete", "pod", "-l", "pgvigil/member=true", "--grace-period=1", timeout=120)
+
+
 @case("import", own=True)
 def imported(context):
-    """A wrong password is an Event, helm upgrade corrects it, and the value can stay without its Secret."""
+    """A wrong password is an Event, helm upgrade corrects it, and the value can stay without its Secret.
+    After the loss of all volumes, the source is imported again only on request."""
     release = context.release
     context.tear_down()
     release.make_namespace()
@@ -62,5 +70,13 @@ def imported(context):
         release.kubectl("delete", "secret", "right")
         release.kubectl("delete", "pod", primary, timeout=120)
         assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "app") == ["1"]
+
+        release.kubectl("create", "secret", "generic", "right",
+                        f"--from-literal=uri=postgresql://shop:{PASSWORD}@{address}/shop")
+        lose_all_volumes(release)
+        wait_for("the refusal", lambda: "has had data before" in release.kubectl("get", "events"), 240, 2)
+        assert release.primary() is None
+        release.kubectl("delete", "secret", f"{release.name}-roles")
+        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "app") == ["0"]
     finally:
         context.installed = None
