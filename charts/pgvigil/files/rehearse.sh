@@ -15,6 +15,7 @@ if ! version=$(psql -XAt -U postgres -d postgres -c 'SHOW server_version_num'); 
   fi
   echo "Obstacle: the rehearsal cannot log in to $PGHOST as postgres. Repair the cluster, or allow that in" \
     "postgresql.hba. To go on without a rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks."
+  [ ! -s /usr/pgsql-previous/obstacles ] || cat /usr/pgsql-previous/obstacles
   exit 1
 fi
 if [ $((version / 10000)) = "$new" ]; then
