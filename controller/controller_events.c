@@ -77,7 +77,7 @@ static void copy_sidecar_event(struct controller *controller, const struct etcd_
 /* Copies the entries of pgvigil/events/ that this process has not copied yet. */
 static void copy_sidecar_events(struct controller *controller)
 {
-    int64_t highest = controller->copied_revision;
+    int64_t highest = 0;
     const struct etcd_entry *entry = NULL;
     while ((entry = dcs_next(controller->dcs, KEY_EVENTS, entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision > controller->copied_revision)
@@ -85,7 +85,8 @@ static void copy_sidecar_events(struct controller *controller)
         if (entry->mod_revision > highest)
             highest = entry->mod_revision;
     }
-    controller->copied_revision = highest;
+    /* A rebuilt or restored etcd has lower revisions. A repeated copy has the same name. */
+    controller->copied_revision = highest < controller->copied_revision ? 0 : highest;
 }
 
 void controller_write_event(void *arg, const char *reason, bool warning, const char *text)
