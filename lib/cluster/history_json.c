@@ -13,7 +13,7 @@
 /* Appends a zeroed entry, dropping the oldest if the history is full. */
 static struct history_entry *append_entry(struct history *history)
 {
-    if (history->n == LIMIT_TIMELINES) {
+    if (history->n == LIMIT_TIMELINES) { /* coverage: no caller has more rows */
         memmove(&history->entries[0], &history->entries[1],
                 (LIMIT_TIMELINES - 1) * sizeof(history->entries[0]));
         history->n--;

@@ -45,7 +45,7 @@ json_t *operation_to_json(const struct operation *operation)
 static bool read_time(const json_t *json, const char *key, struct wall *ret_at)
 {
     const json_t *value = json_object_get(json, key);
-    return value == NULL || json_is_null(value) ||
+    return value == NULL || json_typeof(value) == JSON_NULL ||
            iso_parse(json_string_or_empty(json, key), ret_at) == ISO_OK;
 }
 

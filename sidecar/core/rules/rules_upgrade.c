@@ -36,8 +36,9 @@ static bool decide_unsettled(const struct view *view, struct decision *decision)
         return set_decision(
             decision, ACT_WAIT,
             "the upgrade is committed, but its data in <data_dir>.upgrade/new cannot be read; repair the volume, or stop this member and revert the upgrade");
-    return decide_record(view, decision) ||
-           decide_move(decision, STAGE_LINKING,
+    if (decide_record(view, decision))
+        return true;
+    return decide_move(decision, STAGE_LINKING,
                        "the upgrade has failed, so the old version's data is used again");
 }
 
