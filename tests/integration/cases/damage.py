@@ -231,6 +231,7 @@ def half_rewound(context):
     cluster.start()
     cluster.wait_leader(120)
     upgrade.wait_whole(cluster, 16)
+    context.load(lanes=1, pause=0.02)
     late, segment = cluster.data[2], "000000010000000000000002"
     late.stop()
     late.on_volume(f"cd {DATA}/pg; mkdir -p data.unarchived; touch pgvigil/rewinding data.unarchived/{segment};"
@@ -243,6 +244,7 @@ def half_rewound(context):
     upgrade.wait_whole(cluster, 17)
     assert old_directories(late) and not evidence.planned(late, "keep old data")
     assert late.exec("sh", "-c", f"ls {PGDATA}.unarchived.old-*").split() == [segment]
+    context.settle()
 
 
 @case("damage-not-seen-in-ddl")
