@@ -204,6 +204,7 @@ void pg_node_look(struct pg_node *node, struct pg_node *const *peers)
 {
     struct view *view = &node->view;
     *view = (struct view){ .now = loop_now(node->loop) };
+    view->memory.saw_primary = true; /* otherwise a promotion skips timelines (V3) */
     text_copy(view->self, sizeof(view->self), node->name);
     node->peers = peers;
     for (; peers != NULL && *peers != NULL; peers++) {
