@@ -1,6 +1,8 @@
 """synchronous_mode: quorum (design part 5, S8 and S9)."""
+import signal
 
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
 from scenarios.standbys import wait_commits, wait_names, wait_voters
 from scenarios.sync_choice import set_tags
 
@@ -56,6 +58,7 @@ def too_few_voters(context):
         wait_voters(cluster, old, voters, 1)
     behind = next(node for node in voters if node is not n3)
     n3.sql("select pg_wal_replay_pause()")  # so that it has WAL to replay when it starts again
+    assert old.signal(SIDECAR, signal.SIGSTOP)  # a later confirmed position would decide before the votes do
     behind.cut_ports([old], [old.pg_port])
     wait_commits(context.writer, 50)
     old.kill()
