@@ -238,6 +238,14 @@ static bool peer_known(const struct kv *kv, int p)
     return kv->member[p].exists || kv->data_id[p] != 0;
 }
 
+static void fill_timeline_keys(const struct kv *kv, struct dcs_view *dcs)
+{
+    dcs->timeline = kv->timeline;
+    bool reserved = kv->reserved.mod > kv->initialize.mod;
+    dcs->reserved_timeline = reserved ? kv->reserved.timeline : 0;
+    put_name(dcs->reserved_by, reserved ? kv->reserved.by : NODE_NONE);
+}
+
 static void fill_keys(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -272,10 +280,7 @@ static void fill_keys(struct sim *sim, int i)
     dcs->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
     upgrade_get(kv, &dcs->upgrade);
     dcs->optime = kv->optime;
-    dcs->timeline = kv->timeline;
-    bool reserved = kv->reserved.mod > kv->initialize.mod;
-    dcs->reserved_timeline = reserved ? kv->reserved.timeline : 0;
-    put_name(dcs->reserved_by, reserved ? kv->reserved.by : NODE_NONE);
+    fill_timeline_keys(kv, dcs);
     dcs->confirmed_exists = kv->confirmed.exists;
     put_timeline(sim, &dcs->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);
     dcs->confirmed_lsn = kv->confirmed.lsn;
