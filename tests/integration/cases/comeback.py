@@ -365,6 +365,16 @@ def check_timeline(context):
     assert timeline(context.settle(sync=False)) == 3
 
 
+def replace_and_rejoin(context, old, new, expected_timeline):
+    """The stopped member replaces the primary without meeting it. Only that primary's commits may be lost."""
+    old.kill()
+    new.start()
+    assert timeline(context.cluster.wait_leader()) == expected_timeline
+    old.start()
+    wait_for("the other follows", lambda: old.name in streaming(new), 90, 0.3)
+    assert all(node == old.name for node, _, _ in context.writer.stop().missing(new))
+
+
 @case("timeline-not-reused")
 def timeline_not_reused(context):
     """Without check_timeline, members that lead in turn and never meet each take a new number."""
@@ -373,12 +383,7 @@ def timeline_not_reused(context):
     other_leads_and_is_lost(context, first, second)
     assert timeline(cluster.wait_leader()) == 3
     wait_for("it is recorded", lambda: cluster.key("pgvigil/timeline") == "3", 30, 0.2)
-    first.kill()
-    second.start()
-    assert timeline(cluster.wait_leader()) == 4
-    first.start()
-    wait_for("the other follows", lambda: first.name in streaming(second), 90, 0.3)
-    assert all(node == first.name for node, _, _ in context.writer.stop().missing(second))
+    replace_and_rejoin(context, first, second, expected_timeline=4)
 
 
 @case("timeline-lost-before-published")
@@ -393,10 +398,5 @@ def timeline_lost_before_published(context):
     wait_for("/history", lambda: cluster.key("history"), 30, 0.2)
     assert second.signal(SIDECAR, signal.SIGSTOP)
     cluster.etcd("del", "/service/demo/history", node=cluster.witness)
-    second.kill()
-    first.start()
-    assert timeline(cluster.wait_leader()) == 3
-    second.start()
-    wait_for("the other follows", lambda: second.name in streaming(first), 90, 0.3)
-    assert all(node == second.name for node, _, _ in context.writer.stop().missing(first))
+    replace_and_rejoin(context, second, first, expected_timeline=3)
     context.compare_copies()
