@@ -27,7 +27,8 @@ static inline void reset_cycle(void)
 
 static inline void runs(enum action action, enum step_kind kind)
 {
-    run = (struct run){ true, { action, 1, { { .kind = kind } } } };
+    run = (struct run){ .running = true,
+                        .plan = { .action = action, .n = 1, .steps = { { .kind = kind } } } };
 }
 
 /* Runs a cycle now and one `ms` later. Returns the first entry's outcome. */
