@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/postgres/access/damage_file.h"
+#include "sidecar/postgres/access/damage_query.h"
 
 enum {
     INTERVAL_MS = 30000,
@@ -117,7 +118,7 @@ static bool has_damage_in(const struct damage *damage, int64_t database)
     return damage->database == database;
 }
 
-/* Replaces the current database's lost files by the rows of check_files. */
+/* Replaces the current database's lost files by the rows of damage_query. */
 static void record_lost_files(struct damage_check *check, const PGresult *rows)
 {
     struct damage *damage = &check->damage;
@@ -200,7 +201,7 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
         suspect(check, answer->err->text, NULL);
     } else if (answer->code == ERR_OK && PQntuples(answer->result) > 0) {
         char finding[LIMIT_URL];
-        (void)snprintf(finding, sizeof(finding), "the file %s was lost",
+        (void)snprintf(finding, sizeof(finding), "the file %s was lost or truncated",
                        PQgetvalue(answer->result, 0, 0));
         suspect(check, finding, answer->result);
     } else {
@@ -213,35 +214,10 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
     }
 }
 
-/* An extension's access method may keep no file, and a standby has none for unlogged relations. A
- * lost file is back only if it is older than its loss.
- *
- * An empty file counts as lost if it is a B-tree (403) that was built, or a table with a visibility
- * map, which VACUUM truncates under the same lock. relpages alone can be out of date. */
 static void check_files(struct damage_check *check, struct session *session)
 {
-    const struct damage *damage = &check->damage;
-    auto_text struct text known = text_new(LIMIT_FILE);
-    for (size_t i = 0; i < damage->n_lost; i++)
-        if (damage->lost[i].database == check->search.oid)
-            text_addf(&known, " WHEN '%" PRId64 "' THEN %" PRId64, damage->lost[i].filenode,
-                      damage->lost[i].at_s);
-    auto_text struct text sql = text_newf(
-        LIMIT_FILE,
-        "SELECT path, pg_relation_filenode(oid),"
-        " coalesce(lost_at, floor(extract(epoch FROM now()))), lost_at IS NULL"
-        " FROM (SELECT oid, relam, relpages, relallvisible, pg_relation_filepath(oid) AS path,"
-        " CASE pg_relation_filenode(oid) WHEN '0' THEN 0%s END AS lost_at"
-        " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384 OFFSET 0) AS c,"
-        " pg_stat_file(path, true) AS f WHERE path IS NOT NULL"
-        " AND (f.size IS NULL OR f.modification >= to_timestamp(lost_at)"
-        " OR CASE WHEN f.size > 0 OR relpages <= 0 AND lost_at IS NULL THEN false"
-        " WHEN relam = 403 THEN true"
-        " WHEN (relallvisible > 0 OR lost_at IS NOT NULL)"
-        " AND (pg_stat_file(path || '_vm', true)).size > 0"
-        " THEN lost_at IS NOT NULL OR oid <> ALL (ARRAY(SELECT relation FROM pg_lock_status()"
-        " WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock')) END) LIMIT %d",
-        text_str(&known), LOST_FILES_MAX + 1);
+    auto_text struct text sql = text_new(LIMIT_FILE);
+    damage_query(&check->damage, check->search.oid, &sql);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
 

@@ -161,6 +161,42 @@ def emptied(context):
     assert DAMAGED not in primary.logs()
 
 
+@case("damaged-table-shortened")
+def shortened(context):
+    """A lost later segment and a truncated one are found, and so is an emptied table that was never vacuumed.
+    Statistics from before a truncation by VACUUM are no finding."""
+    primary, standby = up(context)
+    context.writer.stop()
+
+    def create(name, pages):
+        primary.sql(f"create table {name} (n int, pad char(900)) with (fillfactor = 10, autovacuum_enabled = off);"
+                    f" insert into {name} select generate_series(1, {pages}), ''", timeout=600)
+        primary.sql(f"analyze {name}", timeout=120)
+        return psql(primary, f"select pg_relation_filepath('{name}')")
+
+    create("shrunk", 20000)
+    primary.sql("delete from shrunk where n > 10", timeout=120)
+
+    def is_truncated():
+        primary.sql("vacuum shrunk", timeout=120)
+        return psql(primary, "select pg_relation_size('shrunk') / 8192") == "10"
+    wait_for("the truncation", is_truncated, 180, 0.5)
+    psql(primary, "update pg_class set relpages = 20000 where relname = 'shrunk'")
+    faults = {"small": ("truncate -s0", create("small", 10)), "medium": ("truncate -s8M", create("medium", 20000)),
+              "large": ("rm", create("large", 150000) + ".1")}
+    primary.sql("checkpoint", timeout=300)
+    standby.ctl("restart", standby.name, "--force", timeout=300)
+    assert DAMAGED not in primary.logs()
+    for name, (command, path) in faults.items():
+        primary.exec(*command.split(), f"{PGDATA}/{path}")
+        wait_alarm(primary, DAMAGED, path + " ")
+        psql(primary, f"update pg_class set relpages = 0 where relname = '{name}'")
+        holds("the finding outlasts new statistics", 5, lambda: DAMAGED in primary.alarms())
+        primary.sql(f"drop table {name}", timeout=120)
+        wait_for("the end of the alarm", lambda: DAMAGED not in primary.alarms(), 60)
+    assert DAMAGED not in standby.logs() and not context.writer.missing(standby)
+
+
 @case("damaged-file-created-again")
 def created_again(context):
     """Replay creates a lost file again, without its rows. The finding outlasts that and a restart."""
