@@ -8,7 +8,8 @@ enum {
     EARLIER_SEGMENTS_MAX = 16,
     /* A primary can be lost before it has archived the files of the timelines that it skipped. */
     ABSENT_HISTORIES_MAX = 3,
-    HISTORY_FILES_MAX = 64, /* the most timelines to skip that do not continue this one */
+    ABSENT_AFTER_SKIPPED_MAX = 32, /* more than a promotion skips (V3) */
+    HISTORY_FILES_MAX = 64,        /* the most timelines to skip that do not continue this one */
 };
 
 /* Returns the WAL file for a segment. If a timeline switch lies inside the segment, that is the
@@ -82,11 +83,13 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
                                                   const struct fetch *fetch)
 {
     const struct timeline_entry *fork = &fetch->fork;
+    unsigned absent_max = search->after_skipped ? ABSENT_AFTER_SKIPPED_MAX : ABSENT_HISTORIES_MAX;
     if (fetch->outcome == FETCH_NOTHING)
-        return search->remote_confirmed || ++search->absent == ABSENT_HISTORIES_MAX
+        return search->remote_confirmed || ++search->absent >= absent_max
                    ? enter_stage(search, STAGE_EARLIER_SEGMENT)
                    : try_next_history_file(search);
-    if (fetch->outcome == FETCH_SKIPPED)
+    search->after_skipped = fetch->outcome == FETCH_SKIPPED;
+    if (search->after_skipped)
         return try_next_history_file(search);
     if (fork->tli == 0)
         return ARCHIVE_FAILS;

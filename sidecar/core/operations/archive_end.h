@@ -49,10 +49,11 @@ struct archive_end {
     bool streams;
 
     enum archive_stage stage;
-    uint64_t missing; /* the first segment that the archive lacks */
-    int status;       /* the exit status of restore_command for that segment */
-    unsigned absent;  /* the number of history files that the archive lacks */
-    unsigned tried;   /* the number of files tried in this stage */
+    uint64_t missing;   /* the first segment that the archive lacks */
+    int status;         /* the exit status of restore_command for that segment */
+    unsigned absent;    /* the number of history files that the archive lacks */
+    unsigned tried;     /* the number of files tried in this stage */
+    bool after_skipped; /* the last history file was empty, so a later timeline exists */
 };
 
 /* Returns the name of the file to fetch next. To begin a search, set the first five fields of
