@@ -116,6 +116,15 @@ static uint64_t count_inherited(const struct archiver *archiver)
 
 /* ---- alarms ---- */
 
+static const char *gap_remedy(const struct archiver *archiver)
+{
+    if (archiver->ledger.n == 0) /* only skipped timelines are left */
+        return "Make sure that archiving works and that restore_command reads the same archive";
+    return archiver->inherited_failure == PUSH_MISSING
+               ? "This member does not have them. Start the former primary"
+               : "archive_command fails for them (see the server log). Repair it";
+}
+
 static void update_gap_alarm(struct archiver *archiver)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
@@ -143,11 +152,7 @@ static void update_gap_alarm(struct archiver *archiver)
         "%" PRIu64 " WAL files of a former primary, starting at %s, are not known to be in the "
         "archive; point-in-time recovery may stop there. %s, or take a new base backup and run "
         "\"pgvigilctl edit-config -s archive_ignore_before=%08X.history\"",
-        count_inherited(archiver), first,
-        archiver->inherited_failure == PUSH_MISSING
-            ? "This member does not have them. Start the former primary"
-            : "archive_command fails for them (see the server log). Repair it",
-        ledger->tli);
+        count_inherited(archiver), first, gap_remedy(archiver), ledger->tli);
 }
 
 /* A file's age counts only while the server has been running. A former primary's files are not its
