@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "settings/backup.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -13,6 +14,7 @@
 #define FETCHED "pg_wal/pgvigil_check"
 
 enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8, RECENT_SEGMENTS = 4 };
+enum { TIMELINE_MS = 10000 }; /* for a user's restore_command to tell whether one more exists */
 
 struct listing {
     uint32_t newest;
@@ -158,11 +160,18 @@ static void add_history_fetch(struct text *script, const char *command, uint32_t
     text_addf(script, " && [ -e " FETCHED " ] && exit %d\n", status);
 }
 
+/* Also finds a value from the user's own configuration files. The caller frees the result. */
+static char *effective_value(const struct pg_conf *conf, const char *name)
+{
+    char *ours = conf_parameter(conf, true, name);
+    return ours != NULL ? ours : mem_strdup(conf_configured_value(conf, name));
+}
+
 static bool writes_archive(const struct pg_conf *conf)
 {
     static const char *const placeholders[] = { "", ":", "true", "/bin/true", "/usr/bin/true" };
-    auto_free char *library = conf_parameter(conf, true, "archive_library");
-    auto_free char *command = conf_parameter(conf, true, "archive_command");
+    auto_free char *library = effective_value(conf, "archive_library");
+    auto_free char *command = effective_value(conf, "archive_command");
     bool writes = command != NULL;
     for (size_t i = 0; writes && i < sizeof(placeholders) / sizeof(placeholders[0]); i++)
         writes = strcmp(command, placeholders[i]) != 0;
@@ -193,6 +202,7 @@ static void fetch_next_history(struct pg_op *op)
         text_add(&script, " && exit 0\n");
     }
     text_add(&script, "exit 1");
+    op->deadline = mono_add(loop_now(op->server->loop), TIMELINE_MS);
     run_script(op, text_str(&script), NULL, after_history_fetch);
 }
 

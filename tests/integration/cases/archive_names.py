@@ -109,6 +109,28 @@ def snapshots_with_own_archive(context):
         assert not context.writer.missing(primary)
 
 
+@case("snapshots-with-slow-archive")
+def snapshots_with_slow_archive(context):
+    """The later history files take more than 10 s to fetch, and archive_command is in postgresql.auto.conf."""
+    restore = "case %f in *.history) test ! -e /shared/%f || sleep 0.4;; esac; cp /shared/%f %p"
+    cluster = context.up(shared=True, dcs={"postgresql": {"parameters": {"archive_mode": "on"},
+                                                          "recovery_conf": {"restore_command": restore}}})
+    holder = hold_shared_volume(cluster)
+    for node in cluster.data:
+        node.exec("tee", "-a", f"{PGDATA}/postgresql.auto.conf", stdin="archive_command = 'cp %p /shared/%f'\n")
+        node.sql("select pg_reload_conf()")
+    context.load(pause=0.02).stop()
+    wait_archived(cluster, write_segments(cluster.wait_leader(), 1))
+    wait_for("the archiver's progress in etcd", lambda: ledger(cluster), 30)
+    while_stopped(cluster, "true")
+    docker("exec", holder, "sh", "-c", "for n in $(seq 2 35); do"
+           " printf '1\\t0/1000000\\tabandoned\\n' >/shared/$(printf %08X $n).history; done")
+    cluster.start()
+    primary = cluster.wait_leader(timeout=180)
+    assert timeline(primary) == 36
+    assert not context.writer.missing(primary)
+
+
 @case("skipped-timeline-restored")
 def skipped_timeline(context):
     """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""
