@@ -31,6 +31,13 @@ def restore_targets(release):
 
 
 @check
+def controller_learns_of_the_source(release):
+    for values, keys in ((restore(), {"restore"}), ({"import": {"secret": "old"}}, {"import"}),
+                         ({"restore": {"enabled": False, "source": REPOSITORY}}, set())):
+        assert set(one(render(release, values), "ConfigMap", "shop-roles")["data"]) == {"roles.json", *keys}
+
+
+@check
 def restore_refusals(release):
     for values, word in (
         (restore({"time": "2026-01-31 14:30:00"}), "no time zone"),

@@ -94,14 +94,14 @@ restore:
 {{- end }}
 {{- end }}
 
-{{/* `helm upgrade --set` resets all other values. After a failed restore or import, initdb would then run. */}}
+{{/* `helm upgrade --set` resets all other values. Without lookup, the members refuse initdb instead. */}}
 {{- define "pgvigil.refuseForgottenSource" -}}
 {{- if and .Release.IsUpgrade (kindIs "invalid" (.Values.restore).enabled) (not (include "pgvigil.import" .)) (not (.Values.standbyCluster).enabled) }}
 {{- $name := include "pgvigil.fullname" . }}
 {{- $config := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-config" $name) }}
 {{- $method := dig "data" "data.yml" "" $config | fromYaml | dig "bootstrap" "method" "" }}
 {{- if and (has $method (list "import" "restore")) (not (dig "status" "readyReplicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name))) }}
-{{- fail (printf "%s: these values no longer have a source, and no data pod is ready. If the %s has not finished, an empty database would start. Add --reuse-values to keep the source, or set restore.enabled=false to go on without one" $method $method) }}
+{{- fail (printf "%s: these values no longer have a source, and no data pod is ready. If the %s has not finished, no database would start. Add --reuse-values to keep the source, or set restore.enabled=false to go on without one" $method $method) }}
 {{- end }}
 {{- end }}
 {{- end }}

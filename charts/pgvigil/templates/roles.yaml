@@ -11,5 +11,7 @@ data:
   roles.json: {{ toJson $declared | quote }}
   {{- if include "pgvigil.import" . }}
   import: "true"
+  {{- else if include "pgvigil.restore" . }}
+  restore: "true"
   {{- end }}
 {{ end -}}

@@ -36,6 +36,30 @@ def lose_all_volumes(release):
     release.kubectl("delete", "pod", "-l", "pgvigil/member=true", "--grace-period=1", timeout=120)
 
 
+def drop_source(release):
+    """restore.enabled=false passes the chart's own check, as a tool without lookup does."""
+    release.upgrade(**{"import.secret": "", "restore.enabled": False})
+    wait_for("the refusal of initdb", lambda: "initdb refused" in release.kubectl("get", "events"), 300, 2)
+    assert release.primary() is None
+
+
+@case("restore-abandoned", own=True)
+def abandoned(context):
+    """A release whose restore never began starts empty only on request."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    try:
+        release.install(**{"restore.enabled": True, "restore.source.volume.existingClaim": "missing"})
+        wait_for("the record of the source",
+                 lambda: "bootstrap-source" in release.get("secret", f"{release.name}-roles")["data"], 120, 1)
+        drop_source(release)
+        release.kubectl("delete", "secret", f"{release.name}-roles")
+        release.wait_healthy(300)
+    finally:
+        context.installed = None
+
+
 @case("import", own=True)
 def imported(context):
     """A wrong password is an Event, helm upgrade corrects it, and the value can stay without its Secret.
@@ -54,9 +78,9 @@ def imported(context):
         wait_for("the Event", lambda: "password authentication" in release.kubectl("get", "events"), 240, 2)
         assert release.event("OperationFailed") and release.primary() is None
         without_source = ("upgrade", release.name, CHART, "--dry-run=server", "--set=storage.wal.size=1Gi")
-        with pytest.raises(CommandFailed, match="an empty database would start"):
+        with pytest.raises(CommandFailed, match="no database would start"):
             release.helm(*without_source)
-        release.helm(*without_source, "--set=restore.enabled=false")
+        drop_source(release)
         release.upgrade(**{"import.secret": "right"})
         primary = release.wait_healthy(300)
         release.helm(*without_source)
