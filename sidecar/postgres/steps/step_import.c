@@ -17,6 +17,7 @@ enum { URI_PARTS_MAX = 15 }; /* a tool takes 16 variables, and one is the plan *
 
 struct import {
     op_fn *imported;
+    bool *was_long;
     struct err failure;
 };
 
@@ -33,18 +34,23 @@ bool import_is_bootstrap_method(const struct config_bootstrap *bootstrap)
 
 /* ---- the result ---- */
 
+bool import_note_failure(bool *was_long, int64_t attempt_ms)
+{
+    bool repeated = *was_long;
+    *was_long = bootstrap_pause_ms(attempt_ms, false) > bootstrap_pause_ms(attempt_ms, true);
+    return !(repeated && *was_long);
+}
+
 static void after_removal(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const char *cause = op_state(op, struct import)->failure.text;
     if (code != ERR_OK)
         log_warn("import: %s", err->text);
-    /* Long attempts that keep failing must not occupy the source most of the time. */
-    static const char after_long[] = "import failed (restart this member to retry at once)";
-    int64_t attempt_ms = op_elapsed_ms(op);
-    bool is_long = bootstrap_pause_ms(attempt_ms, false) > bootstrap_pause_ms(attempt_ms, true);
-    bool repeated = text_starts_with(op->activity->last_error, after_long);
-    bootstrap_fail_after_backoff(op, is_long ? after_long : "import failed", cause, strlen(cause),
-                                 !repeated);
+    bool *was_long = op_state(op, struct import)->was_long;
+    bool capped = import_note_failure(was_long, op_elapsed_ms(op));
+    const char *headline =
+        *was_long ? "import failed (restart this member to retry at once)" : "import failed";
+    bootstrap_fail_after_backoff(op, headline, cause, strlen(cause), capped);
 }
 
 /* The attempt may have filled the volume, so it is removed before the pause. */
@@ -228,10 +234,11 @@ static bool is_valid_section(const json_t *section)
            is_name(json_object_get(section, "owner"));
 }
 
-void import_into_new_cluster(struct pg_op *op, op_fn *imported)
+void import_into_new_cluster(struct pg_op *op, bool *was_long, op_fn *imported)
 {
     const json_t *section = import_section(&op->server->config->bootstrap);
     op_state(op, struct import)->imported = imported;
+    op_state(op, struct import)->was_long = was_long;
     if (!is_valid_section(section)) {
         fail_import(
             op,

@@ -181,12 +181,16 @@ static void finish_bootstrap(struct pg_op *op)
 
 /* ---- initdb ---- */
 
+struct initdb {
+    bool *import_was_long;
+};
+
 static void after_initdb(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_check_result(result, "initdb", &err);
     if (code == ERR_OK && import_is_bootstrap_method(&op->server->config->bootstrap))
-        import_into_new_cluster(op, finish_bootstrap);
+        import_into_new_cluster(op, op_state(op, struct initdb)->import_was_long, finish_bootstrap);
     else if (code == ERR_OK)
         finish_bootstrap(op);
     else if (result->exit_code == 1 && op->server->config->bootstrap.initdb != NULL)
@@ -275,10 +279,10 @@ static void run_command(struct pg_op *op, const struct method *method)
 struct prepare_job {
     enum populate_mode by;
     struct conf_files files;
-    char *password; /* the superuser's; may be NULL */
+    char *password;    /* the superuser's; may be NULL */
     char *source_file; /* see check_no_source_required; may be NULL */
     bool lacks_source; /* result */
-    bool exists;    /* result: a new cluster is already there */
+    bool exists;       /* result: a new cluster is already there */
 };
 
 static void drop_prepare_job(void *arg)
@@ -297,7 +301,8 @@ static char *source_file_path(const struct config *config)
     const char *slash = config->roles_file != NULL ? strrchr(config->roles_file, '/') : NULL;
     if (slash == NULL || !text_equal(method_for_bootstrap(config).name, "initdb"))
         return NULL;
-    struct text path = text_newf(LIMIT_FILE, "%.*s/bootstrap-source", (int)(slash - config->roles_file), config->roles_file);
+    struct text path = text_newf(LIMIT_FILE, "%.*s/bootstrap-source",
+                                 (int)(slash - config->roles_file), config->roles_file);
     return text_take(&path);
 }
 
@@ -311,9 +316,10 @@ static enum err_code check_no_source_required(struct prepare_job *job, struct er
     job->lacks_source = text_equal(text_str(&state), "required");
     if (!job->lacks_source)
         return code;
-    return err_set(err, ERR_REFUSED,
-                   "the import or restore was removed from the values before it had finished. Put it "
-                   "back or, to start with an empty database, delete the Secret <release>-roles");
+    return err_set(
+        err, ERR_REFUSED,
+        "the import or restore was removed from the values before it had finished. Put it "
+        "back or, to start with an empty database, delete the Secret <release>-roles");
 }
 
 static enum err_code prepare_bootstrap(const struct pg_paths *paths, void *arg, struct err *err)
@@ -371,8 +377,9 @@ static void begin_bootstrap(struct pg_op *op)
     op_work_with_job(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
 }
 
-void pg_initdb(struct pg_op *op)
+void pg_initdb(struct pg_op *op, bool *import_was_long)
 {
+    op_state(op, struct initdb)->import_was_long = import_was_long;
     pg_ensure_version_known(op, begin_bootstrap);
 }
 

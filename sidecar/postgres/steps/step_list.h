@@ -9,8 +9,8 @@
 #include "sidecar/postgres/unmanaged.h"
 
 op_fn pg_start_primary, pg_promote, pg_list_timelines;
-op_fn pg_initdb, pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover,
-    pg_rewind, pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork, pg_trim_wal;
+op_fn pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover, pg_rewind,
+    pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork, pg_trim_wal;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
 op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_query_flush_lsn,
     pg_wake_waiting_commits;
@@ -25,6 +25,8 @@ void pg_follow_upstream(struct pg_op *op, struct upstream *upstream);
 void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tls);
 /* Is a write of pg_fetch_wal still in progress, even if its step has ended? */
 bool pg_is_appending_wal(void);
+/* *import_was_long is kept from one attempt to the next; see import_note_failure. */
+void pg_initdb(struct pg_op *op, bool *import_was_long);
 /* *clear_orphans: the next clone may move away the tablespace files that a lost PGDATA has left.
  * pg_remove_data sets it, and pg_base_backup resets it. */
 void pg_remove_data(struct pg_op *op, bool *clear_orphans);

@@ -16,6 +16,7 @@ struct steps_postgres {
     struct source *keepalive;       /* timer that keeps the admin session connected */
     struct pg_op *op;               /* the running operation; a plan runs one step at a time */
     bool clear_orphans;             /* see pg_remove_data */
+    bool import_was_long;           /* see pg_initdb */
 };
 
 static void free_op(struct step_op *base)
@@ -142,6 +143,11 @@ static void post_bootstrap(struct pg_op *op)
     pg_post_bootstrap(op, op->steps->postgres->declared);
 }
 
+static void initdb(struct pg_op *op)
+{
+    pg_initdb(op, &op->steps->import_was_long);
+}
+
 static void base_backup(struct pg_op *op)
 {
     pg_base_backup(op, &op->steps->clear_orphans);
@@ -181,7 +187,7 @@ static const struct {
     [STEP_STOP_UNMANAGED] = { .begin = stop_unmanaged },
     [STEP_HANDED_OVER] = { .begin = op_report_handed_over },
     [STEP_SUSPEND_FENCING] = { .begin = op_suspend_fencing },
-    [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
+    [STEP_INITDB] = { .begin = initdb, .writes = true },
     [STEP_INSTALL_NEW_CLUSTER] = { .begin = pg_install_new_cluster, .writes = true },
     [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
     [STEP_POST_BOOTSTRAP] = { .begin = post_bootstrap, .writes = true }, /* removes a marker */
