@@ -49,6 +49,7 @@ $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(call library,support fake sidecar
 	$(call LINK,$(CHECK_LIBS))
 
 $(filter $(BUILD)/unit/restore/%,$(TESTS)): $(call library,restore)
+$(filter $(BUILD)/unit/upgrade/%,$(TESTS)): $(call library,upgrade)
 
 # A harness stands in for parts of the libraries: it comes first.
 FUZZ_LIBS := $(call library,support fake sidecar guard pgvigil)

@@ -207,6 +207,8 @@ static enum err_code add_remedy(const struct job *job, struct err *err)
           "List the database in import.databases, which keeps the owners" },
         { "does not exist",
           "If that is a name in a function's body, run ALTER FUNCTION ... SET search_path on the source" },
+        { "REFRESH MATERIALIZED VIEW",
+          "To skip the view, empty it on the source with REFRESH ... WITH NO DATA; see docs/install/import.md" },
     };
     static const char full[] = "No space left on device";
     auto_text struct text log = text_new(LIMIT_LOG_LINE);

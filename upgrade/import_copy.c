@@ -112,7 +112,7 @@ static void show_progress(void *arg)
                        imported_mb(stage->import->options->new_data), stage->import->total_mb);
 }
 
-/* Quoted values, rows and statements do not belong in an Event. */
+/* Quoted values, rows and statements do not belong in an Event. A REFRESH has only a name. */
 static int keep_error(void *arg, const char *line)
 {
     struct stage *stage = arg;
@@ -123,6 +123,9 @@ static int keep_error(void *arg, const char *line)
                 (int)(value != NULL ? (size_t)(value - line) : strlen(line)), line);
     else if (before.code != ERR_OK && strstr(line, "Error message from server: ") != NULL)
         err_set(&stage->failure, ERR_REFUSED, "%s %s", before.text, strstr(line, "Error message"));
+    else if (before.code != ERR_OK &&
+             text_starts_with(line, "Command was: REFRESH MATERIALIZED VIEW "))
+        err_set(&stage->failure, ERR_REFUSED, "%s %s", strstr(line, "REFRESH"), before.text);
     return 0;
 }
 

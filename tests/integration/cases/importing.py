@@ -152,7 +152,12 @@ def meaning(context):
     source.offer("postgres", PASSWORDS["postgres"])
     cluster.start()
     wait_failure(cluster, "role tenants")
-    source.psql("alter policy mine on days to app", user="postgres")
+    source.psql("""create extension postgres_fdw; create server far foreign data wrapper postgres_fdw;
+        create user mapping for public server far; create foreign table remote(n int) server far;
+        create view either as select 1 as n; create materialized view fetched as table either;
+        create or replace view either as table remote; alter policy mine on days to app""", user="postgres")
+    wait_failure(cluster, "WITH NO DATA")
+    source.psql("refresh materialized view fetched with no data", user="postgres")
     primary = finish(context, source, "app")
     assert value(primary, "app", "table months") == 4
     assert value(primary, "app", "select extract(month from written::date) from days") == 4
