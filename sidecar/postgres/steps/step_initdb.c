@@ -306,7 +306,7 @@ static char *source_file_path(const struct config *config)
     return text_take(&path);
 }
 
-/* An empty database would take writes, and would prevent the import or restore for good. */
+/* An empty database would take writes, and no import or restore runs over it. */
 static enum err_code check_no_source_required(struct prepare_job *job, struct err *err)
 {
     auto_text struct text state = text_new(LIMIT_FILE);
