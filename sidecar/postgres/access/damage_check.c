@@ -135,8 +135,9 @@ static void record_lost_files(struct damage_check *check, const PGresult *rows)
         }
         damage->lost[damage->n_lost++] =
             (struct lost_file){ check->search.oid, strtoll(PQgetvalue(rows, row, 1), NULL, 10),
-                                strtoll(PQgetvalue(rows, row, 2), NULL, 10) };
-        check->unsaved |= PQgetvalue(rows, row, 3)[0] == 't';
+                                strtoll(PQgetvalue(rows, row, 2), NULL, 10),
+                                strtoll(PQgetvalue(rows, row, 3), NULL, 10) };
+        check->unsaved |= PQgetvalue(rows, row, 4)[0] == 't';
     }
     check->unsaved |= damage->n_lost != before;
 }

@@ -24,7 +24,7 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
         const json_t *file = json_array_get(lost, i);
         ret_damage->lost[ret_damage->n_lost++] =
             (struct lost_file){ json_int_at(file, "database"), json_int_at(file, "filenode"),
-                                json_int_at(file, "at") };
+                                json_int_at(file, "at"), json_int_at(file, "segment") };
     }
     const char *message = json_string_value(json_object_get(json, "message"));
     (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
@@ -42,8 +42,9 @@ bool damage_file_write(const char *data, const struct damage *damage)
     for (size_t i = 0; i < damage->n_lost; i++) {
         const struct lost_file *file = &damage->lost[i];
         json_array_append_new(
-            lost, json_pack("{s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode",
-                            (json_int_t)file->filenode, "at", (json_int_t)file->at_s));
+            lost, json_pack("{s:I,s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode",
+                            (json_int_t)file->filenode, "at", (json_int_t)file->at_s, "segment",
+                            (json_int_t)file->segment));
     }
     auto_json json_t *json =
         json_pack("{s:s,s:I,s:o,s:b}", "message", damage->text, "database",

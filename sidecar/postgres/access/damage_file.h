@@ -12,6 +12,7 @@ enum { LOST_FILES_MAX = 256 };
 /* A relation's file that was missing, and when. Replay creates it again without its pages. */
 struct lost_file {
     int64_t database, filenode, at_s;
+    int64_t segment; /* the first that was lost */
 };
 
 struct damage {

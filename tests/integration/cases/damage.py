@@ -144,7 +144,7 @@ def emptied(context):
         psql(primary, "vacuum gone")
         return psql(primary, "select pg_relation_size('gone')") == "0"
     wait_for("the truncation", is_truncated, 60, 0.5)
-    psql(primary, "update pg_class set relpages = 1, relallvisible = 1 where relname = 'gone'")
+    psql(primary, "update pg_class set relpages = 1, reltuples = 1, relallvisible = 1 where relname = 'gone'")
     psql(primary, "create table indexed (n int primary key)")
     index = PGDATA + "/" + psql(primary, "select pg_relation_filepath('indexed_pkey')")
     for path in (index, table_file(primary, standby, "app")):
@@ -191,7 +191,10 @@ def shortened(context):
         primary.exec(*command.split(), f"{PGDATA}/{path}")
         wait_alarm(primary, DAMAGED, path + " ")
         psql(primary, f"update pg_class set relpages = 0 where relname = '{name}'")
-        holds("the finding outlasts new statistics", 5, lambda: DAMAGED in primary.alarms())
+        first_segment = f"{PGDATA}/{path.removesuffix('.1')}"
+        if name == "large":  # as after a write and a truncation by VACUUM
+            primary.exec("sh", "-ec", f"touch {first_segment}; truncate -s 24K {first_segment}_fsm")
+        holds("the finding outlasts new statistics", 5, lambda p=path: p + " " in primary.alarms()[DAMAGED])
         primary.sql(f"drop table {name}", timeout=120)
         wait_for("the end of the alarm", lambda: DAMAGED not in primary.alarms(), 60)
     assert DAMAGED not in standby.logs() and not context.writer.missing(standby)
