@@ -152,7 +152,8 @@ def meaning(context):
     source.offer("postgres", PASSWORDS["postgres"])
     cluster.start()
     wait_failure(cluster, "role tenants")
-    source.psql("""create extension postgres_fdw; create server far foreign data wrapper postgres_fdw;
+    source.psql("""create extension postgres_fdw;
+        create server far foreign data wrapper postgres_fdw options (host '/nonexistent');
         create user mapping for public server far; create foreign table remote(n int) server far;
         create view either as select 1 as n; create materialized view fetched as table either;
         create or replace view either as table remote; alter policy mine on days to app""", user="postgres")
