@@ -45,12 +45,11 @@ static bool exited_cleanly(const struct start_history *starts, const struct guar
            guard->exit_status == 0;
 }
 
-static bool gave_up_in_recovery(const struct postmaster *postmaster,
-                                const struct guard_status *guard)
+/* The exit status does not tell whether replay has failed: the postmaster can outlive its startup
+ * process until it is killed. */
+static bool recovery_is_unfinished(const struct postmaster *postmaster)
 {
-    bool recovering = postmaster->closed || !postmaster->starts.answered;
-    return recovering && guard->connected && WIFEXITED(guard->exit_status) &&
-           guard->exit_status != 0;
+    return postmaster->closed || !postmaster->starts.answered;
 }
 
 /* Records that a postmaster has exited. That is a failed start if it never answered a query and no
@@ -62,7 +61,7 @@ static void record_postmaster_exit(struct postmaster *postmaster, const struct g
     starts->stop_requested = false;
     starts->exits += !wanted;
     starts->stopped_as_asked = wanted && exited_cleanly(starts, guard);
-    starts->recovery_failed = gave_up_in_recovery(postmaster, guard);
+    starts->recovery_failed = recovery_is_unfinished(postmaster);
     if (starts->answered && (!wanted || postmaster->closed) && !exited_cleanly(starts, guard))
         record_crash(postmaster);
     postmaster->checkpointer = 0;
@@ -120,7 +119,7 @@ static void apply_guard_status(struct postmaster *postmaster, const struct guard
         record_postmaster_exit(postmaster, guard);
     /* The leader key can be released before the last process has exited. */
     if (guard->child != GUARD_CHILD_NONE)
-        starts->recovery_failed = !running && gave_up_in_recovery(postmaster, guard);
+        starts->recovery_failed = !running && recovery_is_unfinished(postmaster);
     /* A DYING child counts as running until the guard reports that no process is left (G1). */
     if (running || guard->child == GUARD_CHILD_NONE)
         server->running = running;

@@ -16,8 +16,8 @@ bool rejoin_follows_crash(const struct view *view)
     return cluster_kind(view)->leader_is_primary && !pg->in_recovery && !clean;
 }
 
-/* In a pause, an administrator may start the server at any moment. After a failed start or recovery, the unsent
- * WAL may be the cause, and would keep the successor down too. */
+/* In a pause, an administrator may start the server at any moment. After an unfinished start or
+ * recovery, the unsent WAL may be the cause, and would keep the successor down too. */
 bool rejoin_offers_wal(const struct view *view)
 {
     bool intact = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_UNKNOWN;

@@ -173,7 +173,7 @@ struct pg_primary_view {
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \
-    /* the postmaster gave up in a start or in its own crash recovery */                           \
+    /* the postmaster ended during a start or its own crash recovery */                            \
     FIELD(bool, recovery_failed)                                                                   \
     /* the last start failed, and a fallback configuration is yet to be tried */                   \
     FIELD(bool, fallback_due)                                                                      \
