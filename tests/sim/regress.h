@@ -55,6 +55,7 @@ static const struct {
       "a reinit outlasted the standby leader, and deleted data without a source (I2)" },
     { 66622, NULL,
       "the guard reported nothing during a pause in which a server was started by hand" },
+    { 47337, NULL, "a delayed write of /initialize undid that of a major upgrade" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 

@@ -96,6 +96,9 @@ static enum err_code write_initialize(const struct build *b)
                        "another member is bootstrapping or has bootstrapped the cluster");
     b->txn->system_id = b->view->pg.system_id;
     txn_expect(b->txn, TXN_INITIALIZE, TXN_CREATE_REVISION, b->in->initialize.create_revision);
+    /* A delayed copy of this request must not replace the identifier of a major upgrade. */
+    if (present != NULL)
+        txn_expect(b->txn, TXN_INITIALIZE, TXN_MOD_REVISION, b->in->initialize.create_revision);
     txn_put(b->txn, TXN_INITIALIZE, 0);
     return ERR_OK;
 }

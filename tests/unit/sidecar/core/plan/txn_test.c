@@ -106,7 +106,7 @@ START_TEST(bootstrap)
     input.initialize.create_revision = 5;
     input.initialize.lease = VIEW_LEASE;
     SENDS_NOTHING(STEP_CREATE_INITIALIZE);
-    SENDS(STEP_WRITE_INITIALIZE, "initialize.create=5 -> initialize");
+    SENDS(STEP_WRITE_INITIALIZE, "initialize.create=5 initialize.mod=5 -> initialize");
     input.initialize.lease = VIEW_OTHER_LEASE;
     FAILS(STEP_WRITE_INITIALIZE, ERR_CONFLICT);
     input.initialize.value = "43";
