@@ -96,7 +96,7 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
     const struct kv *kv = dcs_now(sim);
     int node = node_index(request->txn->self);
     if (kv->leader.exists && kv->leader.owner != NODE_NONE)
-        sim->evidence[kv->leader.owner].led_rev = kv->rev;
+        sim->evidence[kv->leader.owner].led_rev = kv->rev > sim->lost_rev ? kv->rev : sim->lost_rev;
     if (request->node == NODE_NONE) { /* an operator */
         if (kv->failover.mod == kv->rev && node == NODE_NONE && kv->failover.candidate != NODE_NONE)
             sim->evidence[kv->failover.candidate].failover_rev = kv->rev;

@@ -214,6 +214,7 @@ static void on_restored(struct sim *sim, const struct event *event)
         to = dcs->rev;
     dcs->restoring = false;
     sim->restored_rev = to;
+    sim->lost_rev = dcs->rev;
     dcs->cluster_id++;
     for (int i = 0; i < HISTORY_MAX; i++)
         if (dcs->history[i].rev > to)

@@ -56,6 +56,8 @@ static const struct {
     { 66622, NULL,
       "the guard reported nothing during a pause in which a server was started by hand" },
     { 47337, NULL, "a delayed write of /initialize undid that of a major upgrade" },
+    { 32827, NULL, "pg_rewind accepted a source of another system" },
+    { 35401, NULL, "revisions were compared across a restore of etcd (O1)" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 

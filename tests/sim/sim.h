@@ -69,7 +69,8 @@ struct sim {
     bool upgraded;         /* an upgrade was requested */
     int long_transactions; /* open, with too many subtransactions for a snapshot */
     int64_t restored_rev;  /* what stands in the store since before that, nobody holds */
-    bool tainted;          /* a fault that breaks S1 by itself: losses are not counted */
+    int64_t lost_rev; /* the last before etcd was restored; whatever follows is later than it */
+    bool tainted;     /* a fault that breaks S1 by itself: losses are not counted */
     struct host host[HOSTS];
     uint8_t cut[HOSTS][HOSTS]; /* from, to: how many partitions cut it */
     uint8_t repl_cut[HOSTS][HOSTS];

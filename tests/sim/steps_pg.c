@@ -272,7 +272,7 @@ static enum outcome rewind_to(struct sim *sim, int i, const struct step *step)
     const struct pg *from = source(sim, i, step->name);
     if (from == NULL)
         return AWAY;
-    if (!may_change(sim, i) || rng_chance(&sim->rng, 20))
+    if (!may_change(sim, i) || rng_chance(&sim->rng, 20) || from->system_id != pg->system_id)
         return REFUSED;
     if (!pg->clean_stop && !step->recovers) { /* --no-ensure-shutdown */
         pg->torn = false;
