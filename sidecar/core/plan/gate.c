@@ -172,6 +172,7 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
         return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
+    used = later(used, memory->fetched_timeline);
     if (gate_asks_archive(view) && view->pg.has_archived && memory->archived_timeline == 0)
         used += SKIP_MIN + (uint32_t)(view->now.ms % SKIP_RANGE);
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */

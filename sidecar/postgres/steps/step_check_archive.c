@@ -140,7 +140,7 @@ static void after_history_fetch(struct pg_op *op, const struct tool_result *resu
 {
     struct listing *listing = op_state(op, struct listing);
     if (result->code == ERR_OK && result->exit_code == FOUND_LATER_WAL) {
-        listing->newest++;
+        op->memory->fetched_timeline = ++listing->newest;
         fetch_next_history(op);
     } else if (result->code == ERR_OK && result->exit_code == 0) {
         op->memory->archived_timeline = listing->newest;

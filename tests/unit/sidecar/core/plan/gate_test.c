@@ -235,6 +235,8 @@ START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
     ck_assert(plan.steps[0].kind == STEP_LIST_TIMELINES && plan.steps[0].optional);
     view.pg.repository = false;
     ck_assert_uint_ge(gate_used_timeline(&view, &nothing), own + 16);
+    ck_assert_uint_ge(gate_used_timeline(&view, &(struct plan_memory){ .fetched_timeline = 90 }),
+                      90 + 16);
     view.dcs.renewed_mod_revision++;
     gate_update_memory(&view);
     ck_assert(!gate_asks_archive(&view) && gate_used_timeline(&view, &nothing) == own);
