@@ -42,22 +42,48 @@ def hung_fsync(context):
     return said
 
 
-@case("stall-volume-strict")
-def hung_volume(context):
-    """Strict mode. Writes hang too, and also for the sidecar; then only the new primary's WAL volume hangs."""
-    a, b = up(context, dcs={"synchronous_mode_strict": True})
-    said = []
-    for primary, standby, directory in ((a, b, stall.VOLUME), (b, a, stall.WAL)):
-        stall.hang(primary, sidecar=True, writes=True, directory=directory)
-        began = now()
-        said.append(reported(primary, began))
-        context.cluster.wait_leader(9 * TTL, other_than=primary)
-        said.append(within("takeover", now() - began, 3 * TTL))
-        stall.end_stall(primary)
-        rejoined(context, primary)
-        first_commit(context, standby, began)
+def hang_in_strict_mode(context, directory):
+    primary, standby = up(context, dcs={"synchronous_mode_strict": True})
+    stall.hang(primary, sidecar=True, writes=True, directory=directory)
+    began = now()
+    said = [reported(primary, began)]
+    context.cluster.wait_leader(9 * TTL, other_than=primary)
+    said.append(within("takeover", now() - began, 3 * TTL))
+    stall.end_stall(primary)
+    rejoined(context, primary)
+    first_commit(context, standby, began)
     context.settle()
     return ", ".join(said)
+
+
+@case("stall-volume-strict")
+def hung_volume(context):
+    """Strict mode. Writes hang too, and also for the sidecar."""
+    return hang_in_strict_mode(context, stall.VOLUME)
+
+
+@case("stall-wal-volume-strict")
+def hung_wal_volume(context):
+    """The same for the WAL volume alone."""
+    return hang_in_strict_mode(context, stall.WAL)
+
+
+@case("stall-repeated")
+def repeated(context):
+    """The successor stalls in the same way. It stays until the alarm's command replaces it."""
+    first, second = up(context)
+    stall.hang(first)
+    replaced(context, first, second, now())
+    stall.end_stall(first)
+    rejoined(context, first)
+    stall.hang(second)
+    wait_for("the alarm names the command", lambda: 'anyway, run "pgvigilctl failover"' in second.logs(), 3 * TTL, 0.5)
+    stays(second, 3 * TTL)
+    first.ctl("failover", "--candidate", first.name, "--force")
+    assert context.cluster.wait_leader(6 * TTL, other_than=second) is first
+    stall.end_stall(second)
+    rejoined(context, second)
+    assert context.settle() is first
 
 
 @case("stall-postmaster-stopped")
