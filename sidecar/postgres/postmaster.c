@@ -45,11 +45,14 @@ static bool exited_cleanly(const struct start_history *starts, const struct guar
            guard->exit_status == 0;
 }
 
-/* The exit status does not tell whether replay has failed: the postmaster can outlive its startup
- * process until it is killed. */
-static bool recovery_is_unfinished(const struct postmaster *postmaster)
+/* A postmaster whose replay has failed can exit before a probe sees the recovery, or outlive its
+ * startup process until it is killed. */
+static bool recovery_is_unfinished(const struct postmaster *postmaster,
+                                   const struct guard_status *guard)
 {
-    return postmaster->closed || !postmaster->starts.answered;
+    bool gave_up = guard->connected && guard->guard_since.ms == postmaster->starts.guard_since.ms &&
+                   WIFEXITED(guard->exit_status) && guard->exit_status != 0;
+    return gave_up || postmaster->closed || !postmaster->starts.answered;
 }
 
 /* Records that a postmaster has exited. That is a failed start if it never answered a query and no
@@ -61,7 +64,7 @@ static void record_postmaster_exit(struct postmaster *postmaster, const struct g
     starts->stop_requested = false;
     starts->exits += !wanted;
     starts->stopped_as_asked = wanted && exited_cleanly(starts, guard);
-    starts->recovery_failed = recovery_is_unfinished(postmaster);
+    starts->recovery_failed = recovery_is_unfinished(postmaster, guard);
     if (starts->answered && (!wanted || postmaster->closed) && !exited_cleanly(starts, guard))
         record_crash(postmaster);
     postmaster->checkpointer = 0;
@@ -119,7 +122,7 @@ static void apply_guard_status(struct postmaster *postmaster, const struct guard
         record_postmaster_exit(postmaster, guard);
     /* The leader key can be released before the last process has exited. */
     if (guard->child != GUARD_CHILD_NONE)
-        starts->recovery_failed = !running && recovery_is_unfinished(postmaster);
+        starts->recovery_failed = !running && recovery_is_unfinished(postmaster, guard);
     /* A DYING child counts as running until the guard reports that no process is left (G1). */
     if (running || guard->child == GUARD_CHILD_NONE)
         server->running = running;
