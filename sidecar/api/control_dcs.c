@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/keys.h"
 #include "control_dcs_internal.h"
 #include "etcd/kv.h"
 #include "sidecar/api/overview.h"
@@ -21,6 +22,7 @@ struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_
     op->body = request->body != NULL ? json_deep_copy(request->body) : NULL;
     op->failover = request->failover;
     op->async = request->async;
+    op->leader_revision = ANY_REVISION;
     op->objections = text_new(LIMIT_LOG_LINE);
     text_copy(op->candidate, sizeof(op->candidate), request->member);
     text_copy(op->leader, sizeof(op->leader), request->leader);
@@ -76,44 +78,36 @@ void control_dcs_notify_changed(struct control_dcs *control)
         control->spec.changed(control->spec.arg);
 }
 
-static void end_write(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
-{
-    if (applied) {
-        cluster_cache_write(op->dcs->spec.cluster, op->write_name, op->write_value,
-                            outcome->header.revision, 0);
-        control_dcs_notify_changed(op->dcs);
-    }
-    op->written(op, outcome, applied);
-}
-
-static void on_put(void *arg, const struct etcd_write_result *result)
-{
-    end_write(arg, &result->outcome, result->outcome.code == ERR_OK);
-}
-
 static void on_txn(void *arg, const struct etcd_txn_result *result)
 {
-    end_write(arg, &result->outcome, result->outcome.code == ERR_OK && result->succeeded);
+    struct dcs_op *op = arg;
+    bool applied = result->outcome.code == ERR_OK && result->succeeded;
+    if (applied) {
+        cluster_cache_write(op->dcs->spec.cluster, op->write_name, op->write_value,
+                            result->outcome.header.revision, 0);
+        control_dcs_notify_changed(op->dcs);
+    }
+    op->written(op, &result->outcome, applied);
 }
 
 void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_t mod_revision,
                   dcs_op_written_fn *written)
 {
     auto_free char *key = cluster_full_key(op->dcs->spec.cluster, name);
+    auto_free char *leader = cluster_full_key(op->dcs->spec.cluster, KEY_LEADER);
     const struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_call *former = op->call;
     op->write_name = name;
     op->write_value = mem_strdup(value);
     op->written = written;
-    if (mod_revision == ANY_REVISION) {
-        op->call = etcd_put(op->dcs->spec.etcd, &put, DCS_OP_OPTIONS, on_put, op);
-    } else {
-        struct etcd_txn *txn = etcd_txn_new();
+    struct etcd_txn *txn = etcd_txn_new();
+    if (mod_revision != ANY_REVISION)
         etcd_txn_compare(txn, key, ETCD_MOD_REVISION, ETCD_EQUAL, mod_revision);
-        etcd_txn_put(txn, ETCD_THEN, &put);
-        op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_txn, op);
-        etcd_txn_free(txn);
-    }
+    if (op->leader_revision != ANY_REVISION)
+        etcd_txn_compare(txn, leader, ETCD_CREATE_REVISION, ETCD_EQUAL, op->leader_revision);
+    etcd_txn_put(txn, ETCD_THEN, &put);
+    op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_txn, op);
+    etcd_txn_free(txn);
     etcd_call_free(former);
 }
 

@@ -23,6 +23,7 @@ struct dcs_op {
     struct etcd_call *call;
     const char *write_name; /* of the write in progress */
     char *write_value;
+    int64_t leader_revision; /* the create revision of the leader key that a write requires */
     dcs_op_written_fn *written;
     struct source *timer;
     struct mono until;

@@ -104,6 +104,12 @@ static const struct operation *record_request(const struct dcs_op *op, int64_t r
 static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome *outcome,
                                     bool applied)
 {
+    if (!applied && outcome->code == ERR_OK) {
+        dcs_op_end(
+            op, 409,
+            "the leader was lost or replaced during the request; check \"pgvigilctl list\", and repeat the request if it is still needed");
+        return;
+    }
     if (!applied) {
         dcs_op_end(op, 503, "failed to write failover key into DCS");
         return;
@@ -222,6 +228,11 @@ void control_switchover(void *arg, const struct api_control_request *request,
         write_failover_key(op);
         return;
     }
+    /* A request that reaches etcd after the leader's loss would count as accepting a loss (S1). */
+    struct cluster_key leader;
+    if (op->leader[0] == '\0')
+        op->leader_revision =
+            cluster_get(op->dcs->spec.cluster, KEY_LEADER, &leader) ? leader.create_revision : 0;
     query_candidates(op);
     if (op->n_asked == 0)
         end_without_candidate(op);
