@@ -4,6 +4,7 @@ import io
 import json
 import subprocess
 import tarfile
+import time
 import urllib.request
 from typing import Any
 
@@ -75,6 +76,9 @@ def wait_backups(node: Any, types: list[str], timeout: float = 90) -> dict[str, 
             raise ValueError(f"{seen}\n{log(node)[-1500:]}")
         return True
     wait_for(f"the backups {types} on {node}", listed, timeout, 0.5)
+    # pgBackRest records whole seconds, so a restore rejects a target time in the second in which its backup ended.
+    wait_for("the end of the backups' last second",
+             lambda: all(time.time() >= b["stop"] + 1 for b in seen["backups"]), 5, 0.05)
     return seen
 
 
