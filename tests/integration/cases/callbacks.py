@@ -1,4 +1,5 @@
 """postgresql.callbacks, pre_promote, before_stop and primary_stop_timeout."""
+import json
 import os
 import signal
 
@@ -56,6 +57,8 @@ def callbacks(context):
     assert a.rest("/restart", "POST", {}, timeout=40)[0] == 200
     on_a.then("on_restart primary")
     for node in (a, b):
+        wait_for(f"the callback's end is recorded on {node}", lambda n=node: not json.loads(
+            n.exec("cat", f"{DATA}/pg/pgvigil/callbacks.json"))["unfinished"], 10)
         restart_sidecar(node)
     cluster.wait_healthy()
 

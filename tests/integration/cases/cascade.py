@@ -61,6 +61,9 @@ def cascade_switchover(context):
     wait_source(relay, primary)
     set_tags(cluster, relay)
     wait_source(leaf, relay)
+    wait_for(f"{primary} has seen {leaf} leave", lambda: not any(
+        row["application_name"] == leaf.name and row["state"] == "streaming"
+        for row in primary.rest("/patroni")[1]["replication"]), 20, 0.2)
 
     status, text = primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": leaf.name}, timeout=40)
     assert status == 200, (status, text)

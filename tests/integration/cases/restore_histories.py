@@ -5,6 +5,7 @@ import json
 from lab import backup
 from lab.cluster import BIN, wait_for
 from lab.docker import docker
+from scenarios.archive import wait_quiet
 from scenarios.members import roles
 from scenarios.restore import (
     PGDATA,
@@ -62,6 +63,7 @@ def restore_before_promotion(context):
     times["abcde"] = step(cluster, "e")
     step(cluster, "f")
     archive_all(context.settle())
+    wait_quiet(*cluster.data)
     program = Program(cluster.witness)
     for entries, (steps, time) in enumerate(times.items(), 1):
         assert program.steps(f"--time={time}") == steps
@@ -95,6 +97,7 @@ def restore_before_promotion(context):
     backup.take(cluster)
     primary = context.settle()
     archive_all(primary)
+    wait_quiet(primary)
     assert program.steps(f"--time={again}") == "ax"
     assert program.steps("--latest") == "axyz"
     assert not primary.alarms(), primary.alarms()
