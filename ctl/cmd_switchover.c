@@ -103,6 +103,9 @@ static bool confirm_switchover(struct ctl *ctl, const struct ctl_cluster *cluste
     auto_text struct text question = text_new(LIMIT_LOG_LINE);
     const char *leader = cluster->leader;
     const json_t *member = ctl_cluster_member(cluster, request->candidate);
+    if (request->failover && leader == NULL)
+        text_addf(&question, "There is no leader, so commits that %s lacks would be lost.\n",
+                  request->candidate);
     if (request->failover && member != NULL && leader != NULL &&
         strcmp(json_string_or_empty(member, "role"), "replica") == 0)
         text_addf(&question,
@@ -121,6 +124,19 @@ static bool confirm_switchover(struct ctl *ctl, const struct ctl_cluster *cluste
     if (ctl_confirm(ctl, "%s", text_str(&question)))
         return true;
     ctl_fail("Aborting %s", request->failover ? "failover" : "switchover");
+    return false;
+}
+
+/* Without a leader, a failover accepts a loss that the prompt may not have mentioned (S1). */
+static bool leader_is_unchanged(struct ctl *ctl, const struct ctl_cluster *shown)
+{
+    auto_cluster struct ctl_cluster now = { 0 };
+    if (!ctl_cluster_load_or_report(ctl, &now))
+        return false;
+    if (text_equal(now.leader, shown->leader))
+        return true;
+    ctl_fail("Aborting failover, because the leader changed while the prompt was open; "
+             "repeat the command if it is still needed");
     return false;
 }
 
@@ -189,8 +205,11 @@ static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
     if (!pick_leader(ctl, cluster, request) || !pick_candidate(ctl, cluster, request))
         return CTL_FAILED;
     pick_time(ctl, request);
-    return confirm_switchover(ctl, cluster, request) ? send_request(ctl, cluster, request)
-                                                     : CTL_FAILED;
+    if (!confirm_switchover(ctl, cluster, request))
+        return CTL_FAILED;
+    if (request->failover && !ctl->args.force && !leader_is_unchanged(ctl, cluster))
+        return CTL_FAILED;
+    return send_request(ctl, cluster, request);
 }
 
 static int run_switchover(struct ctl *ctl, bool failover)

@@ -95,6 +95,7 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
 {
     auto_free char *key = cluster_full_key(op->dcs->spec.cluster, name);
     auto_free char *leader = cluster_full_key(op->dcs->spec.cluster, KEY_LEADER);
+    auto_free char *holder = cluster_full_key(op->dcs->spec.cluster, KEY_RELEASE);
     const struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_call *former = op->call;
     op->write_name = name;
@@ -105,6 +106,8 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
         etcd_txn_compare(txn, key, ETCD_MOD_REVISION, ETCD_EQUAL, mod_revision);
     if (op->leader_revision != ANY_REVISION)
         etcd_txn_compare(txn, leader, ETCD_CREATE_REVISION, ETCD_EQUAL, op->leader_revision);
+    if (op->leader_revision == 0) /* a leader may have come and gone */
+        etcd_txn_compare(txn, holder, ETCD_MOD_REVISION, ETCD_EQUAL, op->holder_revision);
     etcd_txn_put(txn, ETCD_THEN, &put);
     op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_txn, op);
     etcd_txn_free(txn);

@@ -24,6 +24,7 @@ struct dcs_op {
     const char *write_name; /* of the write in progress */
     char *write_value;
     int64_t leader_revision; /* the create revision of the leader key that a write requires */
+    int64_t holder_revision; /* if that is 0, also this mod revision of the holder record */
     dcs_op_written_fn *written;
     struct source *timer;
     struct mono until;

@@ -107,7 +107,7 @@ static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome
     if (!applied && outcome->code == ERR_OK) {
         dcs_op_end(
             op, 409,
-            "the leader was lost or replaced during the request; check \"pgvigilctl list\", and repeat the request if it is still needed");
+            "the leader changed during the request; check \"pgvigilctl list\", and repeat the request if it is still needed");
         return;
     }
     if (!applied) {
@@ -233,6 +233,9 @@ void control_switchover(void *arg, const struct api_control_request *request,
     if (op->leader[0] == '\0')
         op->leader_revision =
             cluster_get(op->dcs->spec.cluster, KEY_LEADER, &leader) ? leader.create_revision : 0;
+    struct cluster_key holder;
+    if (cluster_get(op->dcs->spec.cluster, KEY_RELEASE, &holder))
+        op->holder_revision = holder.mod_revision;
     query_candidates(op);
     if (op->n_asked == 0)
         end_without_candidate(op);

@@ -32,10 +32,13 @@ static bool was_last_primary(const struct view *view)
 static bool damage_is_accepted(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
-    return view_failover_due(view) && request->leader[0] == '\0' &&
-           strcmp(request->candidate, view->self) == 0 &&
-           (view->lease.owns_key ||
-            (request->after_leader_loss && request->age_ms < view->policy.ttl_ms));
+    if (!view_failover_due(view) || request->leader[0] != '\0' ||
+        strcmp(request->candidate, view->self) != 0)
+        return false;
+    if (view->lease.owns_key)
+        return view->memory.promotion.loss_accepted ||
+               request->mod_revision > view->lease.create_revision;
+    return request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
 }
 
 /* The last primary's copy is the cluster's already, and yields only to one with all its commits. */

@@ -45,6 +45,8 @@ struct drain_view {
     FIELD(bool, outside_sync)                                                                      \
     /* This data ran as the primary, and no other member has held the leader key since. */         \
     FIELD(bool, last_primary)                                                                      \
+    /* At the last leader race, /failover accepted a loss. */                                      \
+    FIELD(bool, loss_accepted)                                                                     \
     /* At the last leader race, /failover had not been written together with a release. */         \
     FIELD(bool, no_handover)
 struct promotion_memory {

@@ -118,6 +118,29 @@ def moves(context, cluster, tool):
     return within("worst write gap", max(gaps), 1.0)
 
 
+@case("failover-prompt")
+def failover_prompt(context):
+    """A confirmation holds only for the leader that the prompt has shown."""
+    cluster = context.up(ttl=5)
+    context.load(pause=0.02)
+    old, new = pair(cluster)
+    witness = cluster.witness
+    witness.exec("sh", "-c", "(until [ -e /tmp/yes ]; do sleep 0.1; done; echo y) 2>/dev/null |"
+                 f" pgvigilctl -c {witness.config_path} failover --candidate {new.name} >/tmp/said 2>&1 &")
+    wait_for("the prompt", lambda: "demoting current leader" in witness.exec("cat", "/tmp/said"), 30, 0.2)
+    witness.ctl("pause", "--wait")
+    old.kill()
+    wait_for("no leader", lambda: not cluster.key("leader"), 60, 0.2)
+    witness.exec("touch", "/tmp/yes")
+    wait_for("the refusal", lambda: "the leader changed" in witness.exec("cat", "/tmp/said"), 30, 0.2)
+    assert not cluster.key("leader")
+    assert "would be lost" in witness.ctl("failover", "--candidate", new.name, answers="y\n")
+    assert cluster.wait_leader(other_than=old) is new
+    witness.ctl("resume")
+    old.start()
+    context.settle()
+
+
 @by_each_tool("settings", short=True)
 def settings(context, cluster, tool):
     """edit-config, show-config, reload, restart (also --pending), pause and resume with --wait."""

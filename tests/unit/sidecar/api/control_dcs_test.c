@@ -298,7 +298,7 @@ static bool leader_is_gone(struct dcs_node *node)
     return cluster_value(node->cluster, "leader") == NULL;
 }
 
-/* In the first turn, this member still sees the leader that etcd has lost. */
+/* This member sees a leader that etcd has lost, the true state, or another last holder. */
 START_TEST(only_a_known_loss_is_accepted)
 {
     struct world *world = world_new();
@@ -306,6 +306,8 @@ START_TEST(only_a_known_loss_is_accepted)
     dcs_node_wait(&world->node, leader_is_gone, 5000);
     if (_i == 0)
         cluster_cache_write(world->node.cluster, "leader", "a", 1000, 0);
+    if (_i == 2)
+        cluster_cache_write(world->node.cluster, "pgvigil/release", "{}", 1000, 0);
     struct http_call *call = rest_start(&world->rest, "POST /failover", "{\"candidate\":\"b\"}");
     if (_i == 1) {
         dcs_node_wait(&world->node, failover_is_asked, 5000);
@@ -314,7 +316,7 @@ START_TEST(only_a_known_loss_is_accepted)
     }
     rest_wait(&world->rest);
     http_call_free(call);
-    ck_assert_int_eq(world->rest.status, _i == 0 ? 409 : 200);
+    ck_assert_int_eq(world->rest.status, _i == 1 ? 200 : 409);
     ck_assert(failover_is_asked(&world->node) == (_i == 1));
     world_free(world);
 }
@@ -492,7 +494,7 @@ int main(void)
     tcase_add_test(tcase, patch_waits_for_the_bootstrap);
     tcase_add_test(tcase, switchover);
     tcase_add_test(tcase, switchover_that_fails);
-    tcase_add_loop_test(tcase, only_a_known_loss_is_accepted, 0, 2);
+    tcase_add_loop_test(tcase, only_a_known_loss_is_accepted, 0, 3);
     tcase_add_test(tcase, no_good_candidate);
     tcase_add_test(tcase, schedule);
     tcase_add_test(tcase, member_removed);

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/run.h"
@@ -64,7 +65,24 @@ START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.dcs.failover.age_ms = VIEW_TTL_MS;
     DECIDES(&view, "race", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(the_leader_key_does_not_make_an_early_request_accept_damage)
+{
+    struct failover_request *request = &view.dcs.failover;
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "a");
+    request->after_leader_loss = _i == 1;
+    (void)promotion_update_memory(&view);
     view.lease.owns_key = true;
+    view.lease.create_revision = request->mod_revision + 1;
+    request->after_leader_loss = false;
+    request->age_ms = VIEW_TTL_MS;
+    (void)promotion_update_memory(&view);
+    damage();
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
+    request->mod_revision += 2;
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_OPEN);
 }
 END_TEST
@@ -307,6 +325,7 @@ int main(void)
     Suite *suite = suite_create("core/gate");
     TCase *tests = tcase_create("rules");
     tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
+    tcase_add_loop_test(tests, the_leader_key_does_not_make_an_early_request_accept_damage, 0, 2);
     tcase_add_loop_test(tests, a_damaged_standby_waits_for_the_primary_in_every_mode, 0, 2);
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
     tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
