@@ -122,6 +122,7 @@ static void build_cluster_from_keys(struct keys *keys)
     cluster->cluster = json_object();
     json_object_set_new(cluster->cluster, "members", members);
     cluster->pause = settings_read_pause(cluster->config) == SETTINGS_PAUSE_ON;
+    cluster->holder_revision = keys->holder.mod_revision;
     cluster->fencing_suspension_pending = is_fencing_suspension_pending(keys);
     cluster_add_schedule(cluster->cluster, keys->failover);
     json_object_set_new(cluster->cluster, "witness", witnesses);

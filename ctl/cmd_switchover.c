@@ -133,7 +133,8 @@ static bool leader_is_unchanged(struct ctl *ctl, const struct ctl_cluster *shown
     auto_cluster struct ctl_cluster now = { 0 };
     if (!ctl_cluster_load_or_report(ctl, &now))
         return false;
-    if (text_equal(now.leader, shown->leader))
+    bool came_and_went = now.leader == NULL && now.holder_revision != shown->holder_revision;
+    if (text_equal(now.leader, shown->leader) && !came_and_went)
         return true;
     ctl_fail("Aborting failover, because the leader changed while the prompt was open; "
              "repeat the command if it is still needed");

@@ -108,6 +108,7 @@ struct ctl_cluster {
     bool config_denied;          /* GET /config needs credentials that we do not have */
     json_t *history;             /* NULL: none */
     int64_t config_revision;     /* 0 without etcd */
+    int64_t holder_revision;     /* of the last leader's record; 0 without etcd */
     char initialize[LIMIT_NAME]; /* system identifier; "" while initialization is in progress */
     bool initialized;
     const char *leader; /* borrowed from `cluster`; NULL: none */

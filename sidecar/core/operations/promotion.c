@@ -163,8 +163,7 @@ bool promotion_update_memory(struct view *view)
         /* Save these facts now: the promotion rewrites /sync and the holder record. */
         const struct lease_holder *holder = &view->dcs.holder;
         memory->outside_sync = !sync_guarantees_commits(view);
-        memory->loss_accepted =
-            view->dcs.failover.after_leader_loss && view->dcs.failover.age_ms < view->policy.ttl_ms;
+        memory->loss_accepted = view_failover_accepts_loss(view);
         memory->no_handover =
             !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
     }

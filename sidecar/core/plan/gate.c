@@ -28,19 +28,6 @@ static bool was_last_primary(const struct view *view)
                                                 : view->memory.promotion.last_primary;
 }
 
-/* A request from before the leader was lost chose a successor, and accepted no damage. */
-static bool damage_is_accepted(const struct view *view)
-{
-    const struct failover_request *request = &view->dcs.failover;
-    if (!view_failover_due(view) || request->leader[0] != '\0' ||
-        strcmp(request->candidate, view->self) != 0)
-        return false;
-    if (view->lease.owns_key)
-        return view->memory.promotion.loss_accepted ||
-               request->mod_revision > view->lease.create_revision;
-    return request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
-}
-
 /* The last primary's copy is the cluster's already, and yields only to one with all its commits. */
 struct gate gate_for_leading(const struct view *view)
 {
@@ -50,7 +37,7 @@ struct gate gate_for_leading(const struct view *view)
                    : open_gate;
     bool yields = sync_mode_is_active(&view->dcs.sync) && view_ready_successor(view) != NULL &&
                   vote_enough_voters_running(view);
-    if (damage_is_accepted(view) || (was_last_primary(view) && !yields))
+    if (view_failover_accepts_loss(view) || (was_last_primary(view) && !yields))
         return open_gate;
     return closed("this member's data is damaged; start a member with a sound copy or, if all "
                   "are lost, accept the damage with \"pgvigilctl failover\"");

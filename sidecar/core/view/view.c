@@ -285,14 +285,22 @@ static bool has_all_commits(const struct view *view)
            request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;
 }
 
+bool view_failover_accepts_loss(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    if (!view_failover_due(view) || request->leader[0] != '\0' ||
+        strcmp(request->candidate, view->self) != 0)
+        return false;
+    if (view->lease.owns_key)
+        return view->memory.promotion.loss_accepted;
+    return request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
+}
+
 /* A manual failover waits for an archive that is slow, and gives up one that cannot be read. */
 static bool archive_is_given_up(const struct view *view)
 {
-    const struct failover_request *request = &view->dcs.failover;
-    bool requested = view_failover_due(view) && request->leader[0] == '\0' &&
-                     strcmp(request->candidate, view->self) == 0 &&
-                     (request->age_ms < view->policy.ttl_ms || view->lease.owns_key);
-    return view->requests.accept_loss || (view->pg.standby.archive_fatal && requested);
+    return view->requests.accept_loss ||
+           (view->pg.standby.archive_fatal && view_failover_accepts_loss(view));
 }
 
 bool view_needs_archive(const struct view *view)

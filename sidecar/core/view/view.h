@@ -268,6 +268,9 @@ bool view_cannot_commit(const struct view *view);
  * while the cluster is paused.
  */
 bool view_failover_due(const struct view *view);
+/* A failover to this member was requested after the leader's loss, and was younger than ttl in the
+ * leader race. An earlier request only chose a successor. */
+bool view_failover_accepts_loss(const struct view *view);
 /*
  * This primary's leader key is gone, but no other member may acquire it. Either every member of
  * /failsafe has acknowledged this primary (L6), or fencing is suspended and the holder record

@@ -83,7 +83,7 @@ START_TEST(the_leader_key_does_not_make_an_early_request_accept_damage)
     damage();
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
     request->mod_revision += 2;
-    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_OPEN);
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
 }
 END_TEST
 

@@ -276,6 +276,8 @@ START_TEST(fatal_archive_is_skipped_only_without_loss_or_on_request)
     DECIDES(&view, "race", ACT_WAIT);
     view_ask_failover(&view, "", "a");
     DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failover.after_leader_loss = false;
+    DECIDES(&view, "race", ACT_WAIT);
 }
 END_TEST
 
