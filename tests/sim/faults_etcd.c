@@ -276,7 +276,9 @@ static node_set worth_choosing(const struct sim *sim)
 {
     node_set running = 0;
     for (int i = 0; i < sim->n; i++)
-        running |= (node_set)((sim->pg[i].state == PG_UP) << i);
+        if (sim->pg[i].state == PG_UP ||
+            (sim->node[i].alive && view_standby_is_closed(&sim->node[i].view)))
+            running |= (node_set)(1 << i);
     node_set named = running & dcs_now(sim)->failsafe.names;
     bool refused = sim->healed_us != 0 && sim->now_us - sim->healed_us > SECONDS(20);
     return refused && named != 0 ? named : running;

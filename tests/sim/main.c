@@ -161,11 +161,10 @@ static int run_seeds(struct sim *sim, const struct options *options)
             continue;
         }
         failed++;
+        (void)printf("seed %llu broke %s: %s\n", (unsigned long long)seed, sim->broken,
+                     sim->broken_why);
         if (failed <= FAILURES_SHOWN)
             print_failure(sim, seed, options->focus);
-        else
-            (void)printf("seed %llu broke %s: %s\n", (unsigned long long)seed, sim->broken,
-                         sim->broken_why);
     }
     counters_print(&sim->counters);
     print_formation(&sim->counters.formation);

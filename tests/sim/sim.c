@@ -160,6 +160,8 @@ static void reset(struct sim *sim)
     memset(sim->pg, 0, sizeof(sim->pg));
     memset(sim->guard, 0, sizeof(sim->guard));
     memset(sim->stalled_us, 0, sizeof(sim->stalled_us));
+    for (int i = 0; i < DATA_MAX; i++) /* it outlasts a sidecar, but not a seed */
+        sim->node[i].machine.journal.n = 0;
     sim->overlooked_us = 0;
     sim->now_us = 0;
     sim->n_stash = 0;

@@ -239,7 +239,10 @@ static enum outcome base_backup(struct sim *sim, int i, const struct step *step)
     const struct pg *from = server(sim, i, step->name); /* a standby serves as well */
     if (from == NULL || !may_change(sim, i))
         return REFUSED;
-    check_replaced(sim, i);
+    /* After a revert, /sync names a member for its kept data, which displaces this clone (U6). */
+    if (dcs_now(sim)->upgrade.phase != UPGRADE_REVERTED || pg->upgrade.files.stage != STAGE_KEPT ||
+        from->system_id == pg->upgrade.files.system_id)
+        check_replaced(sim, i);
     evidence_for_clone(sim, i);
     whole(pg, from->branch, pg_replayed(from));
     pg->system_id = from->system_id;
