@@ -223,6 +223,18 @@ START_TEST(a_full_journal_keeps_a_schedule)
 }
 END_TEST
 
+START_TEST(a_full_journal_drops_a_finished_record_first)
+{
+    static struct journal journal;
+    for (int i = 1; i <= JOURNAL_MAX; i++)
+        (void)journal_begin(&journal, OPERATION_SWITCHOVER, "b", i);
+    journal_end(&journal, &journal.entries[1], OPERATION_SUCCEEDED, "done");
+    (void)journal_begin(&journal, OPERATION_SWITCHOVER, "b", JOURNAL_MAX + 1);
+    ck_assert_ptr_nonnull(journal_find(&journal, "switchover-1"));
+    ck_assert_ptr_null(journal_find(&journal, "switchover-2"));
+}
+END_TEST
+
 START_TEST(a_record_is_read_back_or_rejected)
 {
     static const char *const keys[] = { "id", "kind", "outcome", "expires_at" };
@@ -317,6 +329,7 @@ int main(void)
     tcase_add_loop_test(tests, a_promotion_ends_with_a_primary_or_a_demotion, 0, 2);
     tcase_add_test(tests, an_own_operation_that_only_etcd_knows_is_lost);
     tcase_add_test(tests, a_full_journal_keeps_a_schedule);
+    tcase_add_test(tests, a_full_journal_drops_a_finished_record_first);
     tcase_add_loop_test(tests, a_record_is_read_back_or_rejected, 0, 4);
     tcase_add_loop_test(tests, a_new_sidecar_does_not_promise_a_copy_of_the_leader, 0, 2);
     tcase_add_test(tests, a_copy_that_lacks_wal_fails_the_reinit);
