@@ -110,17 +110,19 @@ bool proc_in_own_pid_namespace(void)
 
 void proc_kill_children_fast(int child)
 {
-    if (!proc_in_own_pid_namespace())
-        return;
-    proc_kill_listed_children(child);
-    /* Also kill the orphans that have been reparented to the guard in the meantime. */
-    proc_kill_listed_children((int)getpid());
+    if (proc_in_own_pid_namespace())
+        proc_kill_listed_children(child);
 }
 
 int proc_kill_descendants(void)
 {
     int self = (int)getpid();
-    int killed = proc_in_own_pid_namespace() ? proc_for_each(proc_kill_if_descendant, &self) : -1;
+    int killed = -1;
+    if (proc_in_own_pid_namespace()) {
+        /* Orphans first: one that forks and exits repeatedly can outrun the scan of /proc. */
+        proc_kill_listed_children(self);
+        killed = proc_for_each(proc_kill_if_descendant, &self);
+    }
     if (killed < 0 && self == 1)
         (void)kill(-1, SIGKILL);
     return killed;

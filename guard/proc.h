@@ -7,7 +7,7 @@
 /* Returns false if /proc belongs to another PID namespace, whose PIDs are not valid for kill(). */
 bool proc_in_own_pid_namespace(void);
 
-/* Sends SIGKILL to the direct children of `child` and of this process, using the kernel's lists of
+/* Sends SIGKILL to the direct children of `child`, using the kernel's list of
  * children. This reaches a hundred backends in the time that a scan of /proc needs for a few. */
 void proc_kill_children_fast(int child);
 
