@@ -241,6 +241,7 @@ static enum outcome base_backup(struct sim *sim, int i, const struct step *step)
         return REFUSED;
     /* After a revert, /sync names a member for its kept data, which displaces this clone (U6). */
     if (dcs_now(sim)->upgrade.phase != UPGRADE_REVERTED || pg->upgrade.files.stage != STAGE_KEPT ||
+        pg->upgrade.files.system_id != dcs_now(sim)->upgrade.old_id ||
         from->system_id == pg->upgrade.files.system_id)
         check_replaced(sim, i);
     evidence_for_clone(sim, i);
