@@ -13,5 +13,6 @@ char *backup_archive_command(const struct config *config);
  * streaming and promotion. For recovery, it hides the history files of timelines above `newest` (0
  * if unknown), which belong to another server. */
 char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest);
-/* Returns shell code for PGDATA that lists the history files and WAL directories in the archive. */
-char *backup_list_archive_command(const struct config *config);
+/* Returns shell code for PGDATA that lists the history files and WAL directories in the archive
+ * and, with `segments`, the files of the last directory. */
+char *backup_list_archive_command(const struct config *config, bool segments);

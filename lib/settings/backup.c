@@ -117,7 +117,7 @@ char *backup_archive_command(const struct config *config)
     return text_take(&command);
 }
 
-char *backup_list_archive_command(const struct config *config)
+char *backup_list_archive_command(const struct config *config, bool segments)
 {
     auto_text struct text list = text_new(LIMIT_FILE);
     struct text command = text_newf(LIMIT_FILE, "list() { ");
@@ -127,8 +127,13 @@ char *backup_list_archive_command(const struct config *config)
     text_addf(&command,
               " --log-level-console=off --log-level-stderr=error repo-ls \"archive/%s$1\"; }; "
               "ids=$(list) || exit 1; for id in $ids; do "
-              "case $id in \"$(cat PG_VERSION)\"-*) list \"/$id\" || exit 1;; esac; done",
+              "case $id in \"$(cat PG_VERSION)\"-*) ;; *) continue;; esac; "
+              "names=$(list \"/$id\") || exit 1; last=; for name in $names; do echo \"$name\"; "
+              "case $name in *[!0-9A-F]*) ;; *) last=$name;; esac; done; ",
               config->backup.stanza);
+    if (segments)
+        text_add(&command, "[ -z \"$last\" ] || list \"/$id/$last\" || exit 1; ");
+    text_add(&command, "done");
     return text_take(&command);
 }
 

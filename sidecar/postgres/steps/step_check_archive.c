@@ -13,20 +13,24 @@
 
 #define FETCHED "pg_wal/pgvigil_check"
 
-enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8, RECENT_SEGMENTS = 4 };
+enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8, SEGMENT_DIGITS = 24, RECENT_SEGMENTS = 4 };
 enum { TIMELINE_MS = 10000 }; /* for a user's restore_command to tell whether one more exists */
 
 struct listing {
     uint32_t newest;
+    char segment[SEGMENT_DIGITS + 1]; /* the last one; "" if none was listed */
 };
 
-/* A line names a history file, or a directory of segments. */
+/* A line names a history file, a directory of segments, or a segment. */
 static void on_listed(struct pg_op *op, const char *line)
 {
     struct listing *listing = op_state(op, struct listing);
     char digits[TIMELINE_DIGITS + 1];
-    if (strspn(line, "0123456789ABCDEF") < TIMELINE_DIGITS)
+    size_t length = strspn(line, "0123456789ABCDEF");
+    if (length < TIMELINE_DIGITS)
         return;
+    if (length == SEGMENT_DIGITS && strcmp(line, listing->segment) > 0)
+        (void)text_copy(listing->segment, sizeof(listing->segment), line);
     (void)text_copy(digits, sizeof(digits), line);
     uint32_t tli = (uint32_t)strtoul(digits, NULL, 16);
     listing->newest = tli > listing->newest ? tli : listing->newest;
@@ -49,6 +53,15 @@ static void fail_for_later_wal(struct pg_op *op)
         "the archive has WAL from after this member's shutdown; recovering as a standby, so that a new timeline begins");
 }
 
+/* A shutdown leaves its last segment unarchived, so the timeline went on if the archive has that
+ * segment or a later one. That segment itself may have expired. */
+static bool lists_later_wal(const struct pg_op *op, const struct listing *listing)
+{
+    char last[WAL_NAME_MAX];
+    controldata_redo_file(&op->found->control, last);
+    return listing->newest > op->timeline || strcmp(listing->segment, last) >= 0;
+}
+
 /* An empty repository may be a volume that is not mounted. */
 static void after_listing(struct pg_op *op, const struct tool_result *result)
 {
@@ -60,7 +73,7 @@ static void after_listing(struct pg_op *op, const struct tool_result *result)
         return;
     }
     op->memory->archived_timeline = newest;
-    if (op->step.kind == STEP_CHECK_ARCHIVE && newest > op->timeline)
+    if (op->step.kind == STEP_CHECK_ARCHIVE && lists_later_wal(op, op_state(op, struct listing)))
         fail_for_later_wal(op);
     else
         op_done(op);
@@ -68,7 +81,8 @@ static void after_listing(struct pg_op *op, const struct tool_result *result)
 
 static void list_repository(struct pg_op *op)
 {
-    auto_free char *command = backup_list_archive_command(op->server->config);
+    auto_free char *command =
+        backup_list_archive_command(op->server->config, op->step.kind == STEP_CHECK_ARCHIVE);
     run_script(op, command, on_listed, after_listing);
 }
 
@@ -80,8 +94,6 @@ static void after_fetch(struct pg_op *op, const struct tool_result *result)
         fail_for_later_wal(op);
     else if (result->code != ERR_OK || result->exit_code != 0)
         op_fail(op, ERR_UNREACHABLE, "restore_command does not deliver the last archived segment");
-    else if (op->repository)
-        list_repository(op);
     else
         op_done(op);
 }
@@ -101,10 +113,14 @@ static void add_fetch(struct text *script, const char *command, const char *name
     text_add(script, " && [ -s " FETCHED " ]; }");
 }
 
-/* A shutdown leaves its last segment unarchived, so the timeline went on if the archive has it. A
- * command fails alike for a missing file and a missing archive, unless it delivers another file. */
+/* A user's archive cannot be listed, so it is asked for the shutdown's segment. A command fails
+ * alike for a missing file and a missing archive, unless it delivers another file. */
 void pg_check_archive(struct pg_op *op)
 {
+    if (op->repository) {
+        list_repository(op);
+        return;
+    }
     const struct controldata *control = &op->found->control;
     auto_free char *command = conf_parameter(op->conf, false, "restore_command");
     auto_text struct text script = text_newf(LIMIT_FILE, "trap 'rm -f " FETCHED "' EXIT\n");
@@ -119,16 +135,13 @@ void pg_check_archive(struct pg_op *op)
     text_addf(&script,
               " && [ $(tail -c +%u " FETCHED " | tr -d '\\000' | wc -c) != 0 ] && exit %d\n",
               offset_after_checkpoint(control) + 1, FOUND_LATER_WAL);
-    if (!op->repository) {
-        add_fetch(&script, command,
-                  wal_file_name((struct wal_file){ op->timeline + 1, WAL_HISTORY }, size, name));
-        wal_file_name((struct wal_file){ op->timeline, control->redo / size - 1 }, size, name);
-        text_addf(&script, " && exit %d\n[ ! -e pg_wal/archive_status/%s.done ] || ",
-                  FOUND_LATER_WAL, name);
-        add_fetch(&script, command, name);
-        text_add(&script, " || exit 1\n");
-    }
-    text_add(&script, "exit 0");
+    add_fetch(&script, command,
+              wal_file_name((struct wal_file){ op->timeline + 1, WAL_HISTORY }, size, name));
+    wal_file_name((struct wal_file){ op->timeline, control->redo / size - 1 }, size, name);
+    text_addf(&script, " && exit %d\n[ ! -e pg_wal/archive_status/%s.done ] || ", FOUND_LATER_WAL,
+              name);
+    add_fetch(&script, command, name);
+    text_add(&script, " || exit 1\nexit 0");
     run_script(op, text_str(&script), NULL, after_fetch);
 }
 

@@ -79,6 +79,36 @@ def snapshots_with_archive_down(context):
     return_to_snapshots(context, archive_down=True)
 
 
+@case("snapshots-older-than-backups")
+def older_than_backups(context):
+    """The timeline went on after the snapshots, and the segment of their shutdown has expired."""
+    cluster = with_backups(context, ttl=5)
+    hold_shared_volume(cluster)
+    step(cluster, "a")
+    context.writer.stop()
+    last = current_segment(cluster.wait_leader())
+    while_stopped(cluster, "cp -a pg etcd snapshot/")
+    cluster.start()
+    primary = cluster.wait_healthy()
+    assert timeline(primary) == 1
+    backup.start(*cluster.data)
+    step(cluster, "x")
+    write_segments(primary, 3)
+    backup.take(cluster, "full")
+    backup.pgbackrest(primary, "--repo1-retention-full=1", "expire", timeout=60)
+    assert not primary.exec("find", "/shared/source/archive", "-name", f"{last}*")
+    while_stopped(cluster, "rm -r pg etcd; mv snapshot/* .")
+    cluster.start()
+    primary = cluster.wait_healthy()
+    assert timeline(primary) == 2
+    backup.start(*cluster.data)
+    backup.wait_backups(primary, ["full", "full"])
+    step(cluster, "b")
+    archive_all(primary)
+    assert not context.writer.missing(primary)
+    assert Program(cluster.witness).steps("--latest") == plain_restore(cluster.witness) == "ab"
+
+
 @case("snapshots-with-own-archive")
 def snapshots_with_own_archive(context):
     """The same with commands that overwrite. Numbers are skipped only while they fail, and leave no gap."""
