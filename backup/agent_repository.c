@@ -15,6 +15,7 @@
 #include "cluster/timeline.h"
 #include "pgbackrest/command.h"
 #include "pgbackrest/messages.h"
+#include "pgbackrest/stanza.h"
 #include "json/json.h"
 
 enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 4 };
@@ -210,27 +211,43 @@ static bool can_expire_separately(struct agent *agent)
            output_expire_is_equivalent(text_str(&of_backup), text_str(&of_expire));
 }
 
+static enum err_code annotate_latest_backup(struct agent *agent, const json_t *catalog,
+                                            const char *annotation, struct err *err)
+{
+    auto_text struct text set =
+        text_newf(LIMIT_PATH, "--set=%s", json_text_at_path(catalog, "latest.label"));
+    auto_text struct text output = text_new(LIMIT_FILE);
+    const char *const args[] = { "annotate", IO_TIMEOUT, text_str(&set), annotation, NULL };
+    return pgbackrest_query_text(agent, args, &output, err);
+}
+
 /* pgBackRest does not notice a missing file, so only earlier backups may have it. The sidecar can
  * find the damage while a backup runs. */
-static bool must_keep_backups(struct agent *agent, const json_t *catalog)
+static bool primary_is_damaged(struct agent *agent)
 {
     auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
-    return output_must_keep_backups(catalog) || json_true_at(agent->instructions, "damaged") ||
-           json_true_at(latest, "damaged");
+    return json_true_at(agent->instructions, "damaged") || json_true_at(latest, "damaged");
 }
 
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     static const char *const expire[] = { "expire", NULL };
-    if (!can_expire_separately(agent))
-        return store_backup(agent, type,
-                            !must_keep_backups(agent, json_at_path(agent->status, "catalog")), err);
-    auto_json json_t *catalog = NULL;
-    enum err_code code = store_backup(agent, type, false, err);
-    if (code == ERR_OK)
-        code = read_catalog(agent, &catalog, err);
-    if (code != ERR_OK || must_keep_backups(agent, catalog))
+    bool separately = can_expire_separately(agent);
+    bool keeps = primary_is_damaged(agent) ||
+                 output_must_keep_backups(json_at_path(agent->status, "catalog"));
+    enum err_code code = store_backup(agent, type, !separately && !keeps, err);
+    if (code != ERR_OK)
         return code;
+    /* A failure from here on must not repeat the backup, which would displace older ones. */
+    json_object_set_new(agent->status, "interrupted", json_string("none"));
+    auto_json json_t *catalog = NULL;
+    if ((code = read_catalog(agent, &catalog, err)) != ERR_OK)
+        return code;
+    if (primary_is_damaged(agent))
+        return annotate_latest_backup(agent, catalog,
+                                      "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true", err);
+    if (!separately || output_must_keep_backups(catalog))
+        return ERR_OK;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = expire,
@@ -321,15 +338,11 @@ static void record_promotions(struct agent *agent, const json_t *catalog)
                                   json_at_path(agent->instructions, "history"));
     if (record == NULL)
         return;
-    auto_text struct text set =
-        text_newf(LIMIT_PATH, "--set=%s", json_text_at_path(catalog, "latest.label"));
-    auto_text struct text annotation = text_new(LIMIT_FILE), output = text_new(LIMIT_FILE);
+    auto_text struct text annotation = text_new(LIMIT_FILE);
     text_add(&annotation, "--annotation=" BACKUP_PROMOTIONS_ANNOTATION "=");
     json_write(&annotation, record);
-    const char *const args[] = { "annotate", IO_TIMEOUT, text_str(&set), text_str(&annotation),
-                                 NULL };
     struct err err;
-    enum err_code code = pgbackrest_query_text(agent, args, &output, &err);
+    enum err_code code = annotate_latest_backup(agent, catalog, text_str(&annotation), &err);
     if (code != ERR_OK && code != ERR_CANCELLED)
         log_warn("backup: could not record the cluster's timeline in the repository: %s", err.text);
 }

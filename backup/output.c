@@ -57,7 +57,7 @@ static json_t *catalog_entry(const json_t *backup)
                      json_integer_value(json_object_get(info, "size")), "repository_size",
                      json_integer_value(json_at_path(info, "repository.delta")), "lsn",
                      truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX),
-                     "damaged", json_true_at(backup, "error") ? json_true() : NULL);
+                     "damaged", stanza_backup_is_damaged(backup) ? json_true() : NULL);
 }
 
 /* True if the backup ends past the LSN at which the cluster left the backup's timeline, as can
@@ -108,7 +108,7 @@ static json_t *latest_backup_facts(const json_t *backup)
         "promotions", json_loads(promotions, 0, NULL));
 }
 
-/* Sets "damaged" to the label of the newest backup with page checksum errors, unless a sound full
+/* Sets "damaged" to the label of the newest damaged backup, unless a sound full
  * backup follows it, and "last_sound" to that of the last one before the damage. */
 static void note_damage(json_t *catalog, const json_t *entry)
 {
@@ -177,6 +177,7 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
 bool output_must_keep_backups(const json_t *catalog)
 {
     return json_true_at(catalog, "just_upgraded") ||
+           json_is_false(json_at_path(catalog, "verification.ok")) ||
            (json_object_get(catalog, "damaged") != NULL &&
             json_object_get(catalog, "last_sound") != NULL);
 }

@@ -17,7 +17,7 @@ bool output_expire_is_equivalent(const char *backup_help, const char *expire_hel
  * stanza), ERR_CONFLICT (the repository is another cluster's), ERR_REFUSED. */
 enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                                    json_t *history, json_t **ret_catalog, struct err *err);
-/* True if the retention must wait, because it could remove the last backup without damaged pages,
+/* True if the retention must wait, because it could remove the last sound backup,
  * or because the only full backup of this version is the extra one after a major upgrade. */
 bool output_must_keep_backups(const json_t *catalog);
 /* True if the catalog's latest backup is known to be of another cluster than `cluster`, such as the

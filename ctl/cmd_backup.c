@@ -253,7 +253,7 @@ static int poll_backup_request(struct backup_progress *progress)
             return ctl_fail("%s", json_string_or_empty(request, "error"));
         if (json_true_at_path(report, "last.damaged"))
             return ctl_fail(
-                "backup %s is stored, but has pages with invalid checksums; see docs/runbook.md#backup-damaged",
+                "backup %s is stored, but has pages with invalid checksums or lacks a lost file; see docs/runbook.md#backup-damaged",
                 json_text_at_path(report, "last.label"));
         printf("Success: backup %s\n", json_string_or_empty(request, "label"));
         return CTL_OK;

@@ -43,7 +43,7 @@ static json_int_t nested_int(const json_t *object, const char *part, const char 
 /* Parses one backup of `pgbackrest info`. False for an offline backup, which has no WAL. */
 static bool parse_backup(const json_t *json, struct backup *backup)
 {
-    *backup = (struct backup){ .damaged = json_true_at(json, "error"),
+    *backup = (struct backup){ .damaged = stanza_backup_is_damaged(json),
                                .began = { nested_int(json, "timestamp", "start") * 1000 },
                                .ended = { (nested_int(json, "timestamp", "stop") + 1) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),

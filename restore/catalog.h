@@ -15,7 +15,7 @@ struct backup {
     lsn_t end; /* the first consistent position */
     struct wall began;
     struct wall ended; /* rounded up, since pgBackRest records whole seconds */
-    bool damaged;      /* pgBackRest saw page checksum errors while it took the backup */
+    bool damaged;      /* it has page checksum errors, or lacks a file that the primary had lost */
 };
 
 /* The backups and WAL of one generation of a stanza (pgbackrest/stanza.h). */

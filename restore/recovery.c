@@ -278,9 +278,9 @@ static void warn_if_damaged(const struct recovery *recovery)
         sound--;
     bool found = !backups[sound].damaged;
     progress_print(
-        "warning: backup %s has damaged pages, which may be unreadable after the restore; %s%s",
+        "warning: backup %s has damaged pages or lacks a lost file, so tables may be unreadable after the restore; %s%s",
         backups[recovery->chosen].label,
-        found ? "to avoid them, restore from backup " : "no earlier backup is sound",
+        found ? "to avoid that, restore from backup " : "no earlier backup is sound",
         found ? backups[sound].label : "");
 }
 

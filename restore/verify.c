@@ -75,9 +75,10 @@ static enum err_code restore_and_check(struct recovery *recovery, const char *di
     if (code == ERR_OK)
         code = recovery_run(recovery, err);
     if (code == ERR_OK && recovery->catalog.backups[recovery->chosen].damaged)
-        code = err_set(err, ERR_INVALID,
-                       "pgBackRest found page checksum errors while it took this backup; "
-                       "\"pgbackrest info --set\" lists the files");
+        code =
+            err_set(err, ERR_INVALID,
+                    "this backup has page checksum errors, which \"pgbackrest info --set\" lists, "
+                    "or was taken while the primary had lost a file");
     (void)dir_remove(directory, NULL);
     recovery->destination = (struct destination){ .data = NULL };
     return code;

@@ -7,6 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The key of an annotation on a backup whose primary reported damage (H2). Its value is "true". */
+#define BACKUP_DAMAGED_ANNOTATION "pgvigil-damaged"
+
 struct stanza {
     const json_t *json;
     const json_t *backups; /* of all generations, oldest first */
@@ -29,3 +32,5 @@ struct generation stanza_current_generation(const struct stanza *stanza);
 struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup);
 /* A backup's annotation, or "". */
 const char *stanza_annotation(const json_t *backup, const char *key);
+/* True if a backup has pages with invalid checksums, or was taken from a damaged primary. */
+bool stanza_backup_is_damaged(const json_t *backup);

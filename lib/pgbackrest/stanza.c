@@ -60,3 +60,9 @@ const char *stanza_annotation(const json_t *backup, const char *key)
 {
     return json_string_or_empty(json_object_get(backup, "annotation"), key);
 }
+
+bool stanza_backup_is_damaged(const json_t *backup)
+{
+    return json_true_at(backup, "error") ||
+           stanza_annotation(backup, BACKUP_DAMAGED_ANNOTATION)[0] != '\0';
+}

@@ -170,7 +170,7 @@ static void add_damage_alarm(const struct backups *backups, struct alarms *alarm
     const char *sound = text_at(backups->report, "last_sound");
     alarm_raise(
         alarms, ALARM_BACKUP_DAMAGED,
-        "backup %s has pages with invalid checksums, copied from a damaged primary. %s%s. A standby may have those pages intact, so do not reinitialize any before you have checked. "
+        "backup %s is of a damaged primary: it has pages with invalid checksums, or lacks a file. %s%s. A standby may have that data intact, so do not reinitialize any before you have checked. "
         "After the repair, take a full backup",
         json_text_at_path(backups->report, "damaged"),
         sound != NULL ? "No backup expires, to keep the last sound one, "
@@ -190,8 +190,8 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     add_isolated_copy_alarm(backups, alarms);
     if (is_primary(backups) && json_is_false(json_object_get(verification, "ok")))
         alarm_raise(alarms, ALARM_BACKUP_VERIFY_FAILED,
-                    "the test restore of backup %s failed: %s. Run \"pgvigilctl backup --type "
-                    "full\", then verify again",
+                    "the test restore of backup %s failed: %s. No backup expires meanwhile. Run "
+                    "\"pgvigilctl backup --type full\", then verify again",
                     label != NULL ? label : "", why != NULL ? why : "");
 }
 
@@ -208,7 +208,7 @@ static void publish_completion(struct backups *backups)
         text_newf(LIMIT_LOG_LINE, "backup %s completed in %" PRId64 " s", backups->announced,
                   json_int_at_path(last, "stop") - json_int_at_path(last, "start"));
     if (json_true_at(last, "damaged"))
-        text_add(&text, ", but has damaged pages");
+        text_add(&text, ", but is damaged");
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "backup-completed" }, "%s",
              text_str(&text));
     publish_event(backups->publish, "backup-completed", text_str(&text));

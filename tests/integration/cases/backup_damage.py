@@ -1,7 +1,11 @@
 """Backups of a primary that has lost a file."""
+import pytest
+
 from lab import backup
 from lab.cluster import wait_for
+from lab.docker import CommandFailed
 from scenarios.backups import VOLUME, begin
+from scenarios.members import wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA
 
 from . import case
@@ -9,7 +13,7 @@ from . import case
 
 @case("backup-missing-file")
 def missing_file(context):
-    """The last backup with the file stays until the damage is repaired."""
+    """The last backup with the file stays until the damage is repaired, and one without it is marked."""
     cluster = context.make(shared=True)
     primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "1"})
     backup.wait_backups(primary, ["full"])
@@ -18,10 +22,14 @@ def missing_file(context):
     path = f"{PGDATA}/" + primary.sql("select pg_relation_filepath('t')")[0][0]
     primary.exec("mv", path, "/tmp/file")
     wait_for("the alarm", lambda: "data-damaged" in primary.alarms(), 120, 0.5)
-    backup.take(cluster, "full")
-    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == sound
+    with pytest.raises(CommandFailed, match="backup-damaged"):
+        backup.take(cluster, "full")
+    first, second = backup.wait_backups(primary, ["full", "full"])["backups"]
+    assert first["label"] == sound and not first.get("damaged") and second["damaged"]
+    wait_alarm(primary, "backup-damaged", sound)
     primary.exec("mv", "/tmp/file", path)
     wait_for("the end of the alarm", lambda: "data-damaged" not in primary.alarms(), 120, 0.5)
     backup.take(cluster, "full")
     backup.wait_backups(primary, ["full"])
+    wait_no_alarms(primary)
     context.settle()

@@ -149,6 +149,24 @@ static json_int_t verified_at(const char *const annotations[3])
     return json_integer_value(json_object_get(json_object_get(catalog, "verification"), "time"));
 }
 
+START_TEST(backups_are_kept_after_damage_or_a_failed_verification)
+{
+    static const struct {
+        const char *key, *value;
+        bool keeps;
+    } rows[] = { { "pgvigil-verify", "{\"time\": 5, \"ok\": true}", false },
+                 { "pgvigil-verify", "{\"time\": 5, \"ok\": false}", true },
+                 { "pgvigil-verify", "off", false },
+                 { "pgvigil-damaged", "true", true } };
+    auto_json json_t *info = info_of(3, "0001");
+    auto_json json_t *catalog = NULL;
+    json_object_set_new(json_array_get(json_object_get(json_array_get(info, 0), "backup"), 2),
+                        "annotation", json_pack("{s:s}", rows[_i].key, rows[_i].value));
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    ck_assert(output_must_keep_backups(catalog) == rows[_i].keeps);
+}
+END_TEST
+
 START_TEST(the_latest_verification_counts)
 {
     static const char first[] = "{\"ok\":true,\"time\":1}", second[] = "{\"ok\":false,\"time\":2}";
@@ -180,6 +198,7 @@ int main(void)
     tcase_add_test(tests, the_window_needs_continuous_wal);
     tcase_add_test(tests, the_window_skips_abandoned_branches);
     tcase_add_test(tests, a_long_list_is_cut_but_keeps_the_full_backup);
+    tcase_add_loop_test(tests, backups_are_kept_after_damage_or_a_failed_verification, 0, 4);
     tcase_add_test(tests, the_latest_verification_counts);
     tcase_add_test(tests, finds_timelines_of_other_servers);
     tcase_add_test(tests, only_the_backups_own_cluster_records_promotions);
