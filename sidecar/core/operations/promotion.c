@@ -156,6 +156,7 @@ bool promotion_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);
+    memory->loss_accepted &= !view->lease.owns_key || promotion_is_pending(view);
     memory->last_primary =
         strcmp(view->dcs.holder.name, view->self) == 0 && !view_other_leads(view) &&
         (memory->last_primary || (view->pg.down.was_primary && history_is_latest(view)));

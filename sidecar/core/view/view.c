@@ -288,6 +288,9 @@ static bool has_all_commits(const struct view *view)
 bool view_failover_accepts_loss(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
+    /* A standby leader clears the request while its promotion still waits for WAL. */
+    if (view->lease.owns_key && view->memory.promotion.cleared_for != 0)
+        return view->memory.promotion.loss_accepted;
     if (!view_failover_due(view) || request->leader[0] != '\0' ||
         strcmp(request->candidate, view->self) != 0)
         return false;

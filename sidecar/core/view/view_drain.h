@@ -45,7 +45,7 @@ struct drain_view {
     FIELD(bool, outside_sync)                                                                      \
     /* This data ran as the primary, and no other member has held the leader key since. */         \
     FIELD(bool, last_primary)                                                                      \
-    /* At the last leader race, /failover accepted a loss. */                                      \
+    /* At the last leader race, /failover accepted a loss for the promotion that is pending. */    \
     FIELD(bool, loss_accepted)                                                                     \
     /* At the last leader race, /failover had not been written together with a release. */         \
     FIELD(bool, no_handover)

@@ -4,7 +4,7 @@ import signal
 
 from lab.cluster import wait_for
 from lab.proc import SIDECAR
-from scenarios.members import other_than
+from scenarios.members import other_than, wait_alarm
 from scenarios.promotion import (
     ARCHIVE,
     assert_complete,
@@ -13,7 +13,8 @@ from scenarios.promotion import (
     wait_blocked,
     wait_primary,
 )
-from scenarios.standby_cluster import answers, standby_leader
+from scenarios.rejoin import PGDATA
+from scenarios.standby_cluster import answers, standby_leader, wait_rows
 
 from . import case
 
@@ -62,6 +63,24 @@ def interrupted(context):
     assert standby_leader([other]) is other
     remote.exec("rm", "/shared/fail")
     assert_complete(context, wait_primary([other]))
+
+
+@case("promote-damaged-member")
+def damaged_member(context):
+    """The only member that is left has lost a file. It is promoted by the command in its alarm, and not before."""
+    remote, leader, other = follow_remote(context)
+    remote.sql("create table lost as select 1")
+    path = wait_for("the table", lambda: leader.sql("select pg_relation_filepath('lost') from lost"), 30)[0][0]
+    context.writer.stop()
+    wait_rows(context.writer, [leader])
+    other.stop()
+    remote.sql("checkpoint", timeout=60)
+    leader.exec("rm", f"{PGDATA}/{path}")
+    wait_alarm(leader, "data-damaged")
+    remove_standby_cluster(leader)
+    wait_alarm(leader, "no-primary", "pgvigilctl failover")
+    leader.ctl("failover", "--candidate", leader.name, "--force")
+    assert_complete(context, wait_primary([leader]))
 
 
 @case("promote-hung-archive")

@@ -87,6 +87,24 @@ START_TEST(the_leader_key_does_not_make_an_early_request_accept_damage)
 }
 END_TEST
 
+START_TEST(a_standby_leader_keeps_the_consent_only_for_a_pending_promotion)
+{
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "a");
+    view.dcs.failover.after_leader_loss = true;
+    (void)promotion_update_memory(&view);
+    view.lease.owns_key = view.policy.standby_cluster = true;
+    view.lease.create_revision = view.dcs.failover.mod_revision + 1;
+    view.policy.promoting = _i == 1;
+    view.dcs.failover = (struct failover_request){ .exists = false };
+    (void)promotion_update_memory(&view);
+    view.policy.standby_cluster = view.policy.promoting = false;
+    view.memory.promotion.cleared_for = view.lease.create_revision;
+    damage();
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
+}
+END_TEST
+
 START_TEST(a_damaged_standby_waits_for_the_primary_in_every_mode)
 {
     view_of_leaderless(&view);
@@ -326,6 +344,8 @@ int main(void)
     TCase *tests = tcase_create("rules");
     tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
     tcase_add_loop_test(tests, the_leader_key_does_not_make_an_early_request_accept_damage, 0, 2);
+    tcase_add_loop_test(tests, a_standby_leader_keeps_the_consent_only_for_a_pending_promotion, 0,
+                        2);
     tcase_add_loop_test(tests, a_damaged_standby_waits_for_the_primary_in_every_mode, 0, 2);
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
     tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
