@@ -65,7 +65,9 @@ int ctl_cmd_accept(struct ctl *ctl)
     if (base == NULL)
         return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
     if (ctl->args.revert_upgrade)
-        puts("Every commit since the upgrade is lost. The standbys return to their old data.");
+        puts(
+            "Every commit since the upgrade is lost. The standbys return to their old data.\n"
+            "Without synchronous_mode, earlier commits that they lack are lost too, whatever their lag.");
     else if (!ctl->args.force)
         print_explanation(ctl, base);
     if (!ctl_confirm(ctl, "Are you sure you want %s to %s?", name,

@@ -289,6 +289,11 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return false;
     if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))
         return true;
+    if (view->upgrade.files.stage == STAGE_KEPT) /* it would be deleted beside the new cluster */
+        return set_decision(
+            decision, ACT_WAIT,
+            "the cluster is not initialized in etcd, and this member has data from before a major "
+            "upgrade; start the primary or, for an empty cluster, move <data_dir>.upgrade away");
     return set_decision(decision, ACT_BOOTSTRAP, "the cluster is empty");
 }
 

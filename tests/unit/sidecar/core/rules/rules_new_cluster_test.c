@@ -12,6 +12,9 @@ START_TEST(bootstraps)
 {
     struct view view;
     view_of_nothing(&view);
+    view.upgrade.files.stage = STAGE_KEPT;
+    ck_assert(strstr(DECIDES(&view, "bootstrap", ACT_WAIT).reason, "before a major upgrade"));
+    view.upgrade.files = (struct upgrade_files){ .system_id = 0 };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* It is already ours: begun and cut short. */
     view.dcs.initialize_exists = true;
