@@ -316,7 +316,7 @@ import:
 # Makes the release a read-only copy of another PostgreSQL server, the remote; see docs/replication/standby-clusters.md.
 standbyCluster:
   # Changing it to true demotes the cluster, and changing it to false promotes it. Neither replaces a pod.
-  enabled: false
+  enabled: null
   # The remote's address; of several, separated by commas, the primary is used.
   host: ""
   port: 5432

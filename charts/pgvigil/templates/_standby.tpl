@@ -99,7 +99,21 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- end }}
 {{- end }}
 
+{{/* `helm upgrade --set` resets all other values, which would promote the cluster beside its remote. */}}
+{{- define "pgvigil.refuseForgottenStandby" -}}
+{{- $values := .Values.standbyCluster | default dict }}
+{{- if and .Release.IsUpgrade (kindIs "invalid" $values.enabled) (not (or $values.host $values.restoreCommand .Values.settings.standby_cluster)) }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-settings" (include "pgvigil.fullname" .)) }}
+{{- range $installed.data }}
+{{- if (fromYaml .).standby_cluster }}
+{{- fail "standbyCluster.enabled: the release is a standby cluster, and these values would promote it. Add --reuse-values to keep it a standby, or set standbyCluster.enabled=false to promote it" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.refuseStandby" -}}
+{{- include "pgvigil.refuseForgottenStandby" . }}
 {{- $values := .Values.standbyCluster | default dict }}
 {{- if and ($values.auth).rewindUsername (not ($values.auth).secret) }}
 {{- fail "standbyCluster.auth.rewindUsername: set standbyCluster.auth.secret, which has the password" }}

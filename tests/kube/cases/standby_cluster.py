@@ -1,8 +1,11 @@
 """Two releases in one namespace, as two sites."""
 
+import pytest
+
 from kubelab.client import Writer
 from kubelab.cluster import wait_for
-from kubelab.release import Release, is_ready
+from kubelab.release import CHART, Release, is_ready
+from lab.docker import CommandFailed
 
 from . import DEFAULTS, case
 
@@ -68,6 +71,11 @@ def standby_cluster_swap(context):
     second.install(**{**DEFAULTS, "existingSecret": "sites", **source})
     wait_standby_leader(second)
     second.test()
+    forgetful = ("upgrade", second.name, CHART, "--dry-run=server", "--set=existingSecret=sites")
+    with pytest.raises(CommandFailed, match="would promote it"):
+        second.helm(*forgetful)
+    second.helm(*forgetful, f"--set={ENABLED}=false")
+    first.helm("upgrade", first.name, *forgetful[2:])
     pods = first.uids() | second.uids()
 
     swap(first, second, lambda: second.upgrade(**{ENABLED: False})).remove()
