@@ -71,6 +71,20 @@ static enum err_code check_row_security(const json_t *database, const char *owne
     return ERR_OK;
 }
 
+/* pg_dump leaves out a standby's unlogged tables, and succeeds. */
+static enum err_code check_standby(const json_t *database, struct err *err)
+{
+    if (!json_true_at(database, "standby"))
+        return ERR_OK;
+    if (json_true_at(database, "unlogged"))
+        return err_set(err, ERR_REFUSED,
+                       "the source is a standby, which lacks the rows of unlogged tables; name "
+                       "the primary in the URI");
+    progress_print("warning: the source is a standby, so commits that it has not replayed yet are "
+                   "not imported");
+    return ERR_OK;
+}
+
 static enum err_code add_database(struct job *job, const char *from, json_t *to, struct err *err)
 {
     json_t *database = NULL;
@@ -85,7 +99,8 @@ static enum err_code add_database(struct job *job, const char *from, json_t *to,
                        "the source has PostgreSQL %d, which is newer than %d; use at least its "
                        "version (Helm: postgres.image)",
                        (int)json_int_at(database, "major"), job->import.major);
-    return check_row_security(database, job->import.owner, err);
+    code = check_standby(database, err);
+    return code == ERR_OK ? check_row_security(database, job->import.owner, err) : code;
 }
 
 static enum err_code survey_source(struct job *job, struct err *err)

@@ -316,6 +316,13 @@ data:
         echo "the application's Secret: the user name $user is reserved; choose another" >&2
         exit 1 ;;
       esac
+      # A Secret from before the values were corrected would lead to an empty database beside the imported one.
+      login="database $(cat /etc/pgvigil/app/dbname) and role $user"
+      if [ -e /etc/pgvigil/import-login ] && [ "$login" != "$(cat /etc/pgvigil/import-login)" ]; then
+        echo "the Secret <release>-app names $login, but the import is for $(cat /etc/pgvigil/import-login);" \
+          "delete the Secret, and the controller creates it again" >&2
+        exit 1
+      fi
       # \password reads the password twice, and sends only a verifier. Its prompts are of no interest.
       password=$(tr -d '\r\n' </etc/pgvigil/app/password)
       said=$(printf '%s\n%s\n' "$password" "$password" | psql -X -q -v ON_ERROR_STOP=1 -v name="$user" -f /dev/fd/3 "$1" 2>&1 3<<'SQL'

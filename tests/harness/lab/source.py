@@ -8,7 +8,7 @@ from .docker import docker
 PASSWORD = "s3cret @/:'%word"
 URI_FILE = f"{DATA}/source.uri"
 SERVER = f"""echo {PASSWORDS["postgres"]} >/tmp/password
-initdb -N -D {DATA}/data --pwfile /tmp/password
+[ -e {DATA}/data ] || initdb -N -D {DATA}/data --pwfile /tmp/password
 printf 'local all all trust\\nhost all all all scram-sha-256\\n' >{DATA}/data/pg_hba.conf
 exec postgres -D {DATA}/data -h '*' -F"""
 

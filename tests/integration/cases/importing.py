@@ -5,8 +5,8 @@ import psycopg2
 import pytest
 
 from lab import majors
-from lab.cluster import IMAGE, PASSWORDS, wait_for
-from lab.docker import run
+from lab.cluster import DATA, IMAGE, PASSWORDS, wait_for
+from lab.docker import docker, run
 from lab.source import PASSWORD, Source, importing
 
 from . import case
@@ -135,6 +135,29 @@ def corrected(context):
     source.psql("alter table slow drop constraint slow")
     busy.start()
     assert value(finish(context, source, "shop"), "shop", "table slow") == 1
+
+
+@case("import-from-standby")
+def from_standby(context):
+    """A standby lacks the rows of unlogged tables, so it is a source only without them."""
+    def restart_as_standby():
+        source.exec("touch", f"{DATA}/data/standby.signal")
+        docker("restart", source.container)
+        wait_for("the standby", lambda: source.sql("select pg_is_in_recovery()") == [(True,)], 60, 0.3)
+    cluster = context.make(edit=ONE)
+    source = Source(cluster)
+    source.psql(SCHEMA)
+    restart_as_standby()
+    source.offer()
+    cluster.start()
+    wait_failure(cluster, "name the primary")
+    source.offer(password="wrong s3cret")
+    source.sql("select pg_promote()", timeout=60)
+    source.psql("alter table cache set logged; insert into cache select 7 where not exists (table cache)")
+    restart_as_standby()
+    source.offer()
+    finish(context, source, "app")
+    assert any("the source is a standby, so commits" in node.logs() for node in cluster.data)
 
 
 @case("import-meaning")

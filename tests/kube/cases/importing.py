@@ -81,7 +81,10 @@ def imported(context):
         with pytest.raises(CommandFailed, match="no database would start"):
             release.helm(*without_source)
         drop_source(release)
-        release.upgrade(**{"import.secret": "right"})
+        release.upgrade(**{"import.secret": "right", "postgresql.database": "shop"})
+        wait_for("the refusal of the old Secret", lambda: "names database app" in release.kubectl("get", "events"),
+                 300, 2)
+        release.kubectl("delete", "secret", f"{release.name}-app")
         primary = release.wait_healthy(300)
         release.helm(*without_source)
         uri = release.secret(f"{release.name}-app", "uri")
@@ -93,7 +96,7 @@ def imported(context):
 
         release.kubectl("delete", "secret", "right")
         release.kubectl("delete", "pod", primary, timeout=120)
-        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "app") == ["1"]
+        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "shop") == ["1"]
 
         release.kubectl("create", "secret", "generic", "right",
                         f"--from-literal=uri=postgresql://shop:{PASSWORD}@{address}/shop")
@@ -101,6 +104,6 @@ def imported(context):
         wait_for("the refusal", lambda: "has had data before" in release.kubectl("get", "events"), 240, 2)
         assert release.primary() is None
         release.kubectl("delete", "secret", f"{release.name}-roles")
-        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "app") == ["0"]
+        assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "shop") == ["0"]
     finally:
         context.installed = None
