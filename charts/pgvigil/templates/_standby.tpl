@@ -101,8 +101,7 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 
 {{/* `helm upgrade --set` resets all other values, which would promote the cluster beside its remote. */}}
 {{- define "pgvigil.refuseForgottenStandby" -}}
-{{- $values := .Values.standbyCluster | default dict }}
-{{- if and .Release.IsUpgrade (kindIs "invalid" $values.enabled) (not (or $values.host $values.restoreCommand .Values.settings.standby_cluster)) }}
+{{- if and .Release.IsUpgrade (kindIs "invalid" (.Values.standbyCluster).enabled) (not .Values.settings.standby_cluster) }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-settings" (include "pgvigil.fullname" .)) }}
 {{- range $installed.data }}
 {{- if (fromYaml .).standby_cluster }}

@@ -71,7 +71,7 @@ def standby_cluster_swap(context):
     second.install(**{**DEFAULTS, "existingSecret": "sites", **source})
     wait_standby_leader(second)
     second.test()
-    forgetful = ("upgrade", second.name, CHART, "--dry-run=server", "--set=existingSecret=sites")
+    forgetful = ("upgrade", second.name, CHART, "--dry-run=server", "--set=standbyCluster.host=other")
     with pytest.raises(CommandFailed, match="would promote it"):
         second.helm(*forgetful)
     second.helm(*forgetful, f"--set={ENABLED}=false")
