@@ -133,6 +133,7 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
     if (code == ERR_OK) {
         json_object_del(agent->status, "failure");
         json_object_del(agent->status, "next");
+        json_object_set_new(agent->status, "interrupted", json_string("none"));
         code = refresh_catalog(agent, err);
     } else if (code == ERR_CANCELLED) {
         log_warn("backup: interrupted; the primary will take it again");

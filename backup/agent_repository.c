@@ -18,9 +18,10 @@
 #include "pgbackrest/stanza.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 4 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
+#define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
 
 /* Returns false if the program is stopping or the member's role has changed. The repository has no
  * lock, so a former primary must stop before its successor begins. */
@@ -93,7 +94,8 @@ static enum err_code run_with_connection(struct agent *agent, const char *const 
     setenv_unless_null("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
     setenv_unless_null("PGSSLCERT", login->sslcert);
     setenv_unless_null("PGSSLKEY", login->sslkey);
-    const char *const args[] = { words[0], path, port, user, words[1], words[2], words[3], NULL };
+    const char *const args[] = { words[0], path,     port,     user, words[1],
+                                 words[2], words[3], words[4], NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -119,6 +121,8 @@ static enum err_code store_backup(struct agent *agent, const char *type, bool ma
     size_t n = 2;
     if (!may_expire)
         words[n++] = "--no-expire-auto";
+    if (json_true_at(agent->instructions, "damaged"))
+        words[n++] = MARK_DAMAGED;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
     enum err_code code = run_with_connection(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
@@ -236,16 +240,11 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     bool keeps = primary_is_damaged(agent) ||
                  output_must_keep_backups(json_at_path(agent->status, "catalog"));
     enum err_code code = store_backup(agent, type, !separately && !keeps, err);
-    if (code != ERR_OK)
-        return code;
-    /* A failure from here on must not repeat the backup, which would displace older ones. */
-    json_object_set_new(agent->status, "interrupted", json_string("none"));
     auto_json json_t *catalog = NULL;
-    if ((code = read_catalog(agent, &catalog, err)) != ERR_OK)
+    if (code != ERR_OK || (code = read_catalog(agent, &catalog, err)) != ERR_OK)
         return code;
     if (primary_is_damaged(agent))
-        return annotate_latest_backup(agent, catalog,
-                                      "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true", err);
+        return annotate_latest_backup(agent, catalog, MARK_DAMAGED, err);
     if (!separately || output_must_keep_backups(catalog))
         return ERR_OK;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
@@ -356,6 +355,7 @@ static int64_t last_backup_stop_time(json_t *catalog)
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
     bool primary = json_true_at_path(agent->instructions, "role.primary");
+    int64_t known_stop = last_backup_stop_time(json_at_path(agent->status, "catalog"));
     auto_json json_t *catalog = NULL;
     enum err_code code = read_catalog(agent, &catalog, err);
     if (code == ERR_CONFLICT && json_object_get(agent->instructions, "predecessor") != NULL)
@@ -370,6 +370,10 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     }
     if (code == ERR_OK && primary)
         record_promotions(agent, catalog);
+    /* A backup is stored even if its expiry fails. Repeating it would displace older ones. */
+    if (code == ERR_OK && last_backup_stop_time(catalog) > known_stop &&
+        backup_type_parse(json_text_at_path(agent->status, "interrupted")) != BACKUP_NONE)
+        json_object_del(agent->status, "interrupted");
     if (code == ERR_OK && primary && json_at_path(agent->status, "interrupted") == NULL)
         code = find_interrupted_backup(agent, catalog, err);
     /* A failed timeline check does not stop backups; its previous result is kept. */

@@ -1,4 +1,4 @@
-"""Backups of a primary that has lost a file."""
+"""Expiry does not cost a sound backup."""
 import pytest
 
 from lab import backup
@@ -7,6 +7,8 @@ from lab.docker import CommandFailed
 from scenarios.backups import VOLUME, begin
 from scenarios.members import wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA
+from scenarios.restore import switch_over
+from scenarios.stall import holds
 
 from . import case
 
@@ -31,5 +33,24 @@ def missing_file(context):
     wait_for("the end of the alarm", lambda: "data-damaged" not in primary.alarms(), 120, 0.5)
     backup.take(cluster, "full")
     backup.wait_backups(primary, ["full"])
+    wait_no_alarms(primary)
+    context.settle()
+
+
+@case("backup-expiry-fails")
+def expiry_fails(context):
+    """The retry of an interrupted backup is stored, but cannot expire. It is reported, and not taken again."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, VOLUME)
+    backup.wait_backups(primary, ["full"])
+    stanza = primary.exec("sh", "-c", "dirname $(find /shared -name backup.info)").strip()
+    primary.exec("mkdir", "-p", f"{stanza}/20000101-000000F/undeletable", user="root")
+    primary.exec("sh", "-c", f"mkdir {stanza}/$(date +%Y%m%d-%H%M%S)F")
+    primary = switch_over(cluster)
+    wait_for("the alarm", lambda: "20000101-000000F" in primary.alarms().get("backup-failing", ""), 120, 0.5)
+    backup.wait_backups(primary, ["full", "full"])
+    holds("there is no third backup", 25, lambda: len(backup.report(primary)["backups"]) == 2)
+    primary.exec("rm", "-r", f"{stanza}/20000101-000000F", user="root")
+    backup.take(cluster)
     wait_no_alarms(primary)
     context.settle()
