@@ -72,10 +72,12 @@ static enum err_code check_row_security(const json_t *database, const char *owne
 }
 
 /* pg_dump leaves out a standby's unlogged tables, and succeeds. */
-static enum err_code check_standby(const json_t *database, struct err *err)
+static enum err_code check_standby(struct job *job, const json_t *database, struct err *err)
 {
-    if (!json_true_at(database, "standby"))
+    if (!json_true_at(database, "standby")) { /* the same address may lead to standbys too */
+        json_object_set_new(job->import.source, "PGTARGETSESSIONATTRS", json_string("primary"));
         return ERR_OK;
+    }
     if (json_true_at(database, "unlogged"))
         return err_set(err, ERR_REFUSED,
                        "the source is a standby, which lacks the rows of unlogged tables; name "
@@ -99,7 +101,7 @@ static enum err_code add_database(struct job *job, const char *from, json_t *to,
                        "the source has PostgreSQL %d, which is newer than %d; use at least its "
                        "version (Helm: postgres.image)",
                        (int)json_int_at(database, "major"), job->import.major);
-    code = check_standby(database, err);
+    code = check_standby(job, database, err);
     return code == ERR_OK ? check_row_security(database, job->import.owner, err) : code;
 }
 

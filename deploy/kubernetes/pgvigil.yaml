@@ -339,7 +339,7 @@ data:
     fi
     
     psql -X -q -v ON_ERROR_STOP=1 -v has_app="$(has app)" -v has_superuser_sql="$(has superuser.sql)" \
-      -v has_init_sql="$(has init.sql)" "$1" <<'SQL'
+      -v has_init_sql="$(has init.sql)" -v imported="$(has import-into-app)" "$1" <<'SQL'
     \if :has_app
     -- Creates the application's database and connects to it. The options and extensions of its entry in
     -- `databases` are used as in sidecar/postgres/declared/sql.c. An extension that fails does not stop the bootstrap;
@@ -348,6 +348,9 @@ data:
     \set db `cat /etc/pgvigil/app/dbname`
     \set databases `cat /etc/pgvigil/databases.json`
     \encoding UTF8
+    SELECT format('DO %L', format('BEGIN RAISE USING MESSAGE = %L; END',
+        format('the import did not create database %I; set postgresql.database as it was during the import', :'db')))
+      WHERE :imported AND NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
     SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
       FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
       WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec

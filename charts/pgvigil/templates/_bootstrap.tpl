@@ -9,6 +9,9 @@ first.sh: | {{- .Files.Get "files/post-bootstrap.sh" | trim | nindent 2 }}
 databases.json: {{ (include "pgvigil.declared" . | fromJson).databases | toJson | quote }}
 {{- if and (include "pgvigil.import" .) .Values.postgresql.database }}
 import-login: {{ printf "database %s and role %s" .Values.postgresql.database (include "pgvigil.appRole" .) | toJson }}
+{{- if not .Values.import.databases }}
+import-into-app: "true"
+{{- end }}
 {{- end }}
 {{- with .Values.postgresql.superuserInitSQL }}
 superuser.sql: {{ quote . }}

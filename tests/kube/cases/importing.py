@@ -84,6 +84,11 @@ def imported(context):
         release.upgrade(**{"import.secret": "right", "postgresql.database": "shop"})
         wait_for("the refusal of the old Secret", lambda: "names database app" in release.kubectl("get", "events"),
                  300, 2)
+        release.upgrade(**{"postgresql.database": "app"})
+        wait_for("the refusal of an empty database",
+                 lambda: "did not create database app" in release.kubectl("get", "events"), 300, 2)
+        release.upgrade(**{"postgresql.database": "shop"})
+        release.kubectl("rollout", "status", f"deployment/{release.name}-controller", timeout=120)
         release.kubectl("delete", "secret", f"{release.name}-app")
         primary = release.wait_healthy(300)
         release.helm(*without_source)
