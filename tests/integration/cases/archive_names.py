@@ -102,7 +102,7 @@ def older_than_backups(context):
     primary = cluster.wait_healthy()
     assert timeline(primary) == 2
     backup.start(*cluster.data)
-    backup.wait_backups(primary, ["full", "full"])
+    backup.wait_backups(primary, ["full", "incr"])
     step(cluster, "b")
     archive_all(primary)
     assert not context.writer.missing(primary)
