@@ -14,5 +14,5 @@ char *backup_archive_command(const struct config *config);
  * if unknown), which belong to another server. */
 char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest);
 /* Returns shell code for PGDATA that lists the history files and WAL directories in the archive
- * and, with `segments`, the files of the last directory. */
+ * and, with `segments`, the files of the newest archive ID's last directory. */
 char *backup_list_archive_command(const struct config *config, bool segments);

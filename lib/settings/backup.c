@@ -126,14 +126,16 @@ char *backup_list_archive_command(const struct config *config, bool segments)
         text_add_bytes(&command, c, 1);
     text_addf(&command,
               " --log-level-console=off --log-level-stderr=error repo-ls \"archive/%s$1\"; }; "
-              "ids=$(list) || exit 1; for id in $ids; do "
+              "ids=$(list) || exit 1; newest=0; directory=; for id in $ids; do "
               "case $id in \"$(cat PG_VERSION)\"-*) ;; *) continue;; esac; "
               "names=$(list \"/$id\") || exit 1; last=; for name in $names; do echo \"$name\"; "
-              "case $name in *[!0-9A-F]*) ;; *) last=$name;; esac; done; ",
+              "case $name in *[!0-9A-F]*) ;; *) last=$name;; esac; done; "
+              "if [ \"${id#*-}\" -gt $newest ] 2>/dev/null; then "
+              "newest=${id#*-}; directory=${last:+/$id/$last}; fi; done",
               config->backup.stanza);
+    /* An older archive ID can be that of a reverted upgrade, with the same segment names. */
     if (segments)
-        text_add(&command, "[ -z \"$last\" ] || list \"/$id/$last\" || exit 1; ");
-    text_add(&command, "done");
+        text_add(&command, "; [ -z \"$directory\" ] || list \"$directory\" || exit 1");
     return text_take(&command);
 }
 

@@ -77,6 +77,21 @@ START_TEST(a_missing_program_does_not_crash_the_server)
 }
 END_TEST
 
+START_TEST(only_the_newest_archive_id_has_its_segments_listed)
+{
+    static char function[] = "repository";
+    const struct config config = config_with(function);
+    auto_free char *list = backup_list_archive_command(&config, true);
+    struct text script = text_newf(LIMIT_FILE,
+                                   "cat() { echo 17; }; repository() { case $5 in "
+                                   "*/demo) echo 16-9 17-10 17-8 17-8.old archive.info;; "
+                                   "*/17-10) echo 0A 0B 0C.history;; */17-8*) echo 0D;; "
+                                   "*) echo \"$5\";; esac; }; %s",
+                                   list);
+    expect(text_take(&script), "", 0, "0A\n0B\n0C.history\n0D\n0D\narchive/demo/17-10/0B\n");
+}
+END_TEST
+
 static const struct {
     const char *stanza, *state_dir, *config_path;
     const char *refused; /* the setting that the error names; NULL: accepted */
@@ -121,6 +136,7 @@ int main(void)
     tcase_add_test(tests, paths_stay_text);
     tcase_add_test(tests, recovery_is_served_only_on_demand);
     tcase_add_test(tests, a_missing_program_does_not_crash_the_server);
+    tcase_add_test(tests, only_the_newest_archive_id_has_its_segments_listed);
     tcase_add_loop_test(tests, an_invalid_section_names_the_setting, 0,
                         (int)(sizeof(sections) / sizeof(sections[0])));
     suite_add_tcase(suite, tests);
