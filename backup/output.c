@@ -121,7 +121,8 @@ static void note_damage(json_t *catalog, const json_t *entry)
         json_object_set(catalog, "last_sound", label);
 }
 
-/* The list and the damage cover every backup, and the other keys only the current generation. */
+/* The list, the damage and a failed verification cover every backup, and the other keys only the
+ * current generation. */
 static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
 {
     json_t *list = json_array(), *newest = json_object(), *item;
@@ -135,11 +136,13 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         if (i >= BACKUP_LISTED_MAX)
             json_array_remove(list, 0);
         note_damage(catalog, entry); /* an upgrade keeps damaged pages */
+        keep_newest_verification(catalog, item);
+        if (!generation.current && json_true_at_path(catalog, "verification.ok"))
+            json_object_del(catalog, "verification");
         earlier += !generation.current;
         if (!generation.current)
             continue;
         full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
-        keep_newest_verification(catalog, item);
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&

@@ -53,9 +53,8 @@ def damaged_page(context):
     raised(primary, "backup-damaged", sound)
     listed = json.loads(primary.ctl("backup", "list", "-f", "json"))
     assert [row["Pages"] for row in listed] == ["sound", "DAMAGED", "DAMAGED"]
-    output = cluster.witness.exec(
-        "sh", "-c", f"pgvigil-restore verify --stanza=demo --config-path={backup.CONFIG_PATH} --scratch=/tmp 2>&1",
-        check=False, timeout=120)
+    verify = f"pgvigil-restore verify --stanza=demo --config-path={backup.CONFIG_PATH} --scratch=/tmp 2>&1"
+    output = cluster.witness.exec("sh", "-c", verify, check=False, timeout=120)
     assert any("warning:" in line and sound in line for line in output.splitlines()), output
 
     read = "set enable_seqscan = off; select id from t where id = 1"
@@ -66,10 +65,15 @@ def damaged_page(context):
     switch_over(context, primary, standby)
     backup.take(cluster, "incr")
     raised(standby, "backup-damaged", sound)
-    backup.configure(standby, {**options, "expire-auto": "n"})
     backup.take(cluster, "full")
     backup.wait_backups(standby, ["full", "full", "full", "incr", "full"])
     cleared(standby, "backup-damaged")
+    raised(standby, "backup-verify-failed")
+    cluster.witness.exec("sh", "-c", verify, timeout=120)
+    backup.configure(standby, {**options, "expire-auto": "n"})
+    backup.take(cluster, "full")
+    cleared(standby, "backup-verify-failed")
+    backup.wait_backups(standby, ["full", "full", "full", "incr", "full", "full"])
     primary.ctl("reinit", primary.name, "--force", "--wait")
     backup.configure(standby, options)
     backup.take(cluster, "full")

@@ -129,6 +129,28 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
 }
 END_TEST
 
+START_TEST(only_a_failed_verification_outlasts_an_upgrade)
+{
+    static const char *const results[] = { "{\"time\": 5, \"ok\": false}",
+                                           "{\"time\": 6, \"ok\": true}" };
+    auto_json json_t *info = info_of(2, "0001");
+    json_t *stanza = json_array_get(info, 0), *backups = json_object_get(stanza, "backup");
+    json_array_append_new(json_object_get(stanza, "db"),
+                          json_pack("{s:i,s:i}", "id", 2, "system-id", 43));
+    for (size_t i = 0; i < 2; i++)
+        json_array_append_new(backups,
+                              json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
+    for (size_t i = 0; i < 2; i++) {
+        auto_json json_t *catalog = NULL;
+        json_object_set_new(json_array_get(backups, i), "annotation",
+                            json_pack("{s:s}", "pgvigil-verify", results[i]));
+        ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_OK);
+        ck_assert(output_must_keep_backups(catalog) == (i == 0));
+        ck_assert((json_object_get(catalog, "verification") != NULL) == (i == 0));
+    }
+}
+END_TEST
+
 START_TEST(a_copy_does_not_take_over_its_sources_stanza)
 {
     auto_json json_t *catalog =
@@ -193,6 +215,7 @@ int main(void)
     TCase *tests = tcase_create("output");
     tcase_add_test(tests, reads_progress);
     tcase_add_test(tests, an_upgrade_keeps_the_earlier_backups_until_the_second_full_one);
+    tcase_add_test(tests, only_a_failed_verification_outlasts_an_upgrade);
     tcase_add_test(tests, a_copy_does_not_take_over_its_sources_stanza);
     tcase_add_test(tests, errors_omit_headers_and_bodies);
     tcase_add_test(tests, the_window_needs_continuous_wal);
