@@ -214,6 +214,7 @@ static enum err_code check_clean_stop(const struct upgrade_options *options, str
 static enum err_code add_remedy(const struct job *job, struct err *err)
 {
     static const char *const remedies[][2] = {
+        { "hot standby mode", "Use an address that leads only to the source's primary" },
         { "could not read the source",
           "Check the URI (Helm: the Secret in import.secret), and that the source admits this member" },
         { "is not available",
