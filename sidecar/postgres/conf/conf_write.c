@@ -15,10 +15,11 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
+#include "sidecar/postgres/datadir/lock_files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700, GROUP_DIR = 0750, SOCKET_DIR = 0755 };
+enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700, GROUP_DIR = 0750, PUBLIC_DIR = 0755 };
 
 static enum err_code write_text(const char *path, const char *content, struct err *err)
 {
@@ -35,7 +36,7 @@ enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_
         return code;
     char directory[LIMIT_PATH]; /* may be under /run */
     (void)text_copy(directory, sizeof(directory), paths->pgpass);
-    (void)dir_make_all(dirname(directory), SOCKET_DIR, NULL);
+    (void)dir_make_all(dirname(directory), PUBLIC_DIR, NULL);
     return file_replace(paths->pgpass, files->pgpass, strlen(files->pgpass), PRIVATE_FILE, err);
 }
 
@@ -86,22 +87,6 @@ static enum err_code write_parameter_files(const struct pg_paths *paths,
     return file_replace_unsynced(path, survey->conf, strlen(survey->conf), MODE_OF_PGDATA, err);
 }
 
-/* A directory under /run or /tmp vanishes with a reboot. If it cannot be created, the server reports
- * that. */
-static void create_socket_directories(const char *list)
-{
-    while (list != NULL && *(list += strspn(list, ", \t")) != '\0') {
-        char path[LIMIT_PATH];
-        bool quoted = *list == '"';
-        size_t end = strcspn(list += quoted, quoted ? "\"" : ","), len = end;
-        while (!quoted && list[len - 1] == ' ')
-            len--;
-        if (*list == '/' && snprintf(path, sizeof(path), "%.*s", (int)len, list) < LIMIT_PATH)
-            (void)dir_make_all(path, SOCKET_DIR, NULL);
-        list += end + (list[end] != '\0');
-    }
-}
-
 static enum err_code write_settings(const struct conf_write *write, struct err *err)
 {
     enum conf_moment moment = !write->starting                        ? CONF_RUNNING
@@ -110,7 +95,9 @@ static enum err_code write_settings(const struct conf_write *write, struct err *
     struct conf_survey *survey = conf_survey_new(write->paths, write->files, moment);
     enum err_code code = write_parameter_files(write->paths, survey, !write->unsynced, err);
     if (write->starting)
-        create_socket_directories(conf_survey_configured_value(survey, "unix_socket_directories"));
+        lock_files_prepare_sockets(write->paths,
+                                   conf_survey_configured_value(survey, "unix_socket_directories"),
+                                   conf_survey_configured_value(survey, "port"), write->exclusive);
     if (code == ERR_OK && write->ret_survey != NULL)
         *write->ret_survey = survey;
     else
@@ -154,60 +141,6 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     return code;
 }
 
-/* Lines of postmaster.pid and of a socket lock file: PID, data directory, start time, port, and the
- * directory of the first socket. */
-enum pid_line { PID_DATA = 1, PID_PORT = 3, PID_SOCKET = 4 };
-
-static void get_pid_line(const char *content, enum pid_line line, char to[LIMIT_PATH])
-{
-    for (int i = 0; i < (int)line; i++) {
-        const char *end = strchr(content, '\n');
-        content = end == NULL ? "" : end + 1;
-    }
-    size_t len = strcspn(content, "\n");
-    len = len < LIMIT_PATH ? len : 0;
-    memcpy(to, content, len);
-    to[len] = '\0';
-}
-
-static enum err_code remove_stale(const char *path, struct err *err)
-{
-    if (unlink(path) != 0 && errno != ENOENT)
-        return err_errno(err, errno, "could not remove stale file %s", path);
-    return ERR_OK;
-}
-
-/* Removes the socket lock file of the postmaster in `pid_file`, but only if it names our PGDATA. */
-static enum err_code remove_stale_socket_lock(const struct pg_paths *paths, const char *pid_file,
-                                              struct err *err)
-{
-    char directory[LIMIT_PATH];
-    char port[LIMIT_PATH];
-    char data[LIMIT_PATH];
-    char path[LIMIT_PATH];
-    get_pid_line(pid_file, PID_SOCKET, directory);
-    get_pid_line(pid_file, PID_PORT, port);
-    int len = snprintf(path, sizeof(path), "%s/.s.PGSQL.%s.lock", directory, port);
-    if (directory[0] != '/' || len >= (int)sizeof(path))
-        return ERR_OK;
-    auto_text struct text lock = text_new(LIMIT_FILE);
-    if (file_read(path, &lock, NULL) != ERR_OK)
-        return ERR_OK;
-    get_pid_line(text_str(&lock), PID_DATA, data);
-    return strcmp(data, paths->data) == 0 ? remove_stale(path, err) : ERR_OK;
-}
-
-static enum err_code remove_stale_pid(const struct pg_paths *paths, struct err *err)
-{
-    char path[LIMIT_PATH];
-    path_join(path, paths->data, "postmaster.pid");
-    auto_text struct text content = text_new(LIMIT_FILE);
-    if (file_read(path, &content, NULL) != ERR_OK)
-        return remove_stale(path, err);
-    enum err_code code = remove_stale_socket_lock(paths, text_str(&content), err);
-    return code == ERR_OK ? remove_stale(path, err) : code;
-}
-
 /* Replaces a mode that PostgreSQL refuses, such as the one that Kubernetes sets for fsGroup. */
 static enum err_code repair_data_dir_mode(const struct conf_write *write, struct err *err)
 {
@@ -226,7 +159,7 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     const struct pg_paths *paths = write->paths;
     if (write->unsynced)
         return write_settings(write, err);
-    if (write->exclusive && remove_stale_pid(paths, err) != ERR_OK)
+    if (write->exclusive && lock_files_remove_stale(paths, err) != ERR_OK)
         return ERR_SYSTEM;
     if (write->starting && repair_data_dir_mode(write, err) != ERR_OK)
         return ERR_SYSTEM;

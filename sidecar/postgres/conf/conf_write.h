@@ -24,8 +24,7 @@ struct conf_write {
      * are removed from postgresql.auto.conf. */
     bool starting;
     /* No other server can be running on PGDATA: the guard holds its lock (G3) and has no child.
-     * postmaster.pid and the socket lock file are then stale, and are removed. Their PID may belong
-     * to an unrelated process by now, which would make the start fail. */
+     * PostgreSQL's lock files are then stale, and are removed. */
     bool exclusive;
     /* Only updates postgresql.conf of a running server, without fsync, for temporary values that a
  * later start does not need. */

@@ -264,6 +264,8 @@ def set_back(context):
     context.cluster.start([primary, standby])
     assert context.cluster.wait_healthy() is primary
     wait_confirmed_twice(context.cluster)
+    # The socket's lock file outlives the data, and its PID is in use after the restart.
+    primary.exec("sed", "-i", "1s/.*/1/", "/tmp/.s.PGSQL.5432.lock")
     primary.kill()
     standby.kill()
     primary.on_volume(f"rm -r {DATA}/pg && mv {DATA}/snapshot {DATA}/pg")

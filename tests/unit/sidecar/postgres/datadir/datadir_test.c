@@ -467,6 +467,28 @@ START_TEST(test_leftovers)
 }
 END_TEST
 
+START_TEST(socket_locks_are_found_without_a_pid_file)
+{
+    char conf[3 * LIMIT_PATH], words[2 * LIMIT_PATH], foreign[LIMIT_PATH], own[LIMIT_PATH];
+    const struct conf_files files = { .conf = conf };
+    struct conf_write write = { .paths = &place, .files = &files, .starting = true };
+    make_cluster(place.data);
+    snprintf(conf, sizeof(conf),
+             CONF_FILE_HEADER "\nport = '5433'\nunix_socket_directories = '%s, \"%s\"'\n",
+             place.data, folder);
+    snprintf(words, sizeof(words), "47\n%s\n", place.data);
+    put(place.data, ".s.PGSQL.5433.lock", "47\n/somebody/elses\n");
+    put(folder, ".s.PGSQL.5433.lock", words);
+    path_join(foreign, place.data, ".s.PGSQL.5433.lock");
+    path_join(own, folder, ".s.PGSQL.5433.lock");
+    ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
+    ck_assert(file_exists(foreign) && file_exists(own));
+    write.exclusive = true;
+    ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
+    ck_assert(file_exists(foreign) && !file_exists(own));
+}
+END_TEST
+
 /* Ceilings are errors with a name; a missing file is not a broken one. */
 START_TEST(test_files)
 {
@@ -546,6 +568,7 @@ int main(void)
     tcase_add_test(tcase, test_history);
     tcase_add_test(tcase, test_conf_write);
     tcase_add_test(tcase, test_leftovers);
+    tcase_add_test(tcase, socket_locks_are_found_without_a_pid_file);
     tcase_add_test(tcase, test_files);
     tcase_add_test(tcase, test_wal_end);
     suite_add_tcase(suite, tcase);
