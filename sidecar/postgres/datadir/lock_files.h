@@ -1,7 +1,7 @@
 #pragma once
 /* PostgreSQL's lock files: postmaster.pid, and one beside each Unix socket (thread pool only).
  * After a crash their PID can belong to an unrelated process, and then every start fails. A
- * socket's lock file is removed only if it names this PGDATA. */
+ * socket's lock file is removed only if it names this PGDATA, or if a crash left it empty. */
 #include <stdbool.h>
 
 #include "base/err.h"

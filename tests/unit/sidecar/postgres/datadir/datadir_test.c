@@ -476,7 +476,7 @@ START_TEST(socket_locks_are_found_without_a_pid_file)
     snprintf(conf, sizeof(conf),
              CONF_FILE_HEADER "\nport = '5433'\nunix_socket_directories = '%s, \"%s\"'\n",
              place.data, folder);
-    snprintf(words, sizeof(words), "47\n%s\n", place.data);
+    snprintf(words, sizeof(words), "47\n%s/.\n", place.data);
     put(place.data, ".s.PGSQL.5433.lock", "47\n/somebody/elses\n");
     put(folder, ".s.PGSQL.5433.lock", words);
     path_join(foreign, place.data, ".s.PGSQL.5433.lock");
@@ -486,6 +486,9 @@ START_TEST(socket_locks_are_found_without_a_pid_file)
     write.exclusive = true;
     ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
     ck_assert(file_exists(foreign) && !file_exists(own));
+    put(folder, ".s.PGSQL.5433.lock", "");
+    ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
+    ck_assert(!file_exists(own));
 }
 END_TEST
 
