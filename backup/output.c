@@ -128,6 +128,7 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
     json_t *list = json_array(), *newest = json_object(), *item;
     json_t *catalog = json_pack("{s:o,s:o}", "backups", list, "newest", newest);
     size_t i, earlier = 0, full = 0;
+    json_int_t verified_earlier = -1;
     json_array_foreach (stanza->backups, i, item) {
         struct generation generation = stanza_generation_of(stanza, item);
         json_t *entry = catalog_entry(item);
@@ -137,11 +138,11 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
             json_array_remove(list, 0);
         note_damage(catalog, entry); /* an upgrade keeps damaged pages */
         keep_newest_verification(catalog, item);
-        if (!generation.current && json_true_at_path(catalog, "verification.ok"))
-            json_object_del(catalog, "verification");
-        earlier += !generation.current;
-        if (!generation.current)
+        if (!generation.current) {
+            earlier++;
+            verified_earlier = json_int_at_path(catalog, "verification.time");
             continue;
+        }
         full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
@@ -149,6 +150,9 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
             starts_recovery_window(item, generation.archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
     }
+    if (json_true_at_path(catalog, "verification.ok") &&
+        json_int_at_path(catalog, "verification.time") == verified_earlier)
+        json_object_del(catalog, "verification");
     const json_t *archive = stanza_current_generation(stanza).archive;
     json_object_set_new(catalog, "archive_id",
                         truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));

@@ -98,6 +98,8 @@ static enum err_code find_latest_backup(const struct repository *repository,
         return code;
     if (catalog.n > 0)
         memcpy(ret_label, catalog.backups[catalog.n - 1].label, LIMIT_NAME);
+    else if (catalog.earlier_label[0] != '\0') /* a major upgrade came in between */
+        (void)text_copy(ret_label, LIMIT_NAME, catalog.earlier_label);
     else
         code = err_set(err, ERR_NOT_FOUND, "the repository has no backup any more");
     catalog_done(&catalog);

@@ -49,12 +49,15 @@ def major_upgrade(context):
     assert old in primary.ctl("backup", "list")
     context.settle()
 
+    now = primary.sql("select extract(epoch from now())::bigint")[0][0]
+    backup.pgbackrest(spare, "annotate", f"--set={old}", f'--annotation=pgvigil-verify={{"time":{now},"ok":false}}')
     assert restored_steps(spare, 17, f"--time={moment}") == "a"
     assert restored_steps(spare, 17, "--latest", f"--backup={old}") == "ab"
     assert restored_steps(spare, 18, "--latest") == "abc"
     refusal = program(spare, "restore", "--datadir=/tmp/restored", "--latest", f"--bin-dir={majors.bin_dir(17)}",
                       check=False)
     assert refusal.startswith("error") and old in refusal, refusal
+    wait_for("the old version's failure", lambda: "backup-verify-failed" in primary.alarms(), 90, 0.5)
     program(spare, "verify", "--scratch=/tmp")
 
     backup.take(cluster, "full")

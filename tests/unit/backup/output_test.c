@@ -140,10 +140,10 @@ START_TEST(only_a_failed_verification_outlasts_an_upgrade)
     for (size_t i = 0; i < 2; i++)
         json_array_append_new(backups,
                               json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 0; i < 3; i++) { /* the third backup has a copy of the first result */
         auto_json json_t *catalog = NULL;
         json_object_set_new(json_array_get(backups, i), "annotation",
-                            json_pack("{s:s}", "pgvigil-verify", results[i]));
+                            json_pack("{s:s}", "pgvigil-verify", results[i % 2]));
         ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_OK);
         ck_assert(output_must_keep_backups(catalog) == (i == 0));
         ck_assert((json_object_get(catalog, "verification") != NULL) == (i == 0));
