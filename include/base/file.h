@@ -37,6 +37,8 @@ bool file_exists(const char *path);
 /* True if the path certainly does not exist. After EACCES or EIO, this and file_exists are
  * false. */
 bool file_is_absent(const char *path);
+/* True if both paths lead to one file or directory. False if either cannot be examined. */
+bool file_is_same(const char *a, const char *b);
 
 enum err_code dir_fsync(const char *path, struct err *err);
 /* Flushes the whole file system that contains `path` (syncfs). */

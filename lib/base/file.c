@@ -224,6 +224,13 @@ bool file_is_absent(const char *path)
     return lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
+bool file_is_same(const char *a, const char *b)
+{
+    struct stat first, second;
+    return stat(a, &first) == 0 && stat(b, &second) == 0 && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
 enum err_code dir_make(const char *path, mode_t mode, struct err *err)
 {
     char parent[LIMIT_PATH];

@@ -146,8 +146,6 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
 enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
-    struct stat data;
-    struct stat process_cwd;
     auto_text struct text pid_file = text_new(LIMIT_FILE);
     if (file_is_absent(path_join(path, paths->data, "postmaster.pid")))
         return ERR_OK;
@@ -156,8 +154,7 @@ enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err
         return code == ERR_NOT_FOUND ? ERR_OK : code;
     long pid = labs(strtol(text_str(&pid_file), NULL, 10)); /* negative in single-user mode */
     (void)snprintf(path, sizeof(path), "/proc/%ld/cwd", pid);
-    if (stat(paths->data, &data) != 0 || stat(path, &process_cwd) != 0 ||
-        data.st_dev != process_cwd.st_dev || data.st_ino != process_cwd.st_ino)
+    if (!file_is_same(paths->data, path))
         return ERR_OK;
     return err_set(err, ERR_CONFLICT,
                    "process %ld is using %s but was not started by pgvigil; stop it (a "

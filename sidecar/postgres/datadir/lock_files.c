@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/clean.h"
@@ -37,14 +36,6 @@ static enum err_code remove_stale(const char *path, struct err *err)
     return ERR_OK;
 }
 
-/* PostgreSQL normalizes the path, so the text can differ from data_dir. */
-static bool is_data_dir(const struct pg_paths *paths, const char *path)
-{
-    struct stat ours, named;
-    return stat(paths->data, &ours) == 0 && stat(path, &named) == 0 &&
-           ours.st_dev == named.st_dev && ours.st_ino == named.st_ino;
-}
-
 static enum err_code remove_socket_lock(const struct pg_paths *paths, const char *directory,
                                         const char *port, struct err *err)
 {
@@ -56,7 +47,8 @@ static enum err_code remove_socket_lock(const struct pg_paths *paths, const char
     if (file_read(path, &lock, NULL) != ERR_OK)
         return ERR_OK;
     get_pid_line(text_str(&lock), PID_DATA, data);
-    return lock.len == 0 || is_data_dir(paths, data) ? remove_stale(path, err) : ERR_OK;
+    /* PostgreSQL normalizes the path, so the text can differ from data_dir. */
+    return lock.len == 0 || file_is_same(paths->data, data) ? remove_stale(path, err) : ERR_OK;
 }
 
 enum err_code lock_files_remove_stale(const struct pg_paths *paths, struct err *err)
