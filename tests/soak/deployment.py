@@ -14,6 +14,7 @@ from lab import backup, lanes, released, stall, tls
 from lab.cluster import DATA, IMAGE, PASSWORDS, Cluster, Node, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path, pid_of, run
+from lab.engine import create_network
 from lab.pooler import Pooler, accept_poolers
 from lab.proc import live_process
 
@@ -108,7 +109,7 @@ class Site:
         cluster = self.cluster
         self.label = ("--label", f"pgvigil={cluster.name}")
         cluster.destroy()
-        docker("network", "create", *self.label, "--subnet", f"{cluster.subnet}.0/24", cluster.network)
+        create_network(cluster.network, f"{cluster.subnet}.0/24", f"pgvigil={cluster.name}")
         docker("volume", "create", *self.label, f"{cluster.name}-shared")
         self.options = ["-v", f"{cluster.name}-shared:/shared"]
         self._make_spare()

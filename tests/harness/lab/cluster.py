@@ -10,6 +10,7 @@ import psycopg2
 import yaml
 
 from .docker import CommandFailed, docker, in_network_of, is_running, pid_of, run
+from .engine import create_network, remove_labelled
 from .proc import live_process
 
 IMAGE = os.environ.get("NODE_IMAGE", "pgvigil/node")
@@ -368,7 +369,7 @@ class Cluster:
 
     def make(self):
         self.destroy()
-        docker("network", "create", "--label", f"pgvigil={self.name}", "--subnet", f"{self.subnet}.0/24", self.network)
+        create_network(self.network, f"{self.subnet}.0/24", f"pgvigil={self.name}")
         for node in self.nodes:
             node.create()
 
@@ -377,12 +378,7 @@ class Cluster:
             node.start()
 
     def destroy(self):
-        for kind, remove in (("ps", ("rm", "-f", "-v")), ("volume", ("volume", "rm", "-f")),
-                             ("network", ("network", "rm"))):
-            listing = ["ps", "-aq"] if kind == "ps" else [kind, "ls", "-q"]
-            found = docker(*listing, "--filter", f"label=pgvigil={self.name}").split()
-            if found:
-                docker(*remove, *found, check=False, timeout=120)
+        remove_labelled(f"pgvigil={self.name}")
 
     # --- looking ---
 

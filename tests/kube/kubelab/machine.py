@@ -5,6 +5,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.docker import CommandFailed, docker, host_path, is_running, run
+from lab.engine import create_network, remove_network
 
 from . import layout, pki
 from .layout import NAME, WORKERS
@@ -151,7 +152,7 @@ def start_control():
     """The control plane, with everything that the workers need."""
     save_sysctls()
     write_files()
-    docker("network", "create", "--label", LABEL, "--subnet", layout.SUBNET, NAME)
+    create_network(NAME, layout.SUBNET, LABEL)
     for volume in (f"{NAME}-volumes", IMAGES, *map(kubelet_volume, WORKERS)):
         create_volume(volume)
     create_control()
@@ -184,8 +185,7 @@ def end():
     volumes = docker("volume", "ls", "-q", "--filter", f"label={LABEL}").split()
     if volumes:
         docker("volume", "rm", "-f", *volumes, timeout=300)
-    if NAME in docker("network", "ls", "--format", "{{.Name}}").split():
-        docker("network", "rm", NAME)
+    remove_network(LABEL)
     restore_sysctls()
     shutil.rmtree(STATE, ignore_errors=True)
 
