@@ -239,7 +239,7 @@ enum err_code agent_run_pass(struct agent *agent, struct err *err)
      * does not wait for it. */
     if (code != ERR_CANCELLED && json_at_path(agent->status, "repository_error") == NULL &&
         json_at_path(agent->status, "catalog") != before) {
-        agent_read_verification(agent);
+        agent_read_verification(agent, json_at_path(agent->status, "catalog"));
         agent_publish_status(agent);
     }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;

@@ -33,6 +33,6 @@ void agent_publish_status(struct agent *agent);
 enum err_code agent_read_repository(struct agent *agent, struct err *err);
 /* Updates the result of the last backup verification in the status. If it cannot be read, the
  * previous result is kept. */
-void agent_read_verification(struct agent *agent);
-/* Also applies the retention, unless output_must_keep_backups() objects. */
+void agent_read_verification(struct agent *agent, const json_t *catalog);
+/* Also applies the retention, unless output_must_keep_backups() or the verification objects. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);

@@ -7,6 +7,7 @@
 #include "backup/core/due.h"
 #include "backup/output.h"
 #include "backup/pgbackrest.h"
+#include "backup/retention.h"
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -18,7 +19,7 @@
 #include "pgbackrest/stanza.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5, RETENTION_ARGS_MAX = 24 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
@@ -106,8 +107,7 @@ static enum err_code run_with_connection(struct agent *agent, const char *const 
                           err);
 }
 
-static enum err_code store_backup(struct agent *agent, const char *type, bool may_expire,
-                                  struct err *err)
+static enum err_code store_backup(struct agent *agent, const char *type, struct err *err)
 {
     char option[LIMIT_NAME];
     (void)snprintf(option, sizeof(option), "--type=%s", type);
@@ -117,10 +117,8 @@ static enum err_code store_backup(struct agent *agent, const char *type, bool ma
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
         json_write(&annotation, verification);
-    const char *words[WORDS_MAX] = { "backup", option };
-    size_t n = 2;
-    if (!may_expire)
-        words[n++] = "--no-expire-auto";
+    const char *words[WORDS_MAX] = { "backup", option, "--no-expire-auto" };
+    size_t n = 3;
     if (json_true_at(agent->instructions, "damaged"))
         words[n++] = MARK_DAMAGED;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
@@ -204,15 +202,60 @@ static enum err_code follow_major_upgrade(struct agent *agent, bool primary, jso
     return code == ERR_OK ? read_catalog(agent, ret_catalog, err) : code;
 }
 
-static bool can_expire_separately(struct agent *agent)
+/* Reads the help of backup and expire for one option, or for all if `option` is NULL. */
+static enum err_code read_help(struct agent *agent, const char *option, struct text *of_backup,
+                               struct text *of_expire, struct err *err)
 {
-    static const char *const backup[] = { "help", "backup", NULL };
-    static const char *const expire[] = { "help", "expire", NULL };
+    const char *const backup[] = { "help", "backup", option, NULL };
+    const char *const expire[] = { "help", "expire", option, NULL };
+    enum err_code code = pgbackrest_query_text(agent, backup, of_backup, err);
+    return code == ERR_OK ? pgbackrest_query_text(agent, expire, of_expire, err) : code;
+}
+
+static enum err_code find_retention_arguments(struct agent *agent, int repo, json_t *arguments,
+                                              struct err *err)
+{
+    static const char *const options[] = { "retention-full",         "retention-full-type",
+                                           "retention-diff",         "retention-archive",
+                                           "retention-archive-type", "retention-history" };
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+        auto_text struct text name = text_newf(LIMIT_NAME, "repo-%s", options[i]);
+        auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
+        enum err_code code = read_help(agent, text_str(&name), &of_backup, &of_expire, err);
+        if (code != ERR_OK)
+            return code;
+        retention_add_arguments(arguments, options[i], repo, text_str(&of_backup),
+                                text_str(&of_expire));
+    }
+    if (json_array_size(arguments) > RETENTION_ARGS_MAX)
+        return err_set(err, ERR_INVALID,
+                       "more than %d retention options differ between backup and "
+                       "expire; set them in pgBackRest's section [global]",
+                       RETENTION_ARGS_MAX);
+    return ERR_OK;
+}
+
+/* Removes what the backup command would have without --no-expire-auto. */
+static enum err_code expire_backups(struct agent *agent, int repo, struct err *err)
+{
     auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
-    struct err err;
-    return pgbackrest_query_text(agent, backup, &of_backup, &err) == ERR_OK &&
-           pgbackrest_query_text(agent, expire, &of_expire, &err) == ERR_OK &&
-           output_expire_is_equivalent(text_str(&of_backup), text_str(&of_expire));
+    auto_json json_t *arguments = json_array();
+    enum err_code code = read_help(agent, NULL, &of_backup, &of_expire, err);
+    if (code != ERR_OK || !retention_is_automatic(text_str(&of_backup)))
+        return code;
+    if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
+        (code = find_retention_arguments(agent, repo, arguments, err)) != ERR_OK)
+        return code;
+    const char *args[RETENTION_ARGS_MAX + 2] = { "expire" };
+    for (size_t i = 0; i < json_array_size(arguments); i++)
+        args[i + 1] = json_string_value(json_array_get(arguments, i));
+    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                     .config = &agent->config->backup,
+                                                     .args = args,
+                                                     .line = on_log_line,
+                                                     .proceed = may_continue,
+                                                     .arg = agent },
+                          err);
 }
 
 static enum err_code annotate_latest_backup(struct agent *agent, const json_t *catalog,
@@ -235,25 +278,17 @@ static bool primary_is_damaged(struct agent *agent)
 
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
-    static const char *const expire[] = { "expire", NULL };
-    bool separately = can_expire_separately(agent);
-    bool keeps = primary_is_damaged(agent) ||
-                 output_must_keep_backups(json_at_path(agent->status, "catalog"));
-    enum err_code code = store_backup(agent, type, !separately && !keeps, err);
+    enum err_code code = store_backup(agent, type, err);
     auto_json json_t *catalog = NULL;
     if (code != ERR_OK || (code = read_catalog(agent, &catalog, err)) != ERR_OK)
         return code;
     if (primary_is_damaged(agent))
         return annotate_latest_backup(agent, catalog, MARK_DAMAGED, err);
-    if (!separately || output_must_keep_backups(catalog))
+    agent_read_verification(agent, catalog);
+    if (output_must_keep_backups(catalog) ||
+        json_is_false(json_at_path(agent->status, "verification.ok")))
         return ERR_OK;
-    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
-                                                     .config = &agent->config->backup,
-                                                     .args = expire,
-                                                     .line = on_log_line,
-                                                     .proceed = may_continue,
-                                                     .arg = agent },
-                          err);
+    return expire_backups(agent, (int)json_int_at_path(catalog, "latest.repo"), err);
 }
 
 /* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
@@ -281,7 +316,7 @@ static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalo
     return ERR_OK;
 }
 
-void agent_read_verification(struct agent *agent)
+void agent_read_verification(struct agent *agent, const json_t *catalog)
 {
     char name[2 * LIMIT_NAME];
     struct err err;
@@ -290,7 +325,7 @@ void agent_read_verification(struct agent *agent)
     auto_json json_t *file = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &file, &err);
     auto_json json_t *from_file = output_parse_verification(file);
-    json_t *result = json_at_path(agent->status, "catalog.verification");
+    json_t *result = json_object_get(catalog, "verification");
     /* Release 0.2.0 stored the result in a file instead of an annotation. Use the newer one. */
     if (from_file != NULL &&
         json_int_at_path(from_file, "time") >= json_int_at_path(result, "time"))

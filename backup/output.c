@@ -13,31 +13,6 @@
 #include "pgbackrest/stanza.h"
 #include "json/json.h"
 
-/* Appends the help of the options that begin with `prefix`, without its layout. */
-static void add_options(struct text *to, const char *help, const char *prefix)
-{
-    bool wanted = false;
-    for (const char *at = help; *at != '\0'; at++) {
-        if (text_starts_with(at, "\n  --") || text_starts_with(at, "\n\n"))
-            wanted = text_starts_with(at + strspn(at, "\n "), prefix);
-        if (wanted && *at != ' ' && *at != '\n')
-            text_add_bytes(to, at, 1);
-    }
-}
-
-bool output_expire_is_equivalent(const char *backup_help, const char *expire_help)
-{
-    auto_text struct text automatic = text_new(LIMIT_FILE);
-    auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
-    add_options(&automatic, backup_help, "--expire-auto");
-    add_options(&of_backup, backup_help, "--repo-retention-");
-    add_options(&of_expire, expire_help, "--repo-retention-");
-    return strstr(text_str(&automatic), "current=false") == NULL &&
-           strstr(text_str(&automatic), "current=n") == NULL && of_backup.len > 0 &&
-           strstr(text_str(&of_backup), "<multi>") == NULL &&
-           text_equal(text_str(&of_backup), text_str(&of_expire));
-}
-
 static json_t *truncated_string(const char *value, size_t max)
 {
     char text[ERR_TEXT_MAX];
@@ -102,8 +77,8 @@ static json_t *latest_backup_facts(const json_t *backup)
 {
     const char *promotions = stanza_annotation(backup, BACKUP_PROMOTIONS_ANNOTATION);
     return json_pack(
-        "{s:o,s:o,s:o*}", "label",
-        truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
+        "{s:I,s:o,s:o,s:o*}", "repo", (json_int_t)json_int_at_path(backup, "database.repo-key"),
+        "label", truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
         truncated_string(json_text_at_path(backup, "archive.stop"), sizeof("00000001")),
         "promotions", json_loads(promotions, 0, NULL));
 }

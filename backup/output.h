@@ -7,10 +7,6 @@
 #include "base/err.h"
 #include "cluster/lsn.h"
 
-/* True if `pgbackrest help` of both commands shows that expire removes what backup would. A
- * configuration can turn expire-auto off, or set the retention for one command only. */
-bool output_expire_is_equivalent(const char *backup_help, const char *expire_help);
-
 /* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is
  * where uninterrupted archiving began. `history` maps the primary's timelines, oldest first and
  * named as in WAL files, to the LSN where each ends; it may be NULL. Errors: ERR_NOT_FOUND (no

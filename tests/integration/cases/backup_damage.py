@@ -1,4 +1,7 @@
 """Expiry does not cost a sound backup."""
+import json
+import time
+
 import pytest
 
 from lab import backup
@@ -31,6 +34,52 @@ def missing_file(context):
     wait_alarm(primary, "backup-damaged", sound)
     primary.exec("mv", "/tmp/file", path)
     wait_for("the end of the alarm", lambda: "data-damaged" not in primary.alarms(), 120, 0.5)
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full"])
+    wait_no_alarms(primary)
+    context.settle()
+
+
+@case("backup-two-repositories")
+def two_repositories(context):
+    """A backup that is the first to see a damaged page expires nothing. A sound one applies the backup's retention."""
+    cluster = context.make(shared=True)
+    options = {**VOLUME, "repo1-retention-full": "1", "repo2-path": "/shared/second", "repo2-retention-full": "2"}
+    primary, _ = begin(context, options)
+    sound = backup.wait_backups(primary, ["full"])["last"]["label"]
+    # A new index is written without passing through shared buffers.
+    primary.sql("create table t as select generate_series(1, 1000) as id; create index i on t (id)", timeout=60)
+    primary.sql("checkpoint", timeout=60)
+    ((file,),) = primary.sql("select pg_relation_filepath('i')")
+    primary.exec("dd", f"of={PGDATA}/{file}", "bs=1", "seek=12000", "conv=notrunc", stdin="damage")
+    primary.ctl("backup", "--type", "full", ok=False)
+    assert backup.wait_backups(primary, ["full", "full"], 20)["backups"][0]["label"] == sound
+
+    primary.sql("drop table t", timeout=60)
+    backup.configure(primary, {**options, "[global:backup]\nrepo1-retention-full": "2",
+                               "[global:expire]\nrepo1-retention-diff": "1"})
+    for type_ in ("full", "diff", "diff"):
+        backup.take(cluster, type_)
+    backup.wait_backups(primary, ["full", "full", "diff", "diff"])
+    backup.configure(primary, options)
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full"])
+    context.settle()
+
+
+@case("backup-failure-of-0.2.0")
+def failure_in_a_file(context):
+    """A failed verification holds back expiry in the form that release 0.2.0 stored, too."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "1"})
+    label = backup.wait_backups(primary, ["full"])["last"]["label"]
+    result = {"time": int(time.time()), "ok": False, "backup": label, "duration_seconds": 7, "message": "damaged"}
+    backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full", "full"], 20)
+    wait_alarm(primary, "backup-verify-failed")
+    cluster.witness.exec("pgvigil-restore", "verify", "--stanza=demo", f"--config-path={backup.CONFIG_PATH}",
+                         "--scratch=/tmp", timeout=120)
     backup.take(cluster, "full")
     backup.wait_backups(primary, ["full"])
     wait_no_alarms(primary)
