@@ -19,7 +19,7 @@
 #include "pgbackrest/stanza.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5, RETENTION_ARGS_MAX = 24 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
@@ -212,8 +212,8 @@ static enum err_code read_help(struct agent *agent, const char *option, struct t
     return code == ERR_OK ? pgbackrest_query_text(agent, expire, of_expire, err) : code;
 }
 
-static enum err_code find_retention_arguments(struct agent *agent, int repo, json_t *arguments,
-                                              struct err *err)
+static enum err_code add_retention(struct agent *agent, int repo, struct command_line *expire,
+                                   struct err *err)
 {
     static const char *const options[] = { "retention-full",         "retention-full-type",
                                            "retention-diff",         "retention-archive",
@@ -224,31 +224,26 @@ static enum err_code find_retention_arguments(struct agent *agent, int repo, jso
         enum err_code code = read_help(agent, text_str(&name), &of_backup, &of_expire, err);
         if (code != ERR_OK)
             return code;
-        retention_add_arguments(arguments, options[i], repo, text_str(&of_backup),
-                                text_str(&of_expire));
+        retention_add_argument(expire, options[i], repo, text_str(&of_backup),
+                               text_str(&of_expire));
     }
-    if (json_array_size(arguments) > RETENTION_ARGS_MAX)
-        return err_set(err, ERR_INVALID,
-                       "more than %d retention options differ between backup and "
-                       "expire; set them in pgBackRest's section [global]",
-                       RETENTION_ARGS_MAX);
     return ERR_OK;
 }
 
-/* Removes what the backup command would have without --no-expire-auto. */
+/* Applies the backup command's retention. A new backup replaces none in another repository. */
 static enum err_code expire_backups(struct agent *agent, int repo, struct err *err)
 {
     auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
-    auto_json json_t *arguments = json_array();
+    auto_command struct command_line expire = { .n = 0 };
+    command_add(&expire, "expire");
+    command_add(&expire, "--repo=%d", repo);
     enum err_code code = read_help(agent, NULL, &of_backup, &of_expire, err);
     if (code != ERR_OK || !retention_is_automatic(text_str(&of_backup)))
         return code;
     if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
-        (code = find_retention_arguments(agent, repo, arguments, err)) != ERR_OK)
+        (code = add_retention(agent, repo, &expire, err)) != ERR_OK)
         return code;
-    const char *args[RETENTION_ARGS_MAX + 2] = { "expire" };
-    for (size_t i = 0; i < json_array_size(arguments); i++)
-        args[i + 1] = json_string_value(json_array_get(arguments, i));
+    const char *const *args = (const char *const *)expire.args;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -324,7 +319,9 @@ void agent_read_verification(struct agent *agent, const json_t *catalog)
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
     auto_json json_t *file = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &file, &err);
-    auto_json json_t *from_file = output_parse_verification(file);
+    bool unreadable = code != ERR_OK && code != ERR_NOT_FOUND;
+    auto_json json_t *from_file =
+        output_parse_verification(unreadable ? json_at_path(agent->status, "verification") : file);
     json_t *result = json_object_get(catalog, "verification");
     /* Release 0.2.0 stored the result in a file instead of an annotation. Use the newer one. */
     if (from_file != NULL &&

@@ -5,7 +5,6 @@
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "json/json.h"
 
 /* Appends the help of the options that begin with `prefix`, without its layout. */
 static void add_options(struct text *to, const char *help, const char *prefix)
@@ -36,46 +35,33 @@ bool retention_is_same(const char *backup_help, const char *expire_help)
            text_equal(text_str(&of_backup), text_str(&of_expire));
 }
 
-static json_t *rest_of_line(const char *at)
+/* Empty if the option is not set. The help has "current: 2" if all repositories agree, and otherwise
+ * "current:" and lines such as "  repo1: 2". */
+static struct text current_value(const char *help, int repo)
 {
-    at += strspn(at, ": ");
-    return json_stringn(at, strcspn(at, "\n"));
-}
-
-/* Maps "repo1" and so on to the option's values. The help has either "current: 2", or "current:"
- * and then lines such as "  repo1: 2". */
-static json_t *current_values(const char *help, int repo)
-{
-    json_t *values = json_object();
+    auto_text struct text own = text_newf(LIMIT_NAME, "\n  repo%d: ", repo);
+    struct text value = text_new(LIMIT_FILE);
     const char *at = strstr(help, "\ncurrent:");
-    if (at == NULL)
-        return values;
-    at += strlen("\ncurrent:");
-    if (*at == ' ') {
-        auto_text struct text name = text_newf(LIMIT_NAME, "repo%d", repo);
-        json_object_set_new(values, text_str(&name), rest_of_line(at));
+    while (at != NULL && (text_starts_with(at, "\ncurrent:") || text_starts_with(at, "\n  "))) {
+        if (text_starts_with(at, "\ncurrent: ") || text_starts_with(at, text_str(&own))) {
+            at += strcspn(at, ":") + strlen(": ");
+            text_add_bytes(&value, at, strcspn(at, "\n"));
+            break;
+        }
+        at = strchr(at + 1, '\n');
     }
-    for (; text_starts_with(at, "\n  repo"); at += strcspn(at, "\n")) {
-        at += strlen("\n  ");
-        int length = (int)strcspn(at, ":\n");
-        auto_text struct text name = text_newf(LIMIT_NAME, "%.*s", length, at);
-        json_object_set_new(values, text_str(&name), rest_of_line(at + length));
-    }
-    return values;
+    return value;
 }
 
-void retention_add_arguments(json_t *arguments, const char *option, int repo,
-                             const char *backup_help, const char *expire_help)
+void retention_add_argument(struct command_line *expire, const char *option, int repo,
+                            const char *backup_help, const char *expire_help)
 {
-    auto_json json_t *wanted = current_values(backup_help, repo);
-    auto_json json_t *present = current_values(expire_help, repo);
-    const char *name;
-    json_t *value;
-    json_object_foreach (wanted, name, value)
-        if (!json_equal(value, json_object_get(present, name)))
-            json_array_append_new(
-                arguments, json_sprintf("--%s-%s=%s", name, option, json_string_value(value)));
-    json_object_foreach (present, name, value)
-        if (json_object_get(wanted, name) == NULL)
-            json_array_append_new(arguments, json_sprintf("--reset-%s-%s", name, option));
+    auto_text struct text wanted = current_value(backup_help, repo);
+    auto_text struct text present = current_value(expire_help, repo);
+    if (text_equal(text_str(&wanted), text_str(&present)))
+        return;
+    if (wanted.len > 0)
+        command_add(expire, "--repo%d-%s=%s", repo, option, text_str(&wanted));
+    else
+        command_add(expire, "--reset-repo%d-%s", repo, option);
 }

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from lab import backup
-from lab.cluster import wait_for
+from lab.cluster import PASSWORDS, wait_for
 from lab.docker import CommandFailed
 from scenarios.backups import VOLUME, begin
 from scenarios.members import wait_alarm, wait_no_alarms
@@ -61,9 +61,16 @@ def two_repositories(context):
     for type_ in ("full", "diff", "diff"):
         backup.take(cluster, type_)
     backup.wait_backups(primary, ["full", "full", "diff", "diff"])
+
+    # The second repository's backups come from the user's job, which has its own retention.
     backup.configure(primary, options)
+    for _ in range(3):
+        primary.exec("env", f"PGPASSWORD={PASSWORDS['postgres']}", "pgbackrest", f"--config-path={backup.CONFIG_PATH}",
+                     "--stanza=demo", f"--pg1-path={PGDATA}", "--pg1-socket-path=/tmp", "--repo=2",
+                     "--repo2-retention-full=3", "--type=full", "backup", timeout=120)
     backup.take(cluster, "full")
-    backup.wait_backups(primary, ["full"])
+    (stanza,) = json.loads(backup.pgbackrest(primary, "info", "--output=json"))
+    assert [entry["database"]["repo-key"] for entry in stanza["backup"]] == [2, 2, 2, 1]
     context.settle()
 
 

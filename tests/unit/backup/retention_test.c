@@ -1,9 +1,6 @@
 #include "backup/retention.h"
 
-#include "base/clean.h"
-#include "base/limits.h"
 #include "tests/unit/support/suite.h"
-#include "json/json.h"
 
 #define UNSET "Text.\n\ndefault: count\n"
 #define CURRENT(values) "Text.\n\ncurrent:" values "\ndefault: count\n"
@@ -11,25 +8,24 @@
     "\n  --repo-retention-full  count\n      [current=" value "]\n  --repo-type  type\n"
 
 static const struct {
-    const char *backup, *expire, *arguments;
+    const char *backup, *expire, *argument;
 } rows[] = {
-    { UNSET, UNSET, "" },
-    { CURRENT(" 2"), CURRENT(" 2"), "" },
-    { CURRENT(" 2"), UNSET, " --repo3-x=2" },
-    { CURRENT(" 20"), CURRENT(" 2"), " --repo3-x=20" },
-    { UNSET, CURRENT(" 1"), " --reset-repo3-x" },
-    { CURRENT("\n  repo1: 1\n  repo12: time"), CURRENT("\n  repo1: 1\n  repo2: 1"),
-      " --repo12-x=time --reset-repo2-x" },
+    { UNSET, UNSET, NULL },
+    { CURRENT(" 2"), CURRENT(" 2"), NULL },
+    { CURRENT(" 2"), UNSET, "--repo3-x=2" },
+    { CURRENT(" 20"), CURRENT(" 2"), "--repo3-x=20" },
+    { UNSET, CURRENT(" 1"), "--reset-repo3-x" },
+    { CURRENT(" 4"), CURRENT("\n  repo1: 2\n  repo3: 4"), NULL },
+    { CURRENT("\n  repo1: count\n  repo3: time"), UNSET, "--repo3-x=time" },
+    { CURRENT("\n  repo31: 1"), CURRENT(" 1"), "--reset-repo3-x" },
+    { "Text.\n\ncurrent:\n  repo1: 1\ndefault:\n  repo3: 1\n", UNSET, NULL },
 };
 
 START_TEST(expire_gets_the_backup_commands_values)
 {
-    auto_json json_t *arguments = json_array();
-    auto_text struct text line = text_new(LIMIT_FILE);
-    retention_add_arguments(arguments, "x", 3, rows[_i].backup, rows[_i].expire);
-    for (size_t i = 0; i < json_array_size(arguments); i++)
-        text_addf(&line, " %s", json_string_value(json_array_get(arguments, i)));
-    ck_assert_str_eq(text_str(&line), rows[_i].arguments);
+    auto_command struct command_line expire = { .n = 0 };
+    retention_add_argument(&expire, "x", 3, rows[_i].backup, rows[_i].expire);
+    ck_assert_pstr_eq(expire.args[0], rows[_i].argument);
 }
 END_TEST
 
