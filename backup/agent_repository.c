@@ -259,7 +259,12 @@ static enum err_code annotate_latest_backup(struct agent *agent, const json_t *c
     auto_text struct text set =
         text_newf(LIMIT_PATH, "--set=%s", json_text_at_path(catalog, "latest.label"));
     auto_text struct text output = text_new(LIMIT_FILE);
-    const char *const args[] = { "annotate", IO_TIMEOUT, text_str(&set), annotation, NULL };
+    /* Without --repo, pgBackRest saves the backup.info of each repository that has this label over
+     * the first one's. */
+    auto_text struct text repo =
+        text_newf(LIMIT_NAME, "--repo=%d", (int)json_int_at(catalog, "repo"));
+    const char *const args[] = { "annotate",     IO_TIMEOUT, text_str(&repo),
+                                 text_str(&set), annotation, NULL };
     return pgbackrest_query_text(agent, args, &output, err);
 }
 
@@ -283,7 +288,7 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     if (output_must_keep_backups(catalog) ||
         json_is_false(json_at_path(agent->status, "verification.ok")))
         return ERR_OK;
-    return expire_backups(agent, (int)json_int_at_path(catalog, "latest.repo"), err);
+    return expire_backups(agent, (int)json_int_at(catalog, "repo"), err);
 }
 
 /* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
@@ -319,9 +324,12 @@ void agent_read_verification(struct agent *agent, const json_t *catalog)
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
     auto_json json_t *file = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &file, &err);
-    bool unreadable = code != ERR_OK && code != ERR_NOT_FOUND;
-    auto_json json_t *from_file =
-        output_parse_verification(unreadable ? json_at_path(agent->status, "verification") : file);
+    auto_json json_t *parsed = output_parse_verification(file);
+    if (parsed != NULL)
+        json_object_set(agent->status, "verification_file", parsed);
+    else if (code == ERR_OK || code == ERR_NOT_FOUND)
+        json_object_del(agent->status, "verification_file");
+    json_t *from_file = json_object_get(agent->status, "verification_file");
     json_t *result = json_object_get(catalog, "verification");
     /* Release 0.2.0 stored the result in a file instead of an annotation. Use the newer one. */
     if (from_file != NULL &&
@@ -329,7 +337,7 @@ void agent_read_verification(struct agent *agent, const json_t *catalog)
         result = from_file;
     if (result != NULL)
         json_object_set(agent->status, "verification", result);
-    else if (code == ERR_NOT_FOUND)
+    else if (catalog != NULL)
         json_object_del(agent->status, "verification");
 }
 

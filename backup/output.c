@@ -77,8 +77,8 @@ static json_t *latest_backup_facts(const json_t *backup)
 {
     const char *promotions = stanza_annotation(backup, BACKUP_PROMOTIONS_ANNOTATION);
     return json_pack(
-        "{s:I,s:o,s:o,s:o*}", "repo", (json_int_t)json_int_at_path(backup, "database.repo-key"),
-        "label", truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
+        "{s:o,s:o,s:o*}", "label",
+        truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
         truncated_string(json_text_at_path(backup, "archive.stop"), sizeof("00000001")),
         "promotions", json_loads(promotions, 0, NULL));
 }
@@ -96,20 +96,23 @@ static void note_damage(json_t *catalog, const json_t *entry)
         json_object_set(catalog, "last_sound", label);
 }
 
-/* The list, the damage and a failed verification cover every backup, and the other keys only the
- * current generation. */
+/* Of the first repository only. The list, the damage and a failed verification cover every backup,
+ * and the other keys only the current generation. */
 static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
 {
     json_t *list = json_array(), *newest = json_object(), *item;
-    json_t *catalog = json_pack("{s:o,s:o}", "backups", list, "newest", newest);
-    size_t i, earlier = 0, full = 0;
+    json_t *catalog =
+        json_pack("{s:i,s:o,s:o}", "repo", stanza->first_repo, "backups", list, "newest", newest);
+    size_t i, count = 0, earlier = 0, full = 0;
     json_int_t verified_earlier = -1;
     json_array_foreach (stanza->backups, i, item) {
+        if (json_int_at_path(item, "database.repo-key") != stanza->first_repo)
+            continue;
         struct generation generation = stanza_generation_of(stanza, item);
         json_t *entry = catalog_entry(item);
         json_object_set_new(entry, "version", json_integer(strtol(generation.version, NULL, 10)));
         json_array_append_new(list, entry);
-        if (i >= BACKUP_LISTED_MAX)
+        if (++count > BACKUP_LISTED_MAX)
             json_array_remove(list, 0);
         note_damage(catalog, entry); /* an upgrade keeps damaged pages */
         keep_newest_verification(catalog, item);
@@ -131,8 +134,7 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
     const json_t *archive = stanza_current_generation(stanza).archive;
     json_object_set_new(catalog, "archive_id",
                         truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));
-    json_object_set_new(catalog, "count",
-                        json_integer((json_int_t)json_array_size(stanza->backups)));
+    json_object_set_new(catalog, "count", json_integer((json_int_t)count));
     json_object_set_new(catalog, "just_upgraded", json_boolean(earlier > 0 && full <= 1));
     return catalog;
 }
@@ -142,7 +144,7 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
 {
     const struct stanza stanza = stanza_from_info(info);
     uint64_t theirs = stanza_current_generation(&stanza).system_id;
-    if (theirs == 0 && stanza.unreadable != NULL)
+    if (stanza.unreadable != NULL && (theirs == 0 || stanza.first_unreadable))
         return pgbackrest_parse_error(stanza.unreadable, err);
     if (stanza.json == NULL || stanza.missing > 0)
         return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");

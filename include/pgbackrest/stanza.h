@@ -15,7 +15,9 @@ struct stanza {
     const json_t *backups; /* of all generations, oldest first */
     size_t repositories;
     size_t missing;         /* repositories that do not have the stanza */
-    const char *unreadable; /* the error of a repository that could not be read; NULL: none */
+    const char *unreadable; /* the error of the first repository that is unreadable; NULL: none */
+    int first_repo;         /* the number of the repository that a backup without --repo goes to */
+    bool first_unreadable;
 };
 
 struct generation {

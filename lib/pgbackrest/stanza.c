@@ -12,6 +12,10 @@ struct stanza stanza_from_info(const json_t *info)
     size_t i;
     json_array_foreach (json_object_get(json, "repo"), i, repo) {
         json_int_t code = json_int_at_path(repo, "status.code");
+        if (i == 0) {
+            stanza.first_repo = (int)json_int_at(repo, "key");
+            stanza.first_unreadable = code == UNREADABLE;
+        }
         stanza.repositories++;
         stanza.missing += code == NO_STANZA_PATH || code == NO_STANZA_DATA;
         if (code == UNREADABLE && stanza.unreadable == NULL)

@@ -7,13 +7,15 @@ import pytest
 from lab import backup
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import CommandFailed
-from scenarios.backups import VOLUME, begin
+from scenarios.backups import VOLUME, begin, restores_every_row
 from scenarios.members import wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA
 from scenarios.restore import switch_over
 from scenarios.stall import holds
 
 from . import case
+
+TWO = {**VOLUME, "repo1-retention-full": "1", "repo2-path": "/shared/second", "repo2-retention-full": "2"}
 
 
 @case("backup-missing-file")
@@ -44,8 +46,7 @@ def missing_file(context):
 def two_repositories(context):
     """A backup that is the first to see a damaged page expires nothing. A sound one applies the backup's retention."""
     cluster = context.make(shared=True)
-    options = {**VOLUME, "repo1-retention-full": "1", "repo2-path": "/shared/second", "repo2-retention-full": "2"}
-    primary, _ = begin(context, options)
+    primary, _ = begin(context, TWO)
     sound = backup.wait_backups(primary, ["full"])["last"]["label"]
     # A new index is written without passing through shared buffers.
     primary.sql("create table t as select generate_series(1, 1000) as id; create index i on t (id)", timeout=60)
@@ -56,22 +57,29 @@ def two_repositories(context):
     assert backup.wait_backups(primary, ["full", "full"], 20)["backups"][0]["label"] == sound
 
     primary.sql("drop table t", timeout=60)
-    backup.configure(primary, {**options, "[global:backup]\nrepo1-retention-full": "2",
+    backup.configure(primary, {**TWO, "[global:backup]\nrepo1-retention-full": "2",
                                "[global:expire]\nrepo1-retention-diff": "1"})
     for type_ in ("full", "diff", "diff"):
         backup.take(cluster, type_)
     backup.wait_backups(primary, ["full", "full", "diff", "diff"])
+    context.settle()
 
-    # The second repository's backups come from the user's job, which has its own retention.
-    backup.configure(primary, options)
+
+@case("backup-second-repository")
+def second_repository(context):
+    """The user's own backups to a second repository neither harm the encrypted first one, nor expire with it."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, {**TWO, "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo"})
+    backup.wait_backups(primary, ["full"])
     for _ in range(3):
         primary.exec("env", f"PGPASSWORD={PASSWORDS['postgres']}", "pgbackrest", f"--config-path={backup.CONFIG_PATH}",
                      "--stanza=demo", f"--pg1-path={PGDATA}", "--pg1-socket-path=/tmp", "--repo=2",
                      "--repo2-retention-full=3", "--type=full", "backup", timeout=120)
-    backup.take(cluster, "full")
+    backup.take(cluster, "incr")
     (stanza,) = json.loads(backup.pgbackrest(primary, "info", "--output=json"))
-    assert [entry["database"]["repo-key"] for entry in stanza["backup"]] == [2, 2, 2, 1]
-    context.settle()
+    assert [entry["database"]["repo-key"] for entry in stanza["backup"]] == [1, 2, 2, 2, 1]
+    backup.wait_backups(primary, ["full", "incr"])
+    restores_every_row(context)
 
 
 @case("backup-failure-of-0.2.0")

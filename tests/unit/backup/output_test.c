@@ -105,6 +105,27 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 }
 END_TEST
 
+START_TEST(another_repository_does_not_count)
+{
+    auto_json json_t *info = info_of(2, "0001"), *catalog = NULL, *none = NULL;
+    json_t *stanza = json_array_get(info, 0), *backups = json_object_get(stanza, "backup");
+    struct err err;
+    json_object_set(json_array_get(backups, 1), "error", json_true());
+    json_array_append_new(json_object_get(stanza, "db"),
+                          json_pack("{s:i,s:i,s:i}", "id", 1, "repo-key", 2, "system-id", 42));
+    json_array_append_new(backups, json_pack("{s:s,s:s,s:{s:i,s:i}}", "label", "other", "type",
+                                             "full", "database", "id", 1, "repo-key", 2));
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    ck_assert(output_must_keep_backups(catalog));
+    ck_assert_int_eq(json_int_at(catalog, "count"), 2);
+    ck_assert_str_ne(json_text_at_path(catalog, "latest.label"), "other");
+    json_object_set_new(
+        stanza, "repo",
+        json_pack("[{s:{s:i,s:s}},{s:i}]", "status", "code", 99, "message", "down", "key", 2));
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &none, &err), ERR_REFUSED);
+}
+END_TEST
+
 START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
 {
     auto_json json_t *info = info_of(3, "0001");
@@ -214,6 +235,7 @@ int main(void)
     Suite *suite = suite_create("backup/output");
     TCase *tests = tcase_create("output");
     tcase_add_test(tests, reads_progress);
+    tcase_add_test(tests, another_repository_does_not_count);
     tcase_add_test(tests, an_upgrade_keeps_the_earlier_backups_until_the_second_full_one);
     tcase_add_test(tests, only_a_failed_verification_outlasts_an_upgrade);
     tcase_add_test(tests, a_copy_does_not_take_over_its_sources_stanza);
