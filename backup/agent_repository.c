@@ -174,7 +174,8 @@ static enum err_code check_own_repository(struct agent *agent, const json_t *cat
     return err_set(
         err, ERR_CONFLICT,
         "its stanza was not upgraded, because it may belong to a cluster that this one "
-        "was copied from. Choose another path (the chart's backup.path, or repo1-path). "
+        "was copied from. Choose another path (the chart's backup.path, or repo1-path and "
+        "that of any other repository). "
         "If no other cluster uses it, you can run \"pgbackrest stanza-upgrade\" on the primary instead");
 }
 

@@ -131,9 +131,6 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
     if (json_true_at_path(catalog, "verification.ok") &&
         json_int_at_path(catalog, "verification.time") == verified_earlier)
         json_object_del(catalog, "verification");
-    const json_t *archive = stanza_current_generation(stanza).archive;
-    json_object_set_new(catalog, "archive_id",
-                        truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));
     json_object_set_new(catalog, "count", json_integer((json_int_t)count));
     json_object_set_new(catalog, "just_upgraded", json_boolean(earlier > 0 && full <= 1));
     return catalog;
@@ -148,13 +145,19 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
         return pgbackrest_parse_error(stanza.unreadable, err);
     if (stanza.json == NULL || stanza.missing > 0)
         return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
+    /* The first repository may be a generation ahead, if stanza-upgrade was interrupted. */
+    struct generation first = stanza_generation_in_first(&stanza, system_id);
+    if (theirs == system_id)
+        theirs = first.system_id;
     if (theirs != system_id)
         return err_set(err, ERR_CONFLICT,
                        "it belongs to another cluster (system identifier %" PRIu64 ", not %" PRIu64
                        ") and is left unchanged. Choose another path (the chart's backup.path, or "
-                       "repo1-path), or restore from it",
+                       "repo1-path and that of any other repository), or restore from it",
                        theirs, system_id);
     *ret_catalog = build_catalog(&stanza, archived_since, history);
+    json_object_set_new(*ret_catalog, "archive_id",
+                        truncated_string(json_string_or_empty(first.archive, "id"), LIMIT_NAME));
     return ERR_OK;
 }
 

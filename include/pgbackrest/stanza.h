@@ -31,6 +31,8 @@ struct generation {
 struct stanza stanza_from_info(const json_t *info);
 /* Of several repositories the last one counts, which stanza-upgrade changes last. */
 struct generation stanza_current_generation(const struct stanza *stanza);
+/* The first repository's newest generation with this system identifier, or else with any. */
+struct generation stanza_generation_in_first(const struct stanza *stanza, uint64_t system_id);
 struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup);
 /* A backup's annotation, or "". */
 const char *stanza_annotation(const json_t *backup, const char *key);

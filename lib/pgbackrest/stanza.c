@@ -55,6 +55,20 @@ struct generation stanza_current_generation(const struct stanza *stanza)
     return find_generation(stanza, json_array_get(all, json_array_size(all) - 1));
 }
 
+struct generation stanza_generation_in_first(const struct stanza *stanza, uint64_t system_id)
+{
+    const json_t *item, *newest = NULL, *matching = NULL;
+    size_t i;
+    json_array_foreach (json_object_get(stanza->json, "db"), i, item) {
+        if (json_int_at(item, "repo-key") != stanza->first_repo)
+            continue;
+        newest = item;
+        if ((uint64_t)json_int_at(item, "system-id") == system_id)
+            matching = item;
+    }
+    return find_generation(stanza, matching != NULL ? matching : newest);
+}
+
 struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup)
 {
     return find_generation(stanza, json_object_get(backup, "database"));

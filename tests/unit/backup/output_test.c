@@ -105,24 +105,52 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 }
 END_TEST
 
+/* Repository 2 was upgraded from the system identifier 41 to 42. Repository 5 has only `second`. */
+static json_t *two_repositories(int first_status, int second)
+{
+    json_t *db = json_array(), *archives = json_array(), *backups = json_array();
+    const int rows[][3] = { { 2, 1, 41 }, { 2, 2, 42 }, { 5, 1, second } };
+    for (int i = 0; i < 3; i++) {
+        json_t *entry = json_pack("{s:i,s:i,s:i}", "repo-key", rows[i][0], "id", rows[i][1],
+                                  "system-id", rows[i][2]);
+        json_array_append_new(db, entry);
+        json_array_append_new(archives, json_pack("{s:O,s:o}", "database", entry, "id",
+                                                  json_sprintf("17-%d", rows[i][1])));
+        json_array_append_new(backups,
+                              json_pack("{s:O,s:s,s:o,s:b}", "database", entry, "type", "full",
+                                        "label", json_sprintf("F%d", i), "error", i == 1));
+    }
+    return json_pack("[{s:o,s:o,s:o,s:[{s:i,s:{s:i}},{s:i}]}]", "db", db, "archive", archives,
+                     "backup", backups, "repo", "key", 2, "status", "code", first_status, "key", 5);
+}
+
 START_TEST(another_repository_does_not_count)
 {
-    auto_json json_t *info = info_of(2, "0001"), *catalog = NULL, *none = NULL;
-    json_t *stanza = json_array_get(info, 0), *backups = json_object_get(stanza, "backup");
-    struct err err;
-    json_object_set(json_array_get(backups, 1), "error", json_true());
-    json_array_append_new(json_object_get(stanza, "db"),
-                          json_pack("{s:i,s:i,s:i}", "id", 1, "repo-key", 2, "system-id", 42));
-    json_array_append_new(backups, json_pack("{s:s,s:s,s:{s:i,s:i}}", "label", "other", "type",
-                                             "full", "database", "id", 1, "repo-key", 2));
+    auto_json json_t *info = two_repositories(0, 42), *catalog = NULL;
     ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
-    ck_assert(output_must_keep_backups(catalog));
+    ck_assert_int_eq(json_int_at(catalog, "repo"), 2);
     ck_assert_int_eq(json_int_at(catalog, "count"), 2);
-    ck_assert_str_ne(json_text_at_path(catalog, "latest.label"), "other");
-    json_object_set_new(
-        stanza, "repo",
-        json_pack("[{s:{s:i,s:s}},{s:i}]", "status", "code", 99, "message", "down", "key", 2));
-    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &none, &err), ERR_REFUSED);
+    ck_assert_str_eq(json_text_at_path(catalog, "damaged"), "F1");
+    ck_assert_str_eq(json_text_at_path(catalog, "latest.label"), "F1");
+    ck_assert_str_eq(json_text_at_path(catalog, "archive_id"), "17-2");
+}
+END_TEST
+
+START_TEST(both_repositories_must_be_the_owners)
+{
+    static const struct {
+        int first_status, second;
+        uint64_t owner;
+        enum err_code code;
+    } rows[] = { { 99, 42, 42, ERR_REFUSED },
+                 { 0, 41, 42, ERR_CONFLICT },
+                 { 0, 41, 41, ERR_OK },
+                 { 0, 7, 7, ERR_CONFLICT } };
+    auto_json json_t *info = two_repositories(rows[_i].first_status, rows[_i].second),
+                     *catalog = NULL;
+    struct err err;
+    ck_assert_int_eq(output_parse_catalog(info, rows[_i].owner, 0, NULL, &catalog, &err),
+                     rows[_i].code);
 }
 END_TEST
 
@@ -235,6 +263,7 @@ int main(void)
     Suite *suite = suite_create("backup/output");
     TCase *tests = tcase_create("output");
     tcase_add_test(tests, reads_progress);
+    tcase_add_loop_test(tests, both_repositories_must_be_the_owners, 0, 4);
     tcase_add_test(tests, another_repository_does_not_count);
     tcase_add_test(tests, an_upgrade_keeps_the_earlier_backups_until_the_second_full_one);
     tcase_add_test(tests, only_a_failed_verification_outlasts_an_upgrade);
