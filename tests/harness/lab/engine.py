@@ -27,7 +27,7 @@ def create_network(name: str, subnet: str, label: str) -> None:
 
 def _remove(*command: str) -> None:
     try:
-        docker(*command, timeout=300)
+        docker(*command, timeout=120)
     except CommandFailed as error:
         print(f"warning: {error}", file=sys.stderr)
 
