@@ -8,6 +8,7 @@ from lab.s3 import S3
 from scenarios import Config, Context, evidence
 from scenarios.archive import wait_quiet, write_segments
 from scenarios.members import roles
+from scenarios.rejoin import PGDATA
 
 VOLUME = {"repo1-path": "/shared/repository"}
 
@@ -28,6 +29,15 @@ def begin(context: Context, options: Config, schedule: Config | None = None, tim
     cluster.wait_healthy()
     context.load()
     return roles(cluster)
+
+
+def damage_index_page(primary: Node) -> None:
+    """Creates the table t with the index i, and damages a page of the index on this member only."""
+    # A new index is written without passing through shared buffers.
+    primary.sql("create table t as select generate_series(1, 1000) as id; create index i on t (id)", timeout=60)
+    primary.sql("checkpoint", timeout=60)
+    ((file,),) = primary.sql("select pg_relation_filepath('i')")
+    primary.exec("dd", f"of={PGDATA}/{file}", "bs=1", "seek=12000", "conv=notrunc", stdin="damage")
 
 
 def restores_every_row(context: Context, sync: bool = True) -> None:

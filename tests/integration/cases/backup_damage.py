@@ -7,7 +7,7 @@ import pytest
 from lab import backup
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import CommandFailed
-from scenarios.backups import VOLUME, begin, restores_every_row
+from scenarios.backups import VOLUME, begin, damage_index_page, restores_every_row
 from scenarios.members import wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA
 from scenarios.restore import switch_over
@@ -48,11 +48,7 @@ def two_repositories(context):
     cluster = context.make(shared=True)
     primary, _ = begin(context, TWO)
     sound = backup.wait_backups(primary, ["full"])["last"]["label"]
-    # A new index is written without passing through shared buffers.
-    primary.sql("create table t as select generate_series(1, 1000) as id; create index i on t (id)", timeout=60)
-    primary.sql("checkpoint", timeout=60)
-    ((file,),) = primary.sql("select pg_relation_filepath('i')")
-    primary.exec("dd", f"of={PGDATA}/{file}", "bs=1", "seek=12000", "conv=notrunc", stdin="damage")
+    damage_index_page(primary)
     primary.ctl("backup", "--type", "full", ok=False)
     assert backup.wait_backups(primary, ["full", "full"], 20)["backups"][0]["label"] == sound
 

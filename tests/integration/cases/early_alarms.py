@@ -12,7 +12,7 @@ from lab.cluster import DATA, wait_for
 from lab.docker import docker
 from lab.tls import FILES, put_files
 from scenarios.archive import archiving, wait_archived, wait_quiet, write_segments
-from scenarios.backups import VOLUME, begin, switch_over
+from scenarios.backups import VOLUME, begin, damage_index_page, switch_over
 from scenarios.certificates import Authority
 from scenarios.etcd import up_external
 from scenarios.members import roles
@@ -43,11 +43,7 @@ def damaged_page(context):
     options = {**VOLUME, "repo1-retention-full": "1"}
     primary, standby = begin(context, options)
     sound = backup.wait_backups(primary, ["full"])["last"]["label"]
-    # A new index is written without passing through shared buffers.
-    primary.sql("create table t as select generate_series(1, 1000) as id; create index i on t (id)", timeout=60)
-    primary.sql("checkpoint", timeout=60)
-    ((file,),) = primary.sql("select pg_relation_filepath('i')")
-    primary.exec("dd", f"of={PGDATA}/{file}", "bs=1", "seek=12000", "conv=notrunc", stdin="damage")
+    damage_index_page(primary)
     for _ in range(2):
         primary.ctl("backup", "--type", "full", ok=False)
     raised(primary, "backup-damaged", sound)
