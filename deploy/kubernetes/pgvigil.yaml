@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 data:
   data.yml: |
     scope: "db"
@@ -416,8 +416,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
   annotations:
     pgvigil/revision: "52d056a2657efb7e"
     pgvigil/tls: "auto"
@@ -452,8 +452,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"52d056a2657efb7e\",\"roles\":[]}"
 
@@ -467,8 +467,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -544,8 +544,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -561,8 +561,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -586,8 +586,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -609,8 +609,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: 0.6.0
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -631,8 +631,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -651,7 +651,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
@@ -698,7 +698,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:0.5.0
+          image: pgvigil/controller:0.6.0
           imagePullPolicy: IfNotPresent
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -764,8 +764,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -784,7 +784,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
@@ -814,7 +814,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout 52d056a2657efb7e --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -849,7 +849,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -872,8 +872,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
   annotations:
     pgvigil/revision: "52d056a2657efb7e"
 spec:
@@ -896,7 +896,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
@@ -939,7 +939,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -961,7 +961,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.5.0
+          image: pgvigil/etcd:0.6.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -988,7 +988,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1058,8 +1058,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
-    helm.sh/chart: pgvigil-0.5.0
+    app.kubernetes.io/version: "0.6.0"
+    helm.sh/chart: pgvigil-0.6.0
   annotations:
     pgvigil/revision: "52d056a2657efb7e"
     pgvigil/replicas: "2"
@@ -1082,7 +1082,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.5.0"
+        app.kubernetes.io/version: "0.6.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
@@ -1117,7 +1117,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -1139,7 +1139,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.5.0
+          image: pgvigil/etcd:0.6.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1165,7 +1165,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:0.5.0
+          image: pgvigil/sidecar:0.6.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
