@@ -47,7 +47,7 @@ check=(
 long=(
 	"programs||$build all"
 	"simulation|one background|make $jobs sim SEEDS=10000"
-	"chart|background|tests/kube/build helm && tests/kube/render"
+	"chart|background|tests/chart/run"
 	"harness||tests/suite/run"
 	"unit-sanitized||make $jobs unit $sanitized"
 	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"

@@ -9,9 +9,9 @@ from typing import Any
 
 from samples import Row, at_most
 
-from cases.pooler import POOLER, from_app_secret, move_poolers_off_data_nodes, wait_poolers
 from kubelab.client import Client
 from kubelab.cluster import wait_for
+from kubelab.poolers import POOLER, from_app_secret, move_poolers_off_data_nodes, wait_poolers
 from kubelab.release import Release
 
 # Removes the given primary, and returns the function that repairs the damage.

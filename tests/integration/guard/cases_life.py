@@ -328,7 +328,7 @@ def supervise_clean_exit_is_a_stop(world):
 
 
 def footprint(world):
-    """Issue 3 part 2: static, at most 200 kB, at most 1 MB resident."""
+    """The guard is static, at most 200 kB, at most 1 MB resident."""
     size = os.path.getsize(world.binary)
     check(size <= 200 * 1024, f'{size} bytes')
     guard, sidecar = primary(world, 60000)

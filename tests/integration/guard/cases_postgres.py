@@ -214,7 +214,7 @@ def as_pid_1(world, root, child, probe):
 
 
 def pid_1_of_a_foreign_root(world):
-    """Issue 3 part 1: in an image that we did not build (busybox and nothing else)."""
+    """The guard runs in an image that we did not build (busybox and nothing else)."""
     busybox = shutil.which('busybox')
     if not busybox:
         raise Skip('no static busybox here')
@@ -242,7 +242,7 @@ int main(void)
 
 
 def pid_1_of_a_musl_root(world):
-    """Issue 3 part 1: and in one with musl's dynamic loader, as Alpine has it."""
+    """The guard runs in an image with musl's dynamic loader, as Alpine has it."""
     compiler = shutil.which('musl-gcc')
     loader = next(iter(glob.glob('/lib/ld-musl-*.so.1')), None)
     if not compiler or not loader:

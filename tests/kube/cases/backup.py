@@ -1,24 +1,16 @@
 """Backups of a Helm release."""
-import json
 import math
 
 from kubelab import s3 as s3_server
+from kubelab.backups import listed
 from kubelab.cluster import wait_for
+from kubelab.credentials import secret
+from kubelab.plugin import output, plugin
 from kubelab.release import container_status, is_ready
+from kubelab.rollouts import wait_rolled_out
 from suite.speed import within
 
 from . import case, worst_gap
-from .mistakes import wait_rolled_out
-from .plugin import output, plugin
-
-
-def secret(release, name, **data):
-    release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data})
-
-
-def listed(release):
-    done = plugin(release, "backup", "list", "-f", "json")
-    return [backup["Type"] for backup in json.loads(done.stdout)] if done.returncode == 0 else None
 
 
 def roll(context, **values):

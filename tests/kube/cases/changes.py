@@ -3,10 +3,11 @@ import time
 
 import yaml
 
+from kubelab.rollouts import expect_refusal
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
-from lab.docker import CommandFailed, docker
+from lab.docker import docker
 
 from . import DEFAULTS, case
 
@@ -185,16 +186,6 @@ def first_script(context):
     release, primary = context.up()
     release.in_container(primary, "postgres", "sh", "/etc/pgvigil/first.sh", "user=postgres dbname=postgres")
     assert release.sql("select count(*) from once", primary, "app") == ["1"]
-
-
-def expect_refusal(release, word, what, *argv):
-    """The chart refuses these words for helm, and says why."""
-    try:
-        release.helm(*argv)
-    except CommandFailed as error:
-        assert word in error.said, f"{what}: refused without naming {word}: {error}"
-    else:
-        raise AssertionError(f"{what} was taken")
 
 
 @case("same-size")

@@ -3,13 +3,13 @@ import os
 
 import yaml
 
+from kubelab.checkout import text_of
 from kubelab import machine, score
 from kubelab.release import CHART
 from lab.docker import run
 
 from . import case
 
-ROOT = os.path.join(machine.HERE, "..", "..")
 PLAIN = "deploy/kubernetes/pgvigil.yaml"
 VARIANTS = (
     {}, {"topology": "laptop"}, {"routing": "slice"}, {"tls.mode": "make"}, {"replicas": 3},
@@ -37,11 +37,6 @@ VARIANTS = (
 # What a quota on limits.cpu asks for.
 LIMITED = {f"{part}.resources.limits.cpu": "1" for part in ("postgres", "sidecar", "etcd", "controller", "rolloutHook")}
 OPERATOR = "apiVersion: monitoring.coreos.com/"
-
-
-def text_of(path):
-    with open(os.path.join(ROOT, path), encoding="utf-8") as source:
-        return source.read()
 
 
 def rendered():

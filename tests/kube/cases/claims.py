@@ -1,20 +1,13 @@
 """Claims that cannot be bound, come from outdated templates, or are deleted by mistake."""
 from kubelab.cluster import wait_for
 from kubelab.findings import findings, follow_remedy, wait_finding
+from kubelab.rollouts import install, wait_event
 from kubelab.sized_volumes import SizedVolumes
+from kubelab.volumes import assert_refused, claim_uids, fill_to, megabytes, set_quota
 
 from . import case
-from .generated_secrets import wait_event
-from .members import install
-from .replacement import assert_refused, claim_uids
-from .volume_growth import fill_to, megabytes
 
 DEFAULT_CLASS = "storageclass.kubernetes.io/is-default-class"
-
-
-def set_quota(release, hard):
-    release.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "quota"}, "spec": {"hard": hard}})
-    wait_for("the quota", lambda: release.get("resourcequota", "quota")["status"].get("hard") == hard, 30, 0.5)
 
 
 @case("no-default-class", own=True)

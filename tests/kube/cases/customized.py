@@ -4,13 +4,13 @@ import json
 
 import yaml
 
+from kubelab.checkout import text_of
 from kubelab.cluster import wait_for
+from kubelab.plugin import output
 from kubelab.release import CHART, Release
+from kubelab.rollouts import expect_refusal
 
 from . import Skip, case
-from .changes import expect_refusal
-from .chart import text_of
-from .plugin import output
 
 HELM_RELEASE, CLUSTER = "shop", "orders"
 HOSTNAME = "kubernetes.io/hostname"

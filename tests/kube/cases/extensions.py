@@ -2,14 +2,14 @@
 import re
 
 from kubelab import images
+from kubelab.backups import archive_all, wait_backup
+from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
+from kubelab.failovers import fail_over
+from kubelab.poolers import postgres_image
 from lab.docker import docker
 
 from . import case
-from .getting_started import ROOT
-from .pitr import fail_over, wait_backup
-from .pooler import postgres_image
-from .upgrade_features import archive_all
 
 TABLE = """create table places(id int, embedding vector(2), position geometry(point, 4326));
 create index on places using hnsw (embedding vector_l2_ops); create index on places using gist (position)"""

@@ -2,19 +2,12 @@
 import ssl
 
 from kubelab.cluster import wait_for
+from kubelab.credentials import make_secrets
+from kubelab.rollouts import install, wait_event
 
 from . import DEFAULTS, case
-from .given import make_secrets
-from .members import install
 
 TLS = ("db-ca", "db-server", "db-client")
-
-
-def wait_event(release, reason, words):
-    def found():
-        return any(words in event["message"]
-                   for event in release.get("events", "--field-selector", f"reason={reason}")["items"])
-    wait_for(f"an Event {reason} about {words}", found, 120, 2)
 
 
 @case("tls-secrets-deleted", own=True)

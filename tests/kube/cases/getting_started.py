@@ -6,11 +6,10 @@ import tempfile
 from pathlib import Path
 
 from kubelab import machine
+from kubelab.checkout import ROOT
 from lab.docker import run
 
 from . import case
-
-ROOT = Path(__file__).resolve().parents[3]
 
 
 def blocks():

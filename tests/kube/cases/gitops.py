@@ -6,11 +6,11 @@ import tempfile
 import pytest
 
 from kubelab.cluster import wait_for
+from kubelab.plugin import plugin
 from kubelab.release import CHART
 from lab.docker import CommandFailed
 
 from . import case
-from .plugin import plugin
 
 
 def deploy(release, seconds, *more, chart=CHART):

@@ -1,36 +1,20 @@
 """What users bring themselves: certificates, an etcd."""
-import base64
 import os
-import tempfile
 import time
 
 import yaml
-from kubelab import pki
+from kubelab.credentials import make_secrets
+from kubelab.failovers import postmaster_killed
 from kubelab.cluster import wait_for
 from kubelab.release import CHART, is_ready
 
 from . import case
-from .heal import postmaster_killed
 
 
 def names(host, release):
     """Every form in which a client in the cluster may name a Service or pod."""
     return [f"DNS:{host}{rest}" for rest in ("", f".{release.namespace}", f".{release.namespace}.svc",
                                              f".{release.namespace}.svc.cluster.local")]
-
-
-def make_secrets(release, wanted):
-    """wanted: {secret: names in its certificate}; all of one CA that nobody else knows."""
-    with tempfile.TemporaryDirectory() as folder:
-        pki.authority(folder)
-
-        def read(name):
-            with open(os.path.join(folder, name), "rb") as source:
-                return base64.b64encode(source.read()).decode()
-        for secret, hosts in wanted.items():
-            pki.leaf(folder, secret, secret, names=hosts)
-            release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": secret}, "type": "kubernetes.io/tls",
-                           "data": {"ca.crt": read("ca.crt"), "tls.crt": read(f"{secret}.crt"), "tls.key": read(f"{secret}.key")}})
 
 
 def bring_certificates(release):

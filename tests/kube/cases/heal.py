@@ -1,9 +1,10 @@
 """What is killed, and what heals by itself."""
+from kubelab.tls import assert_secure
+from kubelab.failovers import postmaster_killed
 from kubelab.cluster import wait_for
 from kubelab.release import container_status
 
 from . import case
-from .tls import assert_secure
 
 
 @case("install", short=True)
@@ -21,15 +22,7 @@ def install(context):
     return f"primary {primary}"
 
 
-@case("postmaster-killed", short=True, both=True)
-def postmaster_killed(context):
-    """SIGKILL to the primary's postmaster: the standby takes over, the old primary comes back as standby."""
-    release, primary = context.up()
-    writer = context.load()
-    began = writer.now()
-    release.kill_postmaster(primary)
-    release.wait_primary(other_than=primary)
-    return context.settle(began)
+case("postmaster-killed", short=True, both=True)(postmaster_killed)
 
 
 @case("tls", **{"tls.mode": "make", "storage.wal.size": "1Gi"})

@@ -6,19 +6,16 @@ import pytest
 
 from kubelab import images
 from kubelab import s3 as s3_server
+from kubelab.backups import listed, verify
+from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
+from kubelab.credentials import secret
+from kubelab.poolers import POOLER, PooledWriter, applications, postgres_image
 from kubelab.release import CHART
+from kubelab.rollouts import MAJOR, alarms, check_failover, wait_event, wait_rolled_out
 from lab.docker import CommandFailed, docker, run
 
 from . import case
-from .backup import listed, secret
-from .generated_secrets import wait_event
-from .getting_started import ROOT
-from .mistakes import alarms, check_failover, wait_rolled_out
-from .pitr import verify
-from .pooler import POOLER, PooledWriter, postgres_image
-from .pooler_nodes import applications
-from .versions import MAJOR
 
 OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-debian"
 UPGRADE = f"--set=postgres.image={NEW},upgrade.from={OLD}"

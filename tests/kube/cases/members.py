@@ -3,21 +3,13 @@ import contextlib
 
 from kubelab import images
 from kubelab.cluster import wait_for
-from kubelab.operations import Operations
 from kubelab.release import is_ready
+from kubelab.rollouts import TOO_LARGE, install
 from lab import released
 
 from . import case
 
-TOO_LARGE = {"postgres.resources.requests.memory": "900Gi"}
 VOTE_NEEDED = "etcd needs its vote"
-
-
-def install(context, nodes=3, **values):
-    context.tear_down()
-    operations = Operations(context.release, nodes)
-    operations.install(**values)
-    return operations, context.release
 
 
 @contextlib.contextmanager

@@ -3,36 +3,11 @@ import json
 import time
 
 from kubelab.cluster import wait_for
+from kubelab.rollouts import STARTED, alarms, check_failover, roll_back, wait_rolled_out, wait_warning
 
 from . import DEFAULTS, case
 
 LIBRARIES = "postgresql.parameters.shared_preload_libraries"
-STARTED = "select pg_postmaster_start_time()"
-
-
-def alarms(release, pod):
-    """Codes of the active alarms; None if the pod does not answer."""
-    answered, status = release.rest(pod, "/patroni")
-    return [alarm["code"] for alarm in status["pgvigil"].get("alarms", [])] if answered else None
-
-
-def wait_warning(release, reasons, text, timeout=180):
-    def found():
-        events = release.get("events", "--field-selector", "type=Warning")["items"]
-        return any(event["reason"] in reasons and text in event["message"] for event in events)
-    wait_for(f"a Warning Event {reasons} with {text!r}", found, timeout, pause=1)
-
-
-def roll_back(release, *keys):
-    release.helm("rollback", release.name, timeout=120)
-    for key in keys:
-        del release.values[key]
-
-
-def wait_rolled_out(release):
-    revision = release.get("statefulset", release.name)["metadata"]["annotations"]["pgvigil/revision"]
-    release.kubectl("exec", release.wait_healthy(300), "-c", "sidecar", "--",
-                    "pgvigilctl", "rollout", revision, "--wait", "--timeout", "120", timeout=150)
 
 
 def install(context, **values):
@@ -40,17 +15,6 @@ def install(context, **values):
     context.release.make_namespace()
     context.release.install(**DEFAULTS, **values)
     return context.release
-
-
-def check_failover(context):
-    release = context.release
-    primary = release.wait_healthy(300)
-    wait_for("the alarms to clear", lambda: alarms(release, primary) == [], 30, pause=1)
-    context.begin_watch()
-    began = context.load().now()
-    release.kill_postmaster(primary)
-    release.wait_primary(other_than=primary)
-    return context.settle(began)
 
 
 @case("parameter-typo-rollback")

@@ -4,13 +4,13 @@ from pathlib import Path
 
 from kubelab import cluster, images, layout, machine
 from kubelab import s3 as s3_server
+from kubelab.backups import give_credentials, wait_backup
 from kubelab.cluster import wait_for
+from kubelab.plugin import output
+from kubelab.poolers import POOLER, PooledWriter, wait_poolers
 from lab.docker import docker
 
 from . import Skip, case
-from .pitr import give_credentials, wait_backup
-from .plugin import output
-from .pooler import POOLER, PooledWriter, wait_poolers
 
 CONNECT = "import socket, sys; s = socket.socket(); s.settimeout(2); print(s.connect_ex(('db-0.db', int(sys.argv[1]))))"
 

@@ -2,14 +2,13 @@
 import json
 
 from kubelab.cluster import wait_for
+from kubelab.credentials import user_of
 from kubelab.findings import findings, follow_remedy, wait_finding
 from kubelab.release import CHART, container_status
+from kubelab.rollouts import install, wait_event
+from kubelab.volumes import set_quota
 
 from . import case
-from .claims import set_quota
-from .generated_secrets import wait_event
-from .members import install
-from .roles import user_of
 
 
 @case("scale-to-zero", own=True)

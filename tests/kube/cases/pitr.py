@@ -1,43 +1,16 @@
 """A new release from the repository of a lost one, and the verification job."""
 
-import json
 import re
 
 from kubelab import s3 as s3_server
+from kubelab.backups import give_credentials, verify, wait_backup
 from kubelab.cluster import wait_for
+from kubelab.failovers import fail_over
+from kubelab.plugin import output
 
 from . import case
-from .plugin import output, plugin
 
 INIT_SQL = "create table runs as select 1 as n"
-
-
-def give_credentials(release, s3):
-    secrets = {
-        "s3": {"AWS_ACCESS_KEY_ID": s3.key, "AWS_SECRET_ACCESS_KEY": s3.secret, "ca.crt": s3.certificate},
-        "key": {"passphrase": "demo passphrase"},
-    }
-    release.apply(
-        *(
-            {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
-            for name, data in secrets.items()
-        )
-    )
-
-
-def wait_backup(release):
-    def listed():
-        done = plugin(release, "backup", "list", "-f", "json")
-        return done.returncode == 0 and json.loads(done.stdout)
-
-    wait_for("the first backup", listed, 180, 2)
-
-
-def fail_over(release, writer):
-    old = release.wait_healthy(180)
-    release.kill_postmaster(old)
-    release.wait_primary(other_than=old)
-    writer.wait_writes(after=writer.now())
 
 
 def lose_the_source(context, s3):
@@ -60,24 +33,6 @@ def lose_the_source(context, s3):
     password = release.secret(f"{release.name}-app", "password")
     context.tear_down()
     return target, rows, password
-
-
-def verify(release):
-    release.kubectl("create", "job", "verify", f"--from=cronjob/{release.name}-verify")
-    wait_for(
-        "the end of the job", lambda: {"succeeded", "failed"} & set(release.get("job", "verify")["status"]), 240, 2
-    )
-    assert release.get("job", "verify")["status"].get("succeeded"), release.kubectl(
-        "logs", "job/verify", "-c", "verify"
-    )
-    wait_for(
-        "the metric",
-        lambda: re.search(
-            r"^pgvigil_backup_verify_success\S* 1$", release.rest(release.primary(), "/metrics")[1], re.MULTILINE
-        ),
-        120,
-        3,
-    )
 
 
 @case("backup-pitr", own=True)

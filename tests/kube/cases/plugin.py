@@ -1,28 +1,10 @@
 """kubectl pgvigil with the real kubectl."""
 import json
-import os
-import pathlib
-import subprocess
 
-from kubelab import machine
 from kubelab.cluster import wait_for
+from kubelab.plugin import output, plugin
 
 from . import case
-
-FOLDER = pathlib.Path(__file__).resolve().parents[3] / "deploy" / "kubectl"
-
-
-def plugin(release, *argv, stdin=""):
-    path = os.pathsep.join((str(FOLDER), machine.cached("kubernetes"), os.environ["PATH"]))
-    return subprocess.run(["kubectl", "pgvigil", "--kubeconfig", release.kubeconfig, "-n", release.namespace, *argv],
-                          env={**os.environ, "PATH": path}, input=stdin, capture_output=True, text=True, timeout=120,
-                          check=False)
-
-
-def output(release, *argv, **more):
-    done = plugin(release, *argv, **more)
-    assert done.returncode == 0, done
-    return done.stdout
 
 
 @case("kubectl-plugin")

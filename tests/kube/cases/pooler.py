@@ -1,128 +1,26 @@
 """The connection pooler."""
 import base64
-import contextlib
 import itertools
-import os
-import re
 import time
 
-import yaml
-
 from kubelab import images
-from kubelab.client import Client, Writer
 from kubelab.cluster import wait_for
-from kubelab.release import CHART, KILL_POSTMASTER, container_status, is_ready
-from lab.docker import CommandFailed, docker, run
-from lab.pooler import read_pgbench
+from kubelab.dns import put_dns_on
+from kubelab.poolers import (
+    POOLER,
+    Pgbench,
+    PooledWriter,
+    move_poolers_off_data_nodes,
+    postgres_image,
+    switch_over,
+    wait_poolers,
+)
+from kubelab.release import KILL_POSTMASTER, container_status
+from kubelab.tls import wait_rollout
+from lab.docker import docker, run
 from suite.speed import within
 
 from . import case
-from .nodes import put_dns_on
-from .tls import wait_rollout
-
-POOLER = {"pooler.enabled": True}
-
-
-def postgres_image():
-    with open(os.path.join(CHART, "values.yaml"), encoding="utf-8") as source:
-        return yaml.safe_load(source)["postgres"]["image"]
-
-
-def from_app_secret(release, name, key):
-    return {"name": name, "valueFrom": {"secretKeyRef": {"name": f"{release.name}-app", "key": key}}}
-
-
-class Pgbench(Client):
-    """`pgbench -c 16 -M prepared` with the application's pooler-uri, in the PostgreSQL image."""
-
-    def __init__(self, release):
-        super().__init__(release, harmless_node(release), {"pgbench": []})
-        self.result = None
-
-    def _container(self, name, argv):
-        # With a scale below the number of clients, they queue for the rows of pgbench_branches.
-        script = ('until pg_isready -q -d "$URI"; do sleep 1; done; '  # a new Service takes time to reach each node
-                  'pgbench -i -q -I dtGvp -s 16 "$URI" && exec pgbench -c 16 -M prepared -T 3600 "$URI"')
-        return {**super()._container(name, [""]), "image": postgres_image(), "command": ["sh", "-c", script],
-                "env": [from_app_secret(self.release, "URI", "pooler-uri")]}
-
-    def start(self):
-        super().start()
-        wait_for("pgbench's tables", lambda: "starting vacuum...end" in self.release.kubectl("logs", self.name), 300,
-                 pause=1)
-        return self
-
-    def rows(self):
-        return int(self.release.sql("select count(*) from pgbench_history", database="app")[0])
-
-    def wait_transactions(self):
-        before = self.rows()
-        wait_for("pgbench's transactions", lambda: self.rows() > before + 200, 60, pause=1)
-
-    def finish(self):
-        """Checks that no transaction failed and none is missing."""
-        with contextlib.suppress(CommandFailed):
-            self.exec("sh", "-c", "kill -ALRM 1")  # ends the run as -T does
-        state = wait_for("pgbench to end", lambda: container_status(self.release.pod(self.name), "pgbench")["state"]
-                         .get("terminated"), 60)
-        result = read_pgbench(state["exitCode"], self.release.kubectl("logs", self.name))
-        assert result.clean, result.output
-        assert self.rows() == result.transactions
-        self.remove()
-        self.release.sql("drop table pgbench_history", database="app")
-        return f"{result.transactions} transactions, none failed"
-
-
-class PooledWriter(Writer):
-    """Writes through the pooler as the application's role, without timeouts or TCP settings."""
-
-    def __init__(self, release, pod=None):
-        super().__init__(release, harmless_node(release))
-        host, self.port = (pod["status"]["podIP"], "6432") if pod else (f"{release.name}-pooler", "5432")
-        self.programs = {"writer": ["writer.py", host, 4, "plain"]}
-        release.sql("grant create on schema public to app")
-
-    def _container(self, name, argv):
-        return {**super()._container(name, argv), "env": [from_app_secret(self.release, "PGUSER", "user"),
-                                                          {"name": "PGPORT", "value": self.port},
-                                                          from_app_secret(self.release, "PGPASSWORD", "password")]}
-
-
-def harmless_node(release):
-    return release.free_node() or release.pods("witness")[0]["spec"]["nodeName"]
-
-
-def wait_poolers(release):
-    """Returns their UIDs once both are ready and registered with every data member."""
-    def ready():
-        pods = release.pods("pooler")
-        if len(pods) != 2 or not all(map(is_ready, pods)):
-            return None
-        registered = all(re.search(r"^pgvigil_poolers{.*} 2$", release.rest(pod["metadata"]["name"], "/metrics")[1],
-                                   re.MULTILINE) for pod in release.pods("data"))
-        return {pod["metadata"]["uid"] for pod in pods} if registered else None
-    return wait_for("two ready poolers", ready, 240, pause=1)
-
-
-def move_poolers_off_data_nodes(release):
-    """The chart only prefers this placement. Without it, a pooler and its connections go with the primary's node."""
-    wait_poolers(release)
-    nodes = {pod["spec"]["nodeName"] for pod in release.pods("data")}
-    beside = [pod["metadata"]["name"] for pod in release.pods("pooler") if pod["spec"]["nodeName"] in nodes]
-    if not beside:
-        return
-    release.kubectl("cordon", *nodes)
-    try:
-        release.kubectl("delete", "pod", *beside, timeout=150)
-        wait_poolers(release)
-    finally:
-        release.kubectl("uncordon", *nodes)
-
-
-def switch_over(release):
-    old = release.wait_healthy()
-    release.in_container(old, "sidecar", "pgvigilctl", "switchover", "--force")
-    release.wait_primary(other_than=old)
 
 
 def delete_primary(release):

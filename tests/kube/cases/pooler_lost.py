@@ -3,13 +3,12 @@
 import time
 
 from kubelab.cluster import wait_for
+from kubelab.poolers import CLIENT_NODE, POOLER, in_service, pooler_nodes, switch_over, three_nodes
 from lab.docker import docker
 from lab.drivers import TABLE, Pools
 from suite.speed import within
 
 from . import case
-from .pooler import POOLER, switch_over
-from .pooler_nodes import CLIENT_NODE, in_service, pooler_nodes, three_nodes
 
 
 @case("drivers-node-lost", own=True, **POOLER)

@@ -1,57 +1,25 @@
 """Applications behind the pooler while its pods come and go."""
 
-import contextlib
 import time
 
-from kubelab import images, layout
+from kubelab import images
 from kubelab.cluster import wait_for
+from kubelab.plugin import output
+from kubelab.poolers import (
+    NODES,
+    POOLER,
+    PooledWriter,
+    applications,
+    in_service,
+    pooler_nodes,
+    three_nodes,
+    wait_poolers,
+)
+from kubelab.tls import wait_rollout
 from lab.docker import docker
-from lab.drivers import TABLE, Pools
 from suite.speed import within
 
 from . import case
-from .plugin import output
-from .pooler import POOLER, PooledWriter, wait_poolers
-from .tls import wait_rollout
-
-*NODES, CLIENT_NODE = layout.WORKERS
-
-
-@contextlib.contextmanager
-def three_nodes(context):
-    release = context.release
-    release.kubectl("cordon", CLIENT_NODE)
-    try:
-        release.kubectl("delete", "pods", "-l", "app.kubernetes.io/component=pooler", "--field-selector",
-                        f"spec.nodeName={CLIENT_NODE}")
-        if CLIENT_NODE in release.nodes_of_members().values():
-            context.installed = None
-        context.up()
-        yield release
-    finally:
-        release.kubectl("uncordon", *layout.WORKERS)
-
-
-def pooler_nodes(release):
-    wait_poolers(release)
-    nodes = {pod["spec"]["nodeName"]: pod for pod in release.pods("pooler")}
-    assert len(nodes) == 2, f"both poolers are on {list(nodes)}"
-    return nodes
-
-
-@contextlib.contextmanager
-def applications(context, advised=True):
-    release = context.release
-    pooler_nodes(release)
-    release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
-    login = {"PGHOST": release.get("service", "db-pooler")["spec"]["clusterIP"], "PGPORT": "5432", "PGUSER": "app",
-             "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app"}
-    if advised:
-        login["RECYCLE"] = "1"
-    with Pools(context.machine.container(CLIENT_NODE), login) as pools:
-        yield pools
-    assert pools.acknowledged <= set(release.sql("select id from driven", database="app"))
-    assert release.event("PoolerLost") is None
 
 
 @case("drivers-node-upgrade", own=True, **POOLER)
@@ -89,11 +57,6 @@ def upgrade_and_tls(context):
         release.kubectl("rollout", "status", "deployment/db-ready", "--timeout=90s", timeout=100)
         pools.assert_no_failure("the upgrade")
     return f"{len(pools.acknowledged)} transactions, none failed"
-
-
-def in_service(release):
-    slices = release.get("endpointslices", "-l", "kubernetes.io/service-name=db-pooler")["items"]
-    return {e["targetRef"]["name"] for s in slices for e in s.get("endpoints") or [] if e["conditions"]["ready"]}
 
 
 @case("pooler-lost-with-node", own=True, **POOLER)

@@ -10,14 +10,15 @@ import yaml
 
 from kubelab import layout
 from kubelab import s3 as s3_server
+from kubelab.backups import listed
 from kubelab.cluster import wait_for
+from kubelab.credentials import secret
+from kubelab.poolers import PooledWriter, switch_over
 from kubelab.release import CHART
 from lab.docker import docker
 from lab.drivers import run_application
 
 from . import case
-from .backup import listed, secret
-from .pooler import PooledWriter, switch_over
 
 NODE = layout.WORKERS[-1]
 # Empty in a healthy cluster whose backups have not been verified yet.

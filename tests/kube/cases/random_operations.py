@@ -12,10 +12,10 @@ import traceback
 from kubelab.cluster import wait_for
 from kubelab.operations import Operations
 from kubelab.release import Release
+from kubelab.rollouts import TOO_LARGE
 from kubelab.sized_volumes import SizedVolumes
 
 from . import Context, case
-from .members import TOO_LARGE
 
 MISTAKES = {**TOO_LARGE, "sidecar.image": "pgvigil/sidecar:missing", "postgres.image": "pgvigil/postgres:missing",
             "controller.image": "pgvigil/controller:missing", "witness.nodeSelector": {"no-node": "has-this"}}

@@ -1,26 +1,12 @@
 """Members that get new claims on request."""
 from kubelab.cluster import wait_for
+from kubelab.plugin import plugin
+from kubelab.poolers import POOLER, Pgbench, wait_poolers
+from kubelab.rollouts import install, wait_event
 from kubelab.sized_volumes import SizedVolumes
+from kubelab.volumes import assert_refused, claim_uids, wait_size
 
 from . import case
-from .generated_secrets import wait_event
-from .members import install
-from .plugin import plugin
-from .pooler import POOLER, Pgbench, wait_poolers
-from .volume_growth import wait_size
-
-DATA = "app.kubernetes.io/component=data"
-
-
-def claim_uids(release):
-    return {claim["metadata"]["uid"] for claim in release.get("pvc", "-l", DATA)["items"]}
-
-
-def assert_refused(release, member, words):
-    before = claim_uids(release), release.uids()
-    done = plugin(release, "replace", member, "--force")
-    assert done.returncode == 1 and words in done.stderr, done
-    assert (claim_uids(release), release.uids()) == before
 
 
 @case("move-to-smaller-volumes", own=True)

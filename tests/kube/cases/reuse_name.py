@@ -7,14 +7,14 @@ import tempfile
 import textwrap
 
 from kubelab import machine
+from kubelab.backups import backup_labels
+from kubelab.checkout import text_of
 from kubelab.cluster import wait_for
+from kubelab.credentials import user_of
 from kubelab.release import CHART, Release
 from lab.docker import run
 
 from . import DEFAULTS, case
-from .chart import text_of
-from .roles import user_of
-from .upgrade_features import backup_labels
 
 VALUES = {
     "backup": {"enabled": True, "volume": {"size": "1Gi"}, "verify": {"schedule": "0 0 29 2 *"}},

@@ -4,7 +4,8 @@ import json
 import urllib.parse
 
 from kubelab.cluster import wait_for
-from lab.docker import CommandFailed
+from kubelab.credentials import set_secret, user_of
+from kubelab.rollouts import rollout
 
 from . import case
 
@@ -22,31 +23,12 @@ VALUES = {
 }
 
 
-def user_of(release, uri):
-    """The role that a URI logs in as, through the Service; None if it cannot."""
-    try:
-        sql = "select to_json(current_user)"
-        return json.loads(release.in_container(f"{release.name}-0", "postgres", "psql", "-XAtw", uri, "-c", sql))
-    except CommandFailed:
-        return None
-
-
 def uri_of(release, user, password):
     return f"postgresql://{user}:{urllib.parse.quote(password, safe='')}@{release.name}-primary/app"
 
 
-def rollout(release, *more):
-    revision = release.get("statefulset", release.name)["metadata"]["annotations"]["pgvigil/revision"]
-    command = ("pgvigilctl", "rollout", revision, *more)
-    return release.kubectl("exec", f"{release.name}-0", "-c", "sidecar", "--", *command, check=bool(more), timeout=120)
-
-
 def wait_rollout(release):
     rollout(release, "--wait", "--timeout", "100")
-
-
-def set_secret(release, name, **data):
-    release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data})
 
 
 def processes(release):

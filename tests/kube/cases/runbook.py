@@ -3,8 +3,9 @@
 import re
 from pathlib import Path
 
+from kubelab.poolers import POOLER
+
 from . import case
-from .pooler import POOLER
 
 RUNBOOK = Path(__file__).parents[3] / "docs/runbook.md"
 DATA_DIR = "/var/lib/postgresql/data/pgdata"

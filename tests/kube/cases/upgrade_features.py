@@ -1,19 +1,18 @@
 """Upgrade from releases 0.2.0 to 0.4.0, with TLS, backups, declared roles, slots and the pooler in use."""
 
-import json
 import re
 
 from kubelab import images
+from kubelab.backups import archive_all, backup_labels
 from kubelab.cluster import wait_for
+from kubelab.credentials import secret, set_secret, user_of
+from kubelab.plugin import output
+from kubelab.poolers import wait_poolers
 from kubelab.release import CHART
+from kubelab.tls import assert_secure, wait_rollout
 from lab import released
 
 from . import DEFAULTS, case
-from .backup import secret
-from .plugin import output, plugin
-from .pooler import wait_poolers
-from .roles import set_secret, user_of
-from .tls import assert_secure, wait_rollout
 
 # Each new primary sets the pooler's password again, with another salt.
 ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"
@@ -40,17 +39,6 @@ echo "copy load to '$folder/rows'" |
 cat $folder/rows
 rm -r $folder
 """
-
-
-def backup_labels(release):
-    done = plugin(release, "--release", release.name, "backup", "list", "-f", "json")
-    return [backup["Backup"] for backup in json.loads(done.stdout)] if done.returncode == 0 else []
-
-
-def archive_all(release):
-    (name,) = release.sql("select pg_walfile_name(pg_switch_wal()) from pg_create_restore_point('end')")
-    archived = f"select last_archived_wal collate \"C\" >= '{name}' from pg_stat_archiver"
-    wait_for(f"{name} in the archive", lambda: release.sql(archived) == ["t"], 90, 1)
 
 
 def restored_rows(release, label):

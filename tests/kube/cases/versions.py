@@ -4,13 +4,10 @@ import os
 
 from kubelab import images, machine
 from kubelab.cluster import wait_for
+from kubelab.rollouts import MAJOR, STARTED, alarms, check_failover, roll_back, rollout, wait_rolled_out, wait_warning
 from lab.docker import CommandFailed, run
 
 from . import case
-from .mistakes import STARTED, alarms, check_failover, roll_back, wait_rolled_out, wait_warning
-from .roles import rollout
-
-MAJOR = "select current_setting('server_version_num')::int / 10000"
 
 
 def image(major):

@@ -3,23 +3,11 @@ import json
 
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
+from kubelab.rollouts import install, wait_event
 from kubelab.sized_volumes import SizedVolumes
+from kubelab.volumes import PODS, fill_to, wait_size
 
 from . import case
-from .generated_secrets import wait_event
-from .members import install
-
-PODS = ("db-0", "db-1")
-
-
-def megabytes(release, pod, column="size", volume="data"):
-    text = release.in_container(pod, "postgres", "df", "-m", f"--output={column}", f"/var/lib/postgresql/{volume}")
-    return int(text.split()[-1])
-
-
-def wait_size(release, size, volume="data"):
-    wait_for(f"{volume} volumes of {size} MB",
-             lambda: all(megabytes(release, pod, volume=volume) == size for pod in PODS), 90, 2)
 
 
 def wait_blocked(release, count):
@@ -27,16 +15,6 @@ def wait_blocked(release, count):
         holder = release.get("lease", "db-controller")["spec"].get("holderIdentity")
         return f"\npgvigil_controller_volumes_blocked {count}\n" in release.rest(holder, "/metrics")[1]
     wait_for(f"{count} blocked volumes in the metrics", reported, 60, 2)
-
-
-def fill_to(release, used):
-    """Adds rows of one page each, until the primary's data volume holds so many megabytes."""
-    primary = release.primary()
-    rows = (used - megabytes(release, primary, "used")) * 128
-    release.sql("create table if not exists ballast(pad text) with (fillfactor = 10);"
-                f"insert into ballast select repeat('x', 500) from generate_series(1, {rows})", primary)
-    for pod in PODS:
-        release.sql("checkpoint", pod)
 
 
 @case("volumes-grow", own=True)

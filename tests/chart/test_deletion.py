@@ -1,9 +1,9 @@
-"""No command that the manual or the chart prints deletes the backup volume. tests/kube/render runs these checks."""
+"""No command that the manual or the chart prints deletes the backup volume."""
 
 import re
 
-from chart_combined import ROOT, load, matches
-from chart_values import INSTANCE, NAME, check, one
+from rendering import INSTANCE, NAME, one
+from soundness import ROOT, load, matches
 
 VOLUME = {"fullnameOverride": "db", "backup": {"enabled": True, "volume": {"size": "1Gi"}}}
 # Release 0.2.0 put these on the backup volume, and a claim that `helm uninstall` has kept still has them.
@@ -20,16 +20,14 @@ def deletions_of_claims():
             yield path.name, arguments
 
 
-@check
-def backup_volume_is_outside_the_selectors_of_the_release(release):
+def test_backup_volume_is_outside_the_selectors_of_the_release(release):
     objects = load(release, {**VOLUME, "commonLabels": {"team": "007"}})
     claim = one(objects, "PersistentVolumeClaim", "db-backup")["metadata"]
     assert not {NAME, INSTANCE} & set(claim["labels"]) and claim["labels"]["team"] == "007", claim
     assert claim["annotations"]["helm.sh/resource-policy"] == "keep"
 
 
-@check
-def printed_commands_spare_the_backup_volume(release):
+def test_printed_commands_spare_the_backup_volume(release):
     claim = one(load(release, VOLUME), "PersistentVolumeClaim", "db-backup")["metadata"]
     selectors = 0
     for file, arguments in deletions_of_claims():

@@ -1,13 +1,11 @@
-"""Checks of `helm upgrade --reuse-values`, which renders this chart with the defaults of the installed release.
-tests/kube/render runs them."""
+"""Checks of `helm upgrade --reuse-values`, which renders this chart with the defaults of the installed release."""
 
 import contextlib
 import shutil
 
-from chart_combined import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
-from chart_values import chart_copy, check, refused
-
 from kubelab import images
+from rendering import chart_copy, refused
+from soundness import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
@@ -25,8 +23,7 @@ def pgvigil_images(objects):
     return {c["image"] for _, pod in workloads(objects) for c in containers(pod) if c["image"].startswith("pgvigil/")}
 
 
-@check
-def features_with_released_values(release):
+def test_features_with_released_values(release):
     for version in RELEASES:
         with with_defaults_of(version) as chart:
             for values in FEATURES:
@@ -35,8 +32,7 @@ def features_with_released_values(release):
             refused(release, {"restore": {"enabled": True}}, "no repository is configured", chart)
 
 
-@check
-def released_values_keep_their_images_until_they_are_set(release):
+def test_released_values_keep_their_images_until_they_are_set(release):
     values = {**VOLUME, "pooler": {"enabled": True}, "rolloutHook": {"enabled": True}}
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
     for version in RELEASES:
@@ -45,8 +41,7 @@ def released_values_keep_their_images_until_they_are_set(release):
             assert pgvigil_images(load(release, values, chart, words)) == set(images.own().values())
 
 
-@check
-def reused_values_lack_nothing(release):
+def test_reused_values_lack_nothing(release):
     """A value that is added to values.yaml needs the same default in the templates."""
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
     for version in RELEASES[1:]:

@@ -1,9 +1,10 @@
-"""Checks of the rendered objects for what depends on postgres.image. tests/kube/render runs them."""
+"""Checks of the rendered objects for what depends on postgres.image."""
 
 import json
 
 import yaml
-from chart_values import check, one, refused, render
+
+from rendering import one, refused, render
 
 OLD_BIN_DIR = "/usr/lib/postgresql/17/bin"
 DIGEST = "@sha256:" + "18" * 32
@@ -14,8 +15,7 @@ def member_config(release, values):
     return yaml.safe_load(texts[0])
 
 
-@check
-def bin_dir(release):
+def test_bin_dir(release):
     for postgres, expected in (
         ({}, None),
         ({"binDir": None}, None),
@@ -27,8 +27,7 @@ def bin_dir(release):
         assert member_config(release, {"postgres": postgres})["postgresql"].get("bin_dir") == expected, postgres
 
 
-@check
-def initdb_options(release):
+def test_initdb_options(release):
     wal, waldir = {"storage": {"wal": {"size": "1Gi"}}}, {"waldir": "/var/lib/postgresql/wal/pg_wal"}
     for values, expected in (
         ({}, (None, None)),
@@ -40,8 +39,7 @@ def initdb_options(release):
         assert (bootstrap.get("initdb"), bootstrap.get("initdb_extra")) == expected, values
 
 
-@check
-def home_mount(release):
+def test_home_mount(release):
     def mounts(**postgres):
         (pods,) = (o for o in render(release, {"postgres": postgres}) if o["kind"] == "StatefulSet")
         paths = [m["mountPath"] for m in pods["spec"]["template"]["spec"]["containers"][0]["volumeMounts"]]
@@ -67,8 +65,7 @@ def home_mount(release):
     )
 
 
-@check
-def major_upgrade(release):
+def test_major_upgrade(release):
     old, new = "postgres:17.12-trixie", "postgres:18.6-trixie"
 
     def request(**upgrade):

@@ -1,8 +1,8 @@
-"""Checks of the rendered roles, databases and superuser init SQL. tests/kube/render runs them."""
+"""Checks of the rendered roles, databases and superuser init SQL."""
 
 import json
 
-from chart_values import check, one, refused, render, replaced, revision
+from rendering import one, refused, render, replaced, revision
 
 ODD = "A 'b' \"c\" \\ $(d) `e` {{ f }} g=h é\u0085\n---\n"
 
@@ -16,8 +16,7 @@ def verbs_on_secret(objects, name):
     return {v for r in rules if "secrets" in r["resources"] and name in r.get("resourceNames", []) for v in r["verbs"]}
 
 
-@check
-def roles_change_no_pod(release):
+def test_roles_change_no_pod(release):
     values = {
         "roles": [
             {"name": ODD, "login": True, "inRoles": [ODD[1:]], "connectionLimit": 0},
@@ -43,8 +42,7 @@ def roles_change_no_pod(release):
     assert files["superuser.sql"] == f" {ODD}" and "$(d)" not in files["first.sh"]
 
 
-@check
-def roles_are_optional(release):
+def test_roles_are_optional(release):
     absent = {"roles": None, "databases": None, "postgresql": {"superuserInitSQL": None}}
     assert render(release, absent) == render(release, {})
     objects = render(release, {"postgresql": {"database": "", "superuserInitSQL": "select 1"}})
@@ -53,8 +51,7 @@ def roles_are_optional(release):
     assert "application" not in declared(objects)
 
 
-@check
-def wrong_roles(release):
+def test_wrong_roles(release):
     for roles in (
         *([{"name": name}] for name in ("postgres", "rewinder", "pg_x", "pgvigil_x", "public", "", "é" * 32)),
         [{"name": "a"}, {"name": "a"}],
@@ -76,8 +73,7 @@ def wrong_roles(release):
         refused(release, {"databases": [database]}, "databases")
 
 
-@check
-def a_thousand_roles_and_databases(release):
+def test_a_thousand_roles_and_databases(release):
     names = [f"tenant_{number}" for number in range(1000)]
     roles = [{"name": name, "login": True} for name in names]
     databases = [{"name": f"{name}_db", "owner": name} for name in names]

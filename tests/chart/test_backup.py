@@ -1,10 +1,11 @@
-"""Checks of the rendered objects for backups. tests/kube/render runs them."""
+"""Checks of the rendered objects for backups."""
 
 import configparser
 import json
 
 import yaml
-from chart_values import chart_copy, check, one, pods, refused, render, revision, settings
+
+from rendering import chart_copy, one, pods, refused, render, revision, settings
 
 S3 = {"enabled": True, "s3": {"bucket": "b", "secret": "login"}}
 
@@ -22,8 +23,7 @@ def secret_files(objects):
     return {item["path"]: (secret["name"], item["key"]) for secret in secrets for item in secret["items"]}
 
 
-@check
-def backup_is_per_pod(release):
+def test_backup_is_per_pod(release):
     off, on = render(release, {}), render(release, {"backup": S3})
     assert "pgbackrest" not in json.dumps(pods(off)) and settings(on) == settings(off)
     assert options(on)["repo1-path"] == f"/pgvigil/{release.namespace}/shop"
@@ -34,8 +34,7 @@ def backup_is_per_pod(release):
     assert expected.items() <= options(objects).items()
 
 
-@check
-def backup_with_reused_values(release):
+def test_backup_with_reused_values(release):
     with chart_copy() as chart:
         values = yaml.safe_load((chart / "values.yaml").read_text())
         del values["backup"]
@@ -47,8 +46,7 @@ def backup_with_reused_values(release):
     assert schedules[0]["backup"]["schedule"].items() <= schedules[1]["backup"]["schedule"].items()
 
 
-@check
-def backup_repositories(release):
+def test_backup_repositories(release):
     role = {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/r"}
     objects = render(release, {"backup": {**S3, "s3": {"bucket": "b"}, "serviceAccount": {"annotations": role}}})
     account = one(objects, "ServiceAccount", pods(objects)["data"]["spec"]["serviceAccountName"])
@@ -72,8 +70,7 @@ def backup_repositories(release):
     assert claim["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
 
 
-@check
-def backup_refusals(release):
+def test_backup_refusals(release):
     for backup, word in (
         ({"enabled": True}, "backup.s3.bucket"),
         ({**S3, "volume": {"existingClaim": "c"}}, "only one"),

@@ -1,7 +1,8 @@
-"""Checks of the rendered objects for the pooler. tests/kube/render runs them."""
+"""Checks of the rendered objects for the pooler."""
 
 import yaml
-from chart_values import EVERYTHING, NODES, PREFERRED, chart_copy, check, one, pods, refused, render, settings
+
+from rendering import EVERYTHING, NODES, PREFERRED, chart_copy, one, pods, refused, render, settings
 
 ON = {"pooler": {"enabled": True}}
 
@@ -10,8 +11,7 @@ def agent_config(objects):
     return yaml.safe_load(one(objects, "ConfigMap", "shop-pooler")["data"]["pooler.yml"])
 
 
-@check
-def pooler_objects(release):
+def test_pooler_objects(release):
     assert not [o for o in render(release, EVERYTHING) if "pooler" in o["metadata"]["name"]]
     objects = render(release, {**EVERYTHING, **ON})
     kinds = {o["kind"] for o in objects if o["metadata"]["name"] == "shop-pooler"}
@@ -21,8 +21,7 @@ def pooler_objects(release):
     assert agent_config(objects)["pgbouncer"]["settings"]["client_tls_ca_file"] == "/etc/pgvigil/tls/ca.crt"
 
 
-@check
-def pooler_has_no_cluster_credentials(release):
+def test_pooler_has_no_cluster_credentials(release):
     spec = pods(render(release, {**EVERYTHING, **ON}))["pooler"]["spec"]
     assert spec["automountServiceAccountToken"] is False
     assert [variable["name"] for variable in spec["containers"][0]["env"]] == ["PGVIGIL_POOLER_DRAIN_TIMEOUT"]
@@ -32,8 +31,7 @@ def pooler_has_no_cluster_credentials(release):
     assert mounted == {"shop-pooler": [], "shop-pooler-tls": ["tls.crt", "tls.key"], "shop-server": ["ca.crt"]}, mounted
 
 
-@check
-def pooler_cannot_reach_etcd(release):
+def test_pooler_cannot_reach_etcd(release):
     objects = render(release, ON)
     egress = one(objects, "NetworkPolicy", "shop-pooler")["spec"]["egress"]
     ports = [[port["port"] for port in rule["ports"]] for rule in egress]
@@ -43,8 +41,7 @@ def pooler_cannot_reach_etcd(release):
     assert [port["port"] for port in poolers["ports"]] == [5432, 8008]
 
 
-@check
-def pooler_pods_outlast_changes(release):
+def test_pooler_pods_outlast_changes(release):
     before = render(release, ON)
     after = render(release, {
         "postgres": {"image": "postgres:17.99-trixie"}, "postgresql": {"parameters": {"max_connections": 300}},
@@ -56,8 +53,7 @@ def pooler_pods_outlast_changes(release):
     assert agent_config(after)["pgbouncer"]["settings"]["default_pool_size"] == 1000000
 
 
-@check
-def pooler_placement(release):
+def test_pooler_placement(release):
     affinity = pods(render(release, {"pooler": {"enabled": True, "affinity": NODES}}))["pooler"]["spec"]["affinity"]
     assert affinity["nodeAffinity"] == NODES["nodeAffinity"]
     strongest = max(affinity["podAntiAffinity"][PREFERRED], key=lambda term: term["weight"])
@@ -68,8 +64,7 @@ def pooler_placement(release):
     assert "affinity" not in pods(render(release, {**ON, "antiAffinity": "none"}))["pooler"]["spec"]
 
 
-@check
-def pooler_with_reused_values(release):
+def test_pooler_with_reused_values(release):
     with chart_copy() as chart:
         values = yaml.safe_load((chart / "values.yaml").read_text())
         del values["pooler"]
@@ -80,15 +75,13 @@ def pooler_with_reused_values(release):
     assert one(objects, "Deployment", "shop-pooler")["spec"]["replicas"] == 2
 
 
-@check
-def pooler_mistakes(release):
+def test_pooler_mistakes(release):
     refused(release, {"pooler": {"enabled": True, "parameters": {"pool_mode": "session"}}}, "pool_mode")
     refused(release, {"pooler": {"enabled": True, "parameters": {"verbose": "1\n[users]"}}}, "verbose")
     refused(release, {"pooler": {"enabled": True, "pauseTimeout": 0}}, "pauseTimeout")
 
 
-@check
-def the_primary_and_the_controller_reach_the_poolers(release):
+def test_the_primary_and_the_controller_reach_the_poolers(release):
     objects = render(release, {**ON, "networkPolicy": {"egress": []}})
     for policy, port in (("shop", 6432), ("shop-controller", 8009)):
         assert [{"port": port}] in [rule["ports"] for rule in one(objects, "NetworkPolicy", policy)["spec"]["egress"]]

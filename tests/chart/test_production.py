@@ -1,12 +1,11 @@
-"""Checks of the values for production and for clouds. tests/kube/render runs them."""
+"""Checks of the values for production and for clouds."""
 
 import json
 
-from chart_values import EVERYTHING, check, one, pods, refused, render, settings
+from rendering import EVERYTHING, one, pods, refused, render, settings
 
 
-@check
-def tuning(release):
+def test_tuning(release):
     def parameters(postgresql, **more):
         objects = render(release, {"postgresql": postgresql, **more})
         shared = settings(objects)["postgresql"]["parameters"]
@@ -27,16 +26,14 @@ def tuning(release):
             "limits.memory")
 
 
-@check
-def the_exporter_has_only_its_own_password(release):
+def test_the_exporter_has_only_its_own_password(release):
     values = {"monitoring": {"postgres": True}}
     container = pods(render(release, values))["data"]["spec"]["containers"][-1]
     assert [mount["name"] for mount in container["volumeMounts"]] == ["pgvigil-exporter", "tmp"]
     refused(release, {**values, "roles": [{"name": "postgres_exporter"}]}, "monitoring.postgres")
 
 
-@check
-def service_fields(release):
+def test_service_fields(release):
     objects = render(release, {
         "service": {"type": "LoadBalancer", "loadBalancerClass": "a/b", "externalTrafficPolicy": "Local",
                     "nodePort": 30001, "labels": {"pool": "x"}, "replicas": {"allocateLoadBalancerNodePorts": False}},
@@ -49,8 +46,7 @@ def service_fields(release):
     refused(release, {"service": {"externalTrafficPolicy": "local"}}, "externalTrafficPolicy")
 
 
-@check
-def pods_stay_out_of_meshes_unless_asked(release):
+def test_pods_stay_out_of_meshes_unless_asked(release):
     def marks(pod):
         both = pod["metadata"]["labels"] | pod["metadata"]["annotations"]
         return [both[key] for key in ("sidecar.istio.io/inject", "istio.io/dataplane-mode", "linkerd.io/inject")]
@@ -62,8 +58,7 @@ def pods_stay_out_of_meshes_unless_asked(release):
     assert marks(pods(render(release, asked))["data"]) == ["true", "none", "enabled"]
 
 
-@check
-def members_can_be_forced_into_separate_zones(release):
+def test_members_can_be_forced_into_separate_zones(release):
     found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True}))
     assert [found[part]["spec"]["topologySpreadConstraints"][0]["whenUnsatisfiable"]
             for part in ("data", "witness", "controller")] == ["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"]

@@ -1,13 +1,12 @@
-"""Checks that the chart suits tools that only render it. tests/kube/render runs them."""
+"""Checks that the chart suits tools that only render it."""
 
 import json
 import re
 
-from chart_values import chart_copy, check, mock_lookup, one, pods, refused, render
+from rendering import chart_copy, mock_lookup, one, pods, refused, render
 
 
-@check
-def a_chart_version_alone_replaces_no_pod(release):
+def test_a_chart_version_alone_replaces_no_pod(release):
     values = {"pooler": {"enabled": True}}
     with chart_copy() as chart:
         file = chart / "Chart.yaml"
@@ -18,8 +17,7 @@ def a_chart_version_alone_replaces_no_pod(release):
     assert all(pods(objects)[part] == before[part] for part in ("data", "witness", "controller", "pooler", "ready"))
 
 
-@check
-def the_witness_is_gated_only_if_the_controller_can_admit_it(release):
+def test_the_witness_is_gated_only_if_the_controller_can_admit_it(release):
     assert pods(render(release, {}))["witness"]["spec"]["schedulingGates"]
     earlier = {"controller": {"image": "pgvigil/controller:0.3.0"}}
     assert "schedulingGates" not in pods(render(release, earlier))["witness"]["spec"]
@@ -27,8 +25,7 @@ def the_witness_is_gated_only_if_the_controller_can_admit_it(release):
     assert "schedulingGates" not in pods(render(release, pinned))["witness"]["spec"]
 
 
-@check
-def new_volume_values_change_only_an_annotation(release):
+def test_new_volume_values_change_only_an_annotation(release):
     data = {"size": "20Gi", "storageClass": "fast", "autoGrow": {"limit": "1Ti", "stepPercent": 25},
             "initial": {"size": "10Gi", "storageClass": ""}}
     before = one(render(release, {}), "StatefulSet", "shop")
@@ -40,8 +37,7 @@ def new_volume_values_change_only_an_annotation(release):
         refused(release, {"storage": {volume: {"autoGrow": {"limit": "5Gi"}}}}, f"storage.{volume}.autoGrow")
 
 
-@check
-def a_controller_digest_is_old_while_it_runs_beside_an_ungated_witness(release):
+def test_a_controller_digest_is_old_while_it_runs_beside_an_ungated_witness(release):
     old, new = ({"controller": {"image": f"pgvigil/controller@sha256:{digit * 64}"}} for digit in "12")
     with chart_copy() as chart:
         mock_lookup(chart, render(release, {**old, "witness": {"schedulingGate": False}}))
@@ -51,8 +47,7 @@ def a_controller_digest_is_old_while_it_runs_beside_an_ungated_witness(release):
         assert pods(render(release, new, chart))["witness"]["spec"]["schedulingGates"]
 
 
-@check
-def another_workload_identity_replaces_the_data_pods(release):
+def test_another_workload_identity_replaces_the_data_pods(release):
     def data_pod(role):
         backup = {"enabled": True, "s3": {"bucket": "backups"}, "serviceAccount": {"annotations": {"role": role}}}
         return pods(render(release, {"backup": backup}))["data"]

@@ -1,64 +1,32 @@
-"""Checks of the rendered objects for names, labels, placement, images and modes. tests/kube/render runs them."""
+"""Checks of the rendered objects for names, labels, placement, images and modes."""
 
-import contextlib
 import json
-import pathlib
 import re
-import shutil
-import tempfile
 
 import yaml
 
 from kubelab.release import CHART
-from lab.docker import CommandFailed
+from rendering import (
+    COMPONENT,
+    EVERYTHING,
+    INSTANCE,
+    NAME,
+    NODES,
+    PREFERRED,
+    REQUIRED,
+    chart_copy,
+    mock_lookup,
+    one,
+    parent_chart,
+    pods,
+    refused,
+    render,
+    replaced,
+    revision,
+    settings,
+)
 
-NAME, INSTANCE, COMPONENT = (f"app.kubernetes.io/{key}" for key in ("name", "instance", "component"))
-REQUIRED, PREFERRED = (f"{when}DuringSchedulingIgnoredDuringExecution" for when in ("required", "preferred"))
-EVERYTHING = {
-    "rolloutHook": {"enabled": True},
-    "controller": {"watchNodes": True},
-    "tls": {"mode": "make"},
-    "monitoring": dict.fromkeys(("podMonitor", "serviceMonitor", "prometheusRule", "dashboard"), True),
-}
 STRICT = {"synchronousMode": "strict"}
-NODES = {
-    "nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "a", "operator": "Exists"}]}]}}
-}
-CHECKS = []
-
-
-def check(function):
-    CHECKS.append(function)
-    return function
-
-
-def render(release, values, chart=CHART):
-    text = release.helm("template", "shop", str(chart), "-f", "-", stdin=json.dumps(values))
-    return [o for o in yaml.safe_load_all(text) if o]
-
-
-def refused(release, values, word, chart=CHART):
-    try:
-        render(release, values, chart)
-    except CommandFailed as error:
-        assert word in error.said and "executing" not in error.said, f"{values}: expected {word}: {error.said}"
-    else:
-        raise AssertionError(f"{values} was accepted")
-
-
-def one(objects, kind, name):
-    (found,) = (o for o in objects if (o["kind"], o["metadata"]["name"]) == (kind, name))
-    return found
-
-
-def pods(objects):
-    """The pod templates by component."""
-    found = [o["spec"].get("template", o) for o in objects if o["kind"] in ("Pod", "Job", "Deployment", "StatefulSet")]
-    return {pod["metadata"]["labels"][COMPONENT]: pod for pod in found}
-
-
-def replaced(before, after):
-    return {part for part, pod in pods(after).items() if pod != pods(before)[part]}
 
 
 def specs(objects, key):
@@ -81,65 +49,7 @@ def selectors(tree):
     ]
 
 
-def settings(objects):
-    (text,) = one(objects, "ConfigMap", "shop-settings")["data"].values()
-    enforced = yaml.safe_load(text)
-    assert enforced == yaml.safe_load(one(objects, "ConfigMap", "shop-config")["data"]["data.yml"])["bootstrap"]["dcs"]
-    return enforced
-
-
-def revision(objects):
-    return one(objects, "StatefulSet", "shop")["metadata"]["annotations"]["pgvigil/revision"]
-
-
-@contextlib.contextmanager
-def chart_copy():
-    with tempfile.TemporaryDirectory() as folder:
-        yield pathlib.Path(shutil.copytree(CHART, f"{folder}/charts/pgvigil"))
-
-
-@contextlib.contextmanager
-def parent_chart(*aliases):
-    with chart_copy() as chart:
-        parent = chart.parents[1]
-        version = yaml.safe_load((chart / "Chart.yaml").read_text())["version"]
-        (parent / "Chart.yaml").write_text(
-            json.dumps(
-                {
-                    "apiVersion": "v2",
-                    "name": "parent",
-                    "version": "1.0.0",
-                    "dependencies": [
-                        {"name": "pgvigil", "version": version, "alias": a, "condition": f"{a}.enabled"}
-                        for a in aliases
-                    ],
-                }
-            )
-        )
-        yield parent
-
-
-def mock_lookup(chart, objects):
-    """Makes `lookup` in a copy of the chart find these objects, as Helm installed them for the release."""
-    cluster = {}
-    for o in objects:
-        o["metadata"].setdefault("annotations", {}).setdefault("meta.helm.sh/release-name", "shop")
-        kind = cluster.setdefault(o["kind"], {"": {"items": []}})
-        kind[o["metadata"]["name"]] = o
-        kind[""]["items"].append(o)
-    (chart / "cluster.json").write_text(json.dumps(cluster))
-    for template in (chart / "templates").glob("*.*"):
-        template.write_text(
-            re.sub(
-                r'lookup "[^"]+" ("\w+") \$?\.Release\.Namespace (""|\$\w+|\((?:[^()]|\([^()]*\))*\))',
-                r'dig \1 \2 dict ($.Files.Get "cluster.json" | fromJson)',
-                template.read_text(),
-            )
-        )
-
-
-@check
-def names(release):
+def test_names(release):
     for values, name, label in (
         ({"fullnameOverride": "orders"}, "orders", "pgvigil"),
         ({"nameOverride": "pg"}, "shop-pg", "pg"),
@@ -165,16 +75,14 @@ def names(release):
             assert relabelled.get("job", label) == "pgvigil"
 
 
-@check
-def notes(release):
+def test_notes(release):
     text = release.helm("install", "shop", CHART, "--dry-run=client", "--set", "fullnameOverride=orders").split(
         "NOTES:"
     )[1]
     assert re.findall(r"\S+ shop\S*", text) == ["test shop"] and "orders-primary" in text, text
 
 
-@check
-def renaming(release):
+def test_renaming(release):
     def claim(name):
         return {"kind": "PersistentVolumeClaim", "metadata": {"name": f"data-{name}-0", "labels": {NAME: "pgvigil"}}}
 
@@ -198,8 +106,7 @@ def renaming(release):
         assert render(release, orders, chart)
 
 
-@check
-def subchart(release):
+def test_subchart(release):
     assert render(release, {**EVERYTHING, "enabled": False}) == []
     with parent_chart("db", "db-2") as parent:
         first = render(release, {"db-2": {"enabled": False}}, parent)
@@ -217,8 +124,7 @@ def subchart(release):
         refused(release, {"db": {"nameOverride": "pg"}, "db-2": {"enabled": False}}, "orphan", parent)
 
 
-@check
-def common_labels(release):
+def test_common_labels(release):
     common = {"team": "007", "yes": "no", "example.org/empty": "", "tier": "common"}
     before = render(release, EVERYTHING)
     objects = render(release, {**EVERYTHING, "commonLabels": {**common, "gone": None}})
@@ -240,8 +146,7 @@ def common_labels(release):
     assert one(objects, "PodMonitor", "shop")["metadata"]["labels"]["tier"] == "monitor"
 
 
-@check
-def placement(release):
+def test_placement(release):
     shared = {
         "nodeSelector": {"pool": "db"},
         "priorityClassName": "high",
@@ -278,8 +183,7 @@ def placement(release):
         assert found["data"]["spec"]["nodeSelector"] == {"pool": "db"}
 
 
-@check
-def affinity(release):
+def test_affinity(release):
     term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "true"}}}
     rules = {"podAntiAffinity": {REQUIRED: [term]}, "podAffinity": {REQUIRED: [term]}}
     before = render(release, {"spreadOver": "zone"})
@@ -293,8 +197,7 @@ def affinity(release):
     assert specs(render(release, {"antiAffinity": "none", "affinity": rules}), "affinity")["data"] == rules
 
 
-@check
-def user_text(release):
+def test_user_text(release):
     text = 'a: "b" # {{ .Release.Name }}\n---\nc'
     container = {"name": "seed", "image": "busybox:1", "args": [text, "007"]}
     objects = render(release, {"extraInitContainers": [container], "serviceAccount": {"annotations": {"note": text}}})
@@ -306,8 +209,7 @@ def user_text(release):
     assert one(objects, "ServiceAccount", "shop-controller")["metadata"]["annotations"] == {"note": text}
 
 
-@check
-def source_ranges(release):
+def test_source_ranges(release):
     key, ranges = "loadBalancerSourceRanges", ["10.0.0.0/8", "::/0", "2001:db8::/32"]
     for replicas, expected in (
         ({}, ranges),
@@ -320,8 +222,7 @@ def source_ranges(release):
         ] == [ranges, expected, None]
 
 
-@check
-def registry(release):
+def test_registry(release):
     images = {
         "busybox:1": "busybox:1",
         "quay.io/a/b:1": "a/b:1",
@@ -356,8 +257,7 @@ def registry(release):
     )
 
 
-@check
-def online_settings(release):
+def test_online_settings(release):
     before = render(release, {})
     assert "synchronous_mode_strict" not in settings(before)
     strict = {"synchronous_mode_strict": True}
@@ -376,8 +276,7 @@ def online_settings(release):
     assert render(release, {"ttl": 5, "postgres": {"resources": {"limits": {"cpu": "1"}}}})
 
 
-@check
-def revisions(release):
+def test_revisions(release):
     changes = (
         {},
         {"commonLabels": {"a": "b"}},
@@ -390,8 +289,7 @@ def revisions(release):
     assert len({revision(render(release, values)) for values in changes}) == len(changes)
 
 
-@check
-def reused_values(release):
+def test_reused_values(release):
     """helm upgrade --reuse-values replaces the chart's defaults with those of the installed version."""
     with chart_copy() as chart:
         values = yaml.safe_load((chart / "values.yaml").read_text())
@@ -411,8 +309,7 @@ def reused_values(release):
         assert render(release, EVERYTHING, chart) == render(release, EVERYTHING)
 
 
-@check
-def bad_values(release):
+def test_bad_values(release):
     for key, wrong in {
         "enabled": ["false"],
         "ttl": [2, 3601, 3.5],
@@ -456,8 +353,7 @@ def bad_values(release):
         refused(release, {**STRICT, **values}, word)
 
 
-@check
-def superuser_access(release):
+def test_superuser_access(release):
     """pgvigil's line for the superuser gives way to a line that names it; its other lines stay first."""
     for line, ours in (
         ("host all all all reject", True),
@@ -472,8 +368,7 @@ def superuser_access(release):
         assert [rule.split()[2] for rule in hba[:-1]] == users and hba[-1] == line, hba
 
 
-@check
-def superuser_keeps_its_password(release):
+def test_superuser_keeps_its_password(release):
     """Lines that pgvigil's own used to shadow do not let the superuser in without a password."""
     lines = ["host all postgres 10.0.0.0 255.0.0.0 trust", "host all app all trust", "host all postgres all md5",
              "hostssl a,b all ::1/128 ident map=x"]
@@ -482,8 +377,7 @@ def superuser_keeps_its_password(release):
                        "hostssl a,b postgres ::1/128 scram-sha-256", lines[3]], hba
 
 
-@check
-def existing_secret(release):
+def test_existing_secret(release):
     """The controller may read the user's Secret but not write it, and naming one replaces no member."""
     objects = render(release, {"existingSecret": "mine"})
     rules = one(objects, "Role", "shop-controller")["rules"]
@@ -492,8 +386,7 @@ def existing_secret(release):
     refused(release, {"existingSecret": "shop-app"}, "existingSecret")
 
 
-@check
-def parameter_names_and_limits(release):
+def test_parameter_names_and_limits(release):
     """Names that postgresql.conf cannot hold are refused, and so are lists beyond the sidecar's limits."""
     for name in ("app.settings.jwt_exp", "1a", "include_dir"):
         refused(release, {"postgresql": {"parameters": {name: "1"}}}, name)

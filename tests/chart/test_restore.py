@@ -1,9 +1,9 @@
-"""Checks of the rendered objects for restore and verification. tests/kube/render runs them."""
+"""Checks of the rendered objects for restore and verification."""
 
 import yaml
-from chart_values import check, one, pods, refused, render
 
 from kubelab.release import CHART
+from rendering import one, pods, refused, render
 
 REPOSITORY = {"s3": {"bucket": "b", "secret": "s3"}}
 
@@ -16,8 +16,7 @@ def bootstrap(objects):
     return yaml.safe_load(one(objects, "ConfigMap", "shop-config")["data"]["data.yml"])["bootstrap"]
 
 
-@check
-def restore_targets(release):
+def test_restore_targets(release):
     assert "method" not in bootstrap(render(release, {}))
     assert "method" not in bootstrap(render(release, {"restore": {"enabled": False, "source": REPOSITORY}}))
     assert bootstrap(render(release, restore()))["restore"]["latest"] is True
@@ -30,15 +29,13 @@ def restore_targets(release):
         assert bootstrap([o for o in yaml.safe_load_all(text) if o])["restore"]["time"] == time
 
 
-@check
-def controller_learns_of_the_source(release):
+def test_controller_learns_of_the_source(release):
     for values, keys in ((restore(), {"restore"}), ({"import": {"secret": "old"}}, {"import"}),
                          ({"restore": {"enabled": False, "source": REPOSITORY}}, set())):
         assert set(one(render(release, values), "ConfigMap", "shop-roles")["data"]) == {"roles.json", *keys}
 
 
-@check
-def restore_refusals(release):
+def test_restore_refusals(release):
     for values, word in (
         (restore({"time": "2026-01-31 14:30:00"}), "no time zone"),
         (restore({"time": "yesterday"}), "UTC offset"),
@@ -54,8 +51,7 @@ def restore_refusals(release):
         refused(release, values, word)
 
 
-@check
-def restore_shares_a_claim(release):
+def test_restore_shares_a_claim(release):
     volume = {"volume": {"existingClaim": "backups"}}
     values = {"restore": {"enabled": True, "source": volume}, "backup": {"enabled": True, "path": "/new", **volume}}
     spec = pods(render(release, values))["data"]["spec"]
@@ -64,8 +60,7 @@ def restore_shares_a_claim(release):
     assert mounts == {"/var/lib/pgbackrest-backup": None, "/var/lib/pgbackrest-restore": True}, mounts
 
 
-@check
-def verification_job(release):
+def test_verification_job(release):
     backup = {"enabled": True, **REPOSITORY}
     assert not [o for o in render(release, {"backup": backup}) if o["kind"] == "CronJob"]
     refused(release, {"backup": {"verify": {"schedule": "@weekly"}}}, "backup.enabled")

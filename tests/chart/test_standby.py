@@ -1,7 +1,8 @@
-"""Checks of the rendered objects for standby clusters. tests/kube/render runs them."""
+"""Checks of the rendered objects for standby clusters."""
 
 import yaml
-from chart_values import check, one, pods, refused, render
+
+from rendering import one, pods, refused, render
 
 REMOTE = {
     "host": "old.example",
@@ -25,8 +26,7 @@ def settings(objects):
     return yaml.safe_load(one(objects, "ConfigMap", "shop-settings")["data"]["config.yml"])
 
 
-@check
-def standby_settings(release):
+def test_standby_settings(release):
     objects = render(release, standby())
     section = {"host": "old.example", "port": 6432, "primary_slot_name": "moving"}
     assert settings(objects)["standby_cluster"] == local_file(objects)["bootstrap"]["dcs"]["standby_cluster"] == section
@@ -38,8 +38,7 @@ def standby_settings(release):
     assert settings(archive)["standby_cluster"] == {"restore_command": "cp '/a b/%f' %p"}
 
 
-@check
-def standby_secrets_reach_their_readers(release):
+def test_standby_secrets_reach_their_readers(release):
     objects = render(release, standby())
     spec, logins = pods(objects)["data"]["spec"], local_file(objects)["postgresql"]["authentication"]
     volumes = {volume["name"]: volume.get("secret", {}) for volume in spec["volumes"]}
@@ -57,8 +56,7 @@ def standby_secrets_reach_their_readers(release):
     assert files("postgres")[logins["remote"]["sslrootcert"]] == ("source-ca", "ca.crt")
 
 
-@check
-def standby_role_changes_no_pod(release):
+def test_standby_role_changes_no_pod(release):
     before, after = render(release, standby()), render(release, standby(enabled=False))
     assert "standby_cluster" not in settings(after) and "copier" not in str(settings(after))
     for component in ("data", "witness"):
@@ -66,8 +64,7 @@ def standby_role_changes_no_pod(release):
     assert render(release, {"standbyCluster": None}) == render(release, {})
 
 
-@check
-def standby_network_policy(release):
+def test_standby_network_policy(release):
     clients = [{"podSelector": {"matchLabels": {"app": "shop"}}}]
     objects = render(release, {**standby(), "networkPolicy": {"enabled": True, "clients": clients}})
     policy = one(objects, "NetworkPolicy", "shop")["spec"]
@@ -75,8 +72,7 @@ def standby_network_policy(release):
     assert {"from": clients + REMOTE["peers"], "ports": [{"port": 5432}]} in policy["ingress"]
 
 
-@check
-def standby_refusals(release):
+def test_standby_refusals(release):
     for values, word in (
         ({"standbyCluster": {"enabled": True}}, "standbyCluster.host"),
         (standby(host="old.example:5432"), "host"),

@@ -1,0 +1,39 @@
+"""Checks of the chart as a whole: lint, variants, refused values and the generated files."""
+import yaml
+
+from cases import Context, changes, chart
+from kubelab.checkout import text_of
+from kubelab.release import CHART
+
+
+def test_lint(release):
+    release.helm("lint", "--strict", CHART)
+
+
+def test_deterministic():
+    assert chart.rendered() == chart.rendered(), "two renders differ"
+
+
+def test_generated_files():
+    rules = "pgvigil.rules.yml"
+    assert text_of(f"deploy/prometheus/{rules}") == text_of(f"charts/pgvigil/files/{rules}"), \
+        f"charts/pgvigil/files/{rules} is stale; run make manifests"
+    # Versions of Helm differ in the blank lines between documents.
+    assert list(yaml.safe_load_all(text_of(chart.PLAIN))) == list(yaml.safe_load_all(chart.rendered())), \
+        f"{chart.PLAIN} is stale; run make manifests"
+
+
+def test_variants(release):
+    for values in chart.VARIANTS:
+        names = [(o["kind"], o["metadata"]["name"]) for o in yaml.safe_load_all(release.render(values)) if o]
+        assert ("StatefulSet", "variant") in names, f"{values}: no StatefulSet in {names}"
+        assert len(set(names)) == len(names), f"{values}: duplicate objects in {names}"
+
+
+def test_cpu_limits(release):
+    unlimited = chart.unlimited(release.render({**chart.LIMITED, "rolloutHook.enabled": True}))
+    assert not unlimited, f"containers without a CPU limit: {unlimited}"
+
+
+def test_refusals(release):
+    changes.wrong_values(Context(release))
