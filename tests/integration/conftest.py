@@ -8,6 +8,7 @@ import pytest
 from lab import lanes, released
 from lab.cluster import IMAGE, Cluster
 from lab.docker import docker
+from lab.engine import create_network, on_fresh_network, remove_network
 from lab.processes import ProcessCluster
 from suite.journal import build_directory
 from suite.reservation import reserve
@@ -67,15 +68,35 @@ def claim_lane(config):
     return name, number
 
 
-@pytest.fixture
-def clear_lane(lane, pytestconfig):
-    """A function that removes everything from this process's lane."""
-    return lambda: remove_clusters(pytestconfig, *lane)
+class CurrentLane:
+    """The lane of this process. It is exchanged between two cases, so no case ever runs twice."""
+
+    def __init__(self, config):
+        self.config = config
+        self.name, self.number = config.workerinput["lane"] if hasattr(config, "workerinput") else claim_lane(config)
+
+    def clear(self):
+        remove_clusters(self.config, self.name, self.number)
+
+    def move(self):
+        self.name, self.number = claim_lane(self.config)
+
+    def prepare(self):
+        """Moves on until the engine can provide the lane's network."""
+        def try_network(attempt):
+            if attempt:
+                self.move()
+            cluster = Cluster(self.name, self.number)
+            create_network(cluster.network, f"{cluster.subnet}.0/24", f"pgvigil={self.name}")
+            remove_network(f"pgvigil={self.name}")
+
+        if has_engine(self.config) and not self.config.option.keep:
+            on_fresh_network(try_network)
 
 
 @pytest.fixture(scope="session")
 def lane(pytestconfig):
-    return pytestconfig.workerinput["lane"] if hasattr(pytestconfig, "workerinput") else claim_lane(pytestconfig)
+    return CurrentLane(pytestconfig)
 
 
 def pytest_configure_node(node):

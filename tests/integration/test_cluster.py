@@ -8,6 +8,7 @@ import pytest
 import cases
 from cases import CASES, Skip
 from lab.cluster import PG
+from lab.engine import ENGINE_ERROR
 from lab.released import NoHistory
 from suite import features
 
@@ -83,7 +84,7 @@ def select(option):
             if case.soak == option.soak and not case.demo and (case.short or not option.short)]
 
 
-def close(context, clear_lane, interrupted):
+def close(context, lane, interrupted):
     """A case that failed or timed out may have made more than its context knows, or its own clean-up may fail."""
     try:
         context.close()
@@ -93,16 +94,17 @@ def close(context, clear_lane, interrupted):
     finally:
         if interrupted:
             context.stop_writer()
-            clear_lane()
+            lane.clear()
 
 
 @pytest.fixture
-def context(case, lane, clear_lane, build, failure, record_property, pytestconfig):
+def context(case, lane, build, failure, record_property, pytestconfig):
     option = pytestconfig.option
     cases.processes = option.processes or NATIVE
     if cases.processes and case.name not in WITHOUT_CONTAINERS:
         pytest.skip("needs a container engine")
-    context = cases.Context(case, *lane)
+    lane.prepare()
+    context = cases.Context(case, lane.name, lane.number)
     yield context
     error = failure()
     folder = build / "integration" / case.name
@@ -116,7 +118,9 @@ def context(case, lane, clear_lane, build, failure, record_property, pytestconfi
             context.stop_writer()  # the next case may have the same addresses
             record_property("note", f"kept; remove it with DEMO_NAME={context.name} make demo-down")
         else:
-            close(context, clear_lane, interrupted=error is not None)
+            close(context, lane, interrupted=error is not None)
+            if error and ENGINE_ERROR in error:
+                lane.move()
 
 
 def test_cluster(case, context, record_property):

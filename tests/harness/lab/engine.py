@@ -5,8 +5,22 @@ to remove the empty network until it restarts. Such a network still works.
 """
 import json
 import sys
+from collections.abc import Callable
 
 from .docker import CommandFailed, docker
+
+ENGINE_ERROR = "Error response from daemon"
+NETWORK_ATTEMPTS = 3
+
+
+def on_fresh_network(set_up: Callable[[int], None]) -> None:
+    """Calls set_up(attempt), which uses another network each time, until none of its commands fails."""
+    for attempt in range(NETWORK_ATTEMPTS - 1):
+        try:
+            return set_up(attempt)
+        except CommandFailed as error:
+            print(f"warning: {error}; trying another network", file=sys.stderr)
+    set_up(NETWORK_ATTEMPTS - 1)
 
 
 def _labelled(label: str, *listing: str) -> list[str]:
@@ -27,7 +41,7 @@ def create_network(name: str, subnet: str, label: str) -> None:
 
 def _remove(*command: str) -> None:
     try:
-        docker(*command, timeout=120)
+        docker(*command, timeout=300)
     except CommandFailed as error:
         print(f"warning: {error}", file=sys.stderr)
 

@@ -1,4 +1,4 @@
-"""Ways to lose the primary (issue table, design part 6)."""
+"""Ways to lose the primary."""
 import os
 import re
 import signal

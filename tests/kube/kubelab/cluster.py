@@ -2,6 +2,7 @@
 import time
 
 from lab.docker import CommandFailed
+from lab.engine import on_fresh_network
 
 from . import images, layout, machine
 from .machine import kubectl
@@ -37,16 +38,21 @@ def up(say=print, more_images=()):
     def told(what):
         say(f"{time.monotonic() - began:5.1f} s  {what}")
     if machine.is_up() and machine.try_ready():
+        machine.adopt_network()
         images.load([*BASE_IMAGES, *more_images])
         told("the cluster is up already; images that are new are loaded")
         return
-    machine.end()
     images.build()
     told("images of the machines are there")
-    machine.start_control()
-    images.seed([*BASE_IMAGES, *more_images])
-    told("images loaded")
-    machine.start_workers()
+
+    def start_machines(attempt):
+        machine.end()
+        layout.use_network(attempt)
+        machine.start_control()
+        images.seed([*BASE_IMAGES, *more_images])
+        told("images loaded")
+        machine.start_workers()
+    on_fresh_network(start_machines)
     told("machines started")
     wait_for("the API server", machine.try_ready, 60)
     wait_for("the manifests of DNS and storage",

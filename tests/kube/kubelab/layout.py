@@ -5,15 +5,23 @@ import os
 import textwrap
 
 NAME = "pgvigil-kube"
-SUBNET = "10.214.0.0/24"
-CONTROL = "10.214.0.2"
 SERVICES = "10.216.0.0/16"
 PODS = "10.215.0.0/16"
 DNS = "10.216.0.10"
-API = f"https://{CONTROL}:6443"
 PAUSE = "pgvigil.test/pause:1"
 COREDNS = "pgvigil.test/coredns:1"
 WORKERS = [f"node{n}" for n in (1, 2, 3, 4)]
+
+
+def use_network(index):
+    """Selects the machines' network. Any but the first is for when the engine cannot provide that."""
+    global NETWORK, PREFIX, SUBNET, CONTROL, API
+    NETWORK, PREFIX = f"{NAME}-{index}" if index else NAME, f"10.214.{index}"
+    SUBNET, CONTROL = f"{PREFIX}.0/24", f"{PREFIX}.2"
+    API = f"https://{CONTROL}:6443"
+
+
+use_network(0)
 
 
 def number(worker):
@@ -21,7 +29,7 @@ def number(worker):
 
 
 def address(worker):
-    return f"10.214.0.{10 + number(worker)}"
+    return f"{PREFIX}.{10 + number(worker)}"
 
 
 def pod_range(worker):

@@ -5,7 +5,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.docker import CommandFailed, docker, host_path, is_running, run
-from lab.engine import create_network, remove_network
+from lab.engine import create_network, remove_labelled
 
 from . import layout, pki
 from .layout import NAME, WORKERS
@@ -116,7 +116,7 @@ def container(name):
 
 
 def _common(name, ip):
-    return ["create", "--name", container(name), "--hostname", name, "--label", LABEL, "--network", NAME, "--ip", ip,
+    return ["create", "--name", container(name), "--hostname", name, "--label", LABEL, "--network", layout.NETWORK, "--ip", ip,
             *RIGHTS, "--tmpfs", "/run:exec", "--tmpfs", "/tmp:exec", "-v", f"{host_path(FILES)}:/kube:ro",
             "-v", f"{NAME}-volumes:/volumes", "-e", f"SERVICES={layout.SERVICES}",
             "-e", "ROUTES=" + " ".join(f"{layout.pod_range(w)}={layout.address(w)}" for w in WORKERS if w != name)]
@@ -152,7 +152,7 @@ def start_control():
     """The control plane, with everything that the workers need."""
     save_sysctls()
     write_files()
-    create_network(NAME, layout.SUBNET, LABEL)
+    create_network(layout.NETWORK, layout.SUBNET, LABEL)
     for volume in (f"{NAME}-volumes", IMAGES, *map(kubelet_volume, WORKERS)):
         create_volume(volume)
     create_control()
@@ -176,16 +176,15 @@ def is_up():
     return is_running(container("control"))
 
 
+def adopt_network():
+    """Selects the network of the cluster that is running."""
+    address = docker("inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", container("control"))
+    layout.use_network(int(address.split(".")[2]))
+
+
 def end():
     """Whatever is left of a cluster, also of one that did not come up."""
-    found = docker("ps", "-aq", "--filter", f"label={LABEL}").split()
-    if found:
-        docker("kill", *found, check=False, timeout=120)
-        docker("rm", "-f", "-v", *found, timeout=300)
-    volumes = docker("volume", "ls", "-q", "--filter", f"label={LABEL}").split()
-    if volumes:
-        docker("volume", "rm", "-f", *volumes, timeout=300)
-    remove_network(LABEL)
+    remove_labelled(LABEL)
     restore_sysctls()
     shutil.rmtree(STATE, ignore_errors=True)
 

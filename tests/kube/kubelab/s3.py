@@ -9,7 +9,7 @@ def start(release):
     """A running server that pods can reach. The caller removes it; so does the end of the cluster."""
     name = f"{layout.NAME}-s3-{release.namespace}"
     for number in range(100, 120):
-        server = S3(name, layout.NAME, layout.SUBNET.replace(".0/24", f".{number}"), machine.LABEL)
+        server = S3(name, layout.NETWORK, f"{layout.PREFIX}.{number}", machine.LABEL)
         server.remove()  # left by a run with --keep
         try:
             server.create()
