@@ -1,6 +1,6 @@
 #!/bin/bash
-# check.sh [check | check-long | check-features | check-kube | check-all]: runs the stages of that make target, or
-# only those named in $STAGES.
+# check.sh [check | check-quick | check-long | check-features | check-kube | check-all]: runs the stages of that make
+# target, or only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
 # N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
 # run in shard 1.
@@ -44,11 +44,16 @@ check=(
 	"guard|alone|make $jobs guard && tests/integration/guard/run"
 	"failover-short|alone|$demo_nodes && tests/integration/run $short_cases"
 )
+harness="harness||tests/suite/run"
+quick=(
+	"lint-quick||tests/lint/run changed format size comments banned includes private headers scripts python docs"
+	"$harness"
+)
 long=(
 	"programs||$build all"
 	"simulation|one background|make $jobs sim SEEDS=10000"
 	"chart|background|tests/chart/run"
-	"harness||tests/suite/run"
+	"$harness"
 	"unit-sanitized||make $jobs unit $sanitized"
 	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"
 	"failover|cases|$nodes && tests/integration/run --record --main"
@@ -83,12 +88,13 @@ check)
 	stages=("${check[@]}")
 	[ -z "$selected" ] || stages+=("${long[@]}" "$lint")
 	;;
+check-quick) stages=("${quick[@]}") ;;
 check-long) stages=("${long[@]}") ;;
 check-features) stages=("${features[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)
-	echo "unknown target $target; use check, check-long, check-features, check-kube or check-all" >&2
+	echo "unknown target $target; use check, check-quick, check-long, check-features, check-kube or check-all" >&2
 	exit 2
 	;;
 esac

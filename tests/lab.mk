@@ -2,6 +2,7 @@
 
 ## demo: a three-member cluster, a switchover and two failovers; demo-down removes it
 ## check: unit tests, a short simulation, the guard and six failover cases (STAGES="a b")
+## check-quick: lint of the changed C files, headers, scripts and the manual, and the harness (SINCE=commit)
 ## check-long: the long simulation, chart rendering, sanitizers, the demo and the main failover cases
 ## check-features: a cluster case for each feature, the Debian package and a short soak test
 ## check-kube: the short Kubernetes run
@@ -16,7 +17,7 @@
 ## dev-shell: a shell in the dev container
 
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
-PORTABLE += check-long integration demo results
+PORTABLE += check-quick check-long integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += drivers-image kube-neighbors
@@ -130,7 +131,7 @@ coverage: $(TESTS) $(BUILD)/pgvigil-sim
 	@tests/coverage.py $(BUILD)
 endif
 
-check check-long check-all check-kube check-features:
+check check-quick check-long check-all check-kube check-features:
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).

@@ -26,7 +26,7 @@ containers_work() {
 # the stage that needs a program tries again and reports the error.
 fetch_tools() {
 	[ "${PGVIGIL_STAGE:-}" != check-packages ] || return 0
-	case $target in check | check-all | lint)
+	case $target in check | check-quick | check-all | lint)
 		! python3 -m pip --version >/dev/null 2>&1 || "$setup/ruff.sh" >/dev/null || true
 		;;
 	esac
@@ -71,6 +71,7 @@ background=$!
 case $target in
 demo) if [ -n "${PG:-}${ETCD:-}" ]; then "$setup/images.sh" node-base; else "$setup/images.sh" demo-base; fi ;;
 deb) "$setup/images.sh" deb ;;
+check-quick) ;;
 # The first of these does not wait for etcd.
 check | check-* | integration)
 	if uses_debian_etcd "$PGVIGIL_STAGE"; then nodes=demo-base; else nodes=node-base; fi
