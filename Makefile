@@ -21,6 +21,8 @@ export PKG_CONFIG_LIBDIR := /usr/lib/$(CROSS:-=)/pkgconfig:/usr/share/pkgconfig
 endif
 
 Q := $(if $(V),,@)
+# The demo announces its build in one line.
+progress = $(if $(V)$(filter demo,$(MAKECMDGOALS)),,@echo '  $(1)')
 empty :=
 space := $(empty) $(empty)
 comma := ,
@@ -134,7 +136,7 @@ $(FLAGS_STAMP): ;
 
 $(BUILD)/obj/%.o: %.c $(FLAGS_STAMP)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  CC      $<')
+	$(call progress,CC      $<)
 	$(Q)$(CCACHE) $(CC) $(COMPILE_FLAGS) $(OBJECT_CFLAGS) -MMD -MP -c -o $@ $<
 
 # Embedded with .incbin, which -MMD does not see.
@@ -142,7 +144,7 @@ $(BUILD)/obj/sidecar/api/page.o: sidecar/api/page.html
 
 %.a:
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  AR      $@')
+	$(call progress,AR      $@)
 	$(Q)rm -f $@ && $(AR) rcsD $@ $^
 
 $(foreach dir,$(PROGRAM_DIRS),$(eval $(call library,$(dir)): $(call objects,$(filter-out $(dir)/main.c,$(call sources,$(dir))))))
@@ -150,7 +152,7 @@ $(call library,pgvigil): $(call objects,$(call sources,lib))
 
 define LINK
 @mkdir -p $(@D)
-$(if $(V),,@echo '  LINK    $@')
+$(call progress,LINK    $@)
 $(Q)$(CC) $(LINK_FLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1) $(PACKAGE_LIBS)
 endef
 
@@ -159,7 +161,7 @@ $(addprefix $(BUILD)/pgvigil-,sidecar controller backup pooler): $(BUILD)/pgvigi
 
 # Static, because they run in PostgreSQL's image. Sanitizers need dynamic linking.
 $(addprefix $(BUILD)/pgvigil-,restore upgrade): $(BUILD)/pgvigil-%: $(BUILD)/obj/%/main.o $(call library,% pgvigil)
-	$(if $(V),,@echo '  LINK    $@')
+	$(call progress,LINK    $@)
 	$(Q)$(CC) $(if $(SANITIZE_LIBS),$(LINK_FLAGS),-static $(LDFLAGS)) -o $@ $^ $(filter -L% -ljansson,$(PACKAGE_LIBS)) -lm
 
 $(BUILD)/pgvigilctl: $(call objects,ctl/main.c) $(call library,ctl pgvigil)
@@ -182,13 +184,13 @@ $(KERNEL_HEADERS)/.done:
 
 $(BUILD)/musl/%.o: %.c $(FLAGS_STAMP) | $(KERNEL_HEADERS)/.done
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  MUSL    $<')
+	$(call progress,MUSL    $<)
 	$(Q)$(CCACHE) $(MUSL_CC) $(GUARD_FLAGS) -MMD -MP -c -o $@ $<
 
 ifeq ($(SANITIZE),)
 $(BUILD)/pgvigil-guard: $(GUARD_OBJ)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo '  LINK    $@')
+	$(call progress,LINK    $@)
 	$(Q)$(MUSL_CC) -static -Wl,--gc-sections -o $(BUILD)/musl/pgvigil-guard.debug $^
 	$(Q)$(STRIP) -o $@ $(BUILD)/musl/pgvigil-guard.debug
 else

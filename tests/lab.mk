@@ -161,6 +161,7 @@ bench: node-image
 bench-backups: node-image
 	tests/bench/backups $(CASE)
 
+$(if $(filter demo,$(MAKECMDGOALS)),$(info pgvigil: compiling the programs, which takes a few minutes the first time ...))
 # Unless a version is asked for, the demo's containers have Debian's etcd and a tag of their own.
 DEMO_IMAGE := $(or $(NODE_IMAGE),pgvigil/node:demo)
 demo-image: all
