@@ -30,7 +30,7 @@ CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
-# The rows of "Time bounds" in docs/guarantees.md, and the pooler's bounds.
+# The rows of "Time bounds" in docs/operate/failover.md, and the pooler's bounds.
 TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-replay", "switchover", "container-stop",
          "switchover-archiver-hung", "switchover-consumers-stalled", "restore-command-hung", "node-killed-ttl3",
          "node-killed-ttl10", "node-killed-with-raft-leader-ttl3", "node-killed-with-raft-leader-ttl10",
