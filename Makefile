@@ -209,6 +209,7 @@ UNITS := $(wildcard deploy/systemd/*.service deploy/systemd/*.timer)
 install: $(PROGRAMS)
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system
 	install -m 0755 $(PROGRAMS) $(wildcard deploy/kubectl/kubectl-pgvigil) $(DESTDIR)$(PREFIX)/bin/
+	$(if $(wildcard deploy/kubectl),ln -sf kubectl-pgvigil $(DESTDIR)$(PREFIX)/bin/kubectl_complete-pgvigil)
 	for unit in $(UNITS); do \
 		sed 's|/usr/local/bin/|$(PREFIX)/bin/|g' $$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} && \
 		chmod 0644 $(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} || exit 1; \

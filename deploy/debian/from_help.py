@@ -229,7 +229,7 @@ def write(path: Path, text: str) -> None:
 
 def main(prefix: Path) -> None:
     version = ask(prefix / "bin/pgvigilctl", "--version").split()[-1]
-    for path in sorted((prefix / "bin").iterdir()):
+    for path in sorted(path for path in (prefix / "bin").iterdir() if not path.is_symlink()):
         if path.name not in SUMMARIES:
             sys.exit(f"{path.name} has no summary; add one to {__file__}")
         program = inspect(path)
