@@ -11,7 +11,7 @@ enum { LAG_BYTES = 16 << 20 };
 
 static const char add_sync_standby[] =
     "Start a standby or repair its replication; it becomes synchronous when it has caught up, "
-    "unless it is tagged nosync or nofailover.";
+    "unless it is tagged nosync.";
 
 void check_sync_standby(struct check *check)
 {
