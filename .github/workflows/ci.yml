@@ -50,6 +50,8 @@ jobs:
       - name: Build and push
         env:
           REGISTRY: ${{ vars.REGISTRY }}
+          SOURCE_URL: ${{ github.server_url }}/${{ github.repository }}
+          MAINTAINER: ${{ vars.MAINTAINER }}
           REGISTRY_USER: ${{ vars.REGISTRY_USER || github.actor }}
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD || github.token }}
           COSIGN_PRIVATE_KEY: ${{ secrets.COSIGN_PRIVATE_KEY }}

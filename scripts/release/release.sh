@@ -1,6 +1,6 @@
 #!/bin/sh
 # release.sh push | release: the make targets of these names; see docs/internals/release.md.
-# Reads REGISTRY, VERSION, BUILD, COSIGN_KEY and REFRESH from the environment.
+# Reads REGISTRY, VERSION, BUILD, COSIGN_KEY, SOURCE_URL, MAINTAINER and REFRESH from the environment.
 set -eu
 # shellcheck source=../setup/common.sh
 . "$(dirname -- "$0")/../setup/common.sh"
@@ -21,6 +21,10 @@ check_input() {
 	[ -n "$registry" ] || fail "REGISTRY is not set. Usage: make $target REGISTRY=<host>/<folder>"
 	printf '%s\n' "$registry" | grep -Eqx '[A-Za-z0-9._-]+(:[0-9]+)?(/[a-z0-9._-]+)*' ||
 		fail "invalid REGISTRY=$registry. Use <host>/<folder> in lower case and without a scheme."
+	[ -z "${SOURCE_URL:-}" ] || printf '%s\n' "$SOURCE_URL" | grep -Eqx 'https?://[A-Za-z0-9._~:/%+-]+' ||
+		fail "invalid SOURCE_URL. Give the address of the repository's page, without credentials."
+	[ -z "${MAINTAINER:-}" ] || printf '%s\n' "$MAINTAINER" | grep -Eqx '[^<>"\\]+ <[^<>"\\ ]+@[^<>"\\ ]+>' ||
+		fail "invalid MAINTAINER=$MAINTAINER. Use the form: Name <address>"
 	[ "$target" = release ] || return 0
 	case ${registry%%/*} in
 	*.* | *:* | localhost) ;;
@@ -42,6 +46,19 @@ find_tools() {
 		fail "this cosign cannot sign without a transparency log. Use version 3.0."
 }
 
+label_image() {
+	oci=--label=org.opencontainers.image
+	revision=$(git rev-parse HEAD 2>/dev/null || true)
+	echo "FROM pgvigil/$1:release" | DOCKER_BUILDKIT=0 docker build -t "$registry/$1:$VERSION" \
+		"$oci.title=pgvigil $1" "$oci.version=$VERSION" ${revision:+"$oci.revision=$revision"} \
+		${SOURCE_URL:+"$oci.source=$SOURCE_URL"} ${MAINTAINER:+"$oci.authors=$MAINTAINER"} -
+}
+
+describe_chart() {
+	[ -z "${SOURCE_URL:-}" ] || printf 'home: "%s"\nsources: ["%s"]\n' "$SOURCE_URL" "$SOURCE_URL"
+	[ -z "${MAINTAINER:-}" ] || printf '%s\n' "$MAINTAINER" | sed 's/\(.*\) <\(.*\)>/maintainers: [{name: "\1", email: "\2"}]/'
+}
+
 build_images() {
 	[ "${PGVIGIL_DEV:-}" = 1 ] || scripts/setup/engine.sh
 	scripts/setup/base.sh
@@ -53,7 +70,7 @@ build_images() {
 	# shellcheck disable=SC2086 # one word for each image
 	REFRESH=$refresh scripts/setup/images.sh $parts
 	for part in $parts; do
-		docker tag "pgvigil/$part:release" "$registry/$part:$VERSION"
+		step "release-label-$part" "labelling $part" label_image "$part"
 	done
 }
 
@@ -88,6 +105,7 @@ push_images() {
 push_chart() {
 	chart=$out/chart
 	cp -R charts/pgvigil "$chart"
+	describe_chart >>"$chart/Chart.yaml"
 	for part in $parts; do
 		image=$(grep -F "$registry/$part:" "$out/digests.txt")
 		sed -i "s|pgvigil/$part:$VERSION|$image|" "$chart/values.yaml" "$chart/README.md"

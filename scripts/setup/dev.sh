@@ -60,4 +60,5 @@ exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$share
 	${mount:+-v "$kubeconfig:$kubeconfig:ro"} ${kubeconfig:+-e KUBECONFIG="$kubeconfig"} -e PGVIGIL_CLIENT_IMAGE -e PGVIGIL_KUBE_TMPFS \
 	-e CCACHE_DIR="$cache/ccache" -e CCACHE_MAXSIZE=1G \
 	${NODE_IMAGE:+-e NODE_IMAGE="$NODE_IMAGE"} -e PGVIGIL_HOST_DIR="$repo" -e CI="${CI:-}" -e TERM="${TERM:-dumb}" \
+	-e MAINTAINER -e SOURCE_URL \
 	-e PGVIGIL_COMPILE -e PGVIGIL_OLDEST -e DEMO_NAME -e DEMO_LANE -e DEMO_TTL "pgvigil/$stage" "$@"

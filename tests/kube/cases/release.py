@@ -13,6 +13,7 @@ from lab.docker import docker, run
 
 from . import case
 
+SOURCE = "https://example.org/team/pgvigil"
 ROOT = Path(__file__).resolve().parents[3]
 FILES = ROOT / "build" / "release"
 NAME = "pgvigil-registry"
@@ -57,10 +58,14 @@ def publish(folder, keys):
     run(*cosign, "generate-key-pair", "--output-key-prefix", f"{keys}/cosign")
     run("env", "-u", "MAKEFLAGS", "COSIGN_PASSWORD=test", f"REFRESH={datetime.datetime.now(datetime.UTC).date()}",
         "make", "-C", str(ROOT), "release", "BUILD=build", f"REGISTRY={folder}", f"COSIGN_KEY={keys}/cosign.key",
+        f"SOURCE_URL={SOURCE}", "MAINTAINER=Database team <db@example.org>",
         timeout=1800)
     checked = run("env", "-C", str(FILES), "sha256sum", "--check", "SHA256SUMS")
     assert all(name in checked for name in (".deb", "kubectl-pgvigil", ".tgz")), checked
     assert checked.count(".spdx.json") == 3, checked
+    assert SOURCE in run("tar", "-xOf", str(next(FILES.glob("*.tgz"))), "pgvigil/Chart.yaml")
+    assert "db@example.org" in run("dpkg-deb", "--field", str(next(FILES.glob("*.deb"))), "Maintainer")
+    assert SOURCE in docker("inspect", "-f", "{{.Config.Labels}}", (FILES / "digests.txt").read_text().split("@")[0])
     trust = ("--key", f"{keys}/cosign.pub", "--insecure-ignore-tlog")
     run(*cosign, "verify-blob", *trust, "--bundle", f"{FILES}/SHA256SUMS.sigstore.json", f"{FILES}/SHA256SUMS")
     references = (FILES / "digests.txt").read_text().split()
