@@ -17,7 +17,7 @@ def deletions_of_claims():
         texts[page] = "".join(re.findall(r"(?ms)^ *```sh\n(.*?)^ *```", page.read_text()))
     for path, text in texts.items():
         for arguments in re.findall(r"kubectl .*?delete \S*pvc\S* ([^#;\n]*)", text.replace("\\\n", " ")):
-            yield path.name, arguments
+            yield path.name, re.sub(r"\$\{\w+:\?[^}]*\}", "db", arguments).replace('"', "")
 
 
 def test_backup_volume_is_outside_the_selectors_of_the_release(release):

@@ -1,4 +1,4 @@
-"""The recipe of docs/backup/backup.md, "An example without pgBackRest", as it is written there."""
+"""The recipe of docs/backup/own-archive.md, "An example without pgBackRest", as it is written there."""
 import os
 import re
 
@@ -10,7 +10,7 @@ from scenarios.members import restart
 
 from . import case
 
-PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "backup", "backup.md")
+PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "backup", "own-archive.md")
 
 
 def recipe():
