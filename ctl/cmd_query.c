@@ -8,17 +8,12 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "base/mem.h"
-#include "ctl/ctl.h"
+#include "ctl/login.h"
 #include "ctl/query_result.h"
-#include "settings/config.h"
-#include "settings/password.h"
 
 struct query {
     const char *sql;
-    struct config_login login; /* borrowed strings; NULL selects libpq's default */
-    const char *database;
-    char *password; /* typed, or read from password_file */
+    struct ctl_login login;
 };
 
 static enum err_code read_sql(const struct ctl_args *args, struct text *sql, struct err *err)
@@ -32,91 +27,6 @@ static enum err_code read_sql(const struct ctl_args *args, struct text *sql, str
     if (code == ERR_OK && strlen(text_str(sql)) != sql->len)
         return err_set(err, ERR_INVALID, "%s contains a zero byte; save it as UTF-8", args->file);
     return code;
-}
-
-/* Returns the superuser login from a member's configuration file, or NULL if there is none or the
- * user named another role or cluster. */
-static const struct config_login *configured_login(const struct ctl *ctl)
-{
-    const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
-    if (ctl->config == NULL ||
-        json_at_path(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
-        return NULL;
-    if (ctl->config->scope != NULL && !text_equal(ctl->config->scope, ctl->scope))
-        return NULL;
-    const struct config_login *superuser = &ctl->config->postgresql.superuser;
-    return user == NULL || text_equal(user, superuser->username) ? superuser : NULL;
-}
-
-static enum err_code choose_login(const struct ctl *ctl, struct query *query, struct err *err)
-{
-    const struct config_login *configured = configured_login(ctl);
-    query->database = ctl->args.dbname;
-    query->login.username = (char *)(uintptr_t)ctl->args.username;
-    if (configured != NULL) {
-        query->login = *configured;
-        query->login.krbsrvname = ctl->config->postgresql.replication.krbsrvname;
-    }
-    if (configured != NULL && query->database == NULL && getenv("PGDATABASE") == NULL)
-        query->database = ctl->config->postgresql.database;
-    if (ctl->args.ask_password) {
-        char *typed = getpass("Password: ");
-        if (typed == NULL)
-            return err_errno(err, errno, "could not read the password");
-        query->password = mem_strdup(typed);
-        explicit_bzero(typed, strlen(typed));
-    } else if (getenv("PGPASSWORD") != NULL) {
-        query->login.password = NULL;
-    } else if (query->login.password_file != NULL &&
-               password_read_file(query->login.password_file, &query->password, err) != ERR_OK) {
-        return ERR_INVALID;
-    }
-    if (query->password != NULL)
-        query->login.password = query->password;
-    return ERR_OK;
-}
-
-static int member_port(const json_t *member)
-{
-    json_int_t port = json_int_at(member, "port");
-    return port != 0 ? (int)port : 5432;
-}
-
-static PGconn *connect_to(const json_t *member, const struct query *query)
-{
-    const struct config_login *login = &query->login;
-    char port[16];
-    (void)snprintf(port, sizeof(port), "%d", member_port(member));
-    const char *const pairs[][2] = {
-        { "host", json_string_or_empty(member, "host") },
-        { "port", port },
-        { "dbname", query->database },
-        { "user", login->username },
-        { "password", login->password },
-        { "sslmode", login->sslmode },
-        { "sslkey", login->sslkey },
-        { "sslcert", login->sslcert },
-        { "sslpassword", login->sslpassword },
-        { "sslrootcert", login->sslrootcert },
-        { "sslcrl", login->sslcrl },
-        { "sslcrldir", login->sslcrldir },
-        { "gssencmode", login->gssencmode },
-        { "krbsrvname", login->krbsrvname },
-        { "channel_binding", login->channel_binding },
-        { "fallback_application_name", "pgvigilctl" },
-        { "client_encoding", "UTF8" },
-        { "connect_timeout", "5" },
-        { "keepalives_idle", "10" },
-        { "keepalives_interval", "5" },
-        { "keepalives_count", "3" },
-    };
-    enum { N_PAIRS = sizeof(pairs) / sizeof(pairs[0]) };
-    const char *names[N_PAIRS + 1] = { NULL }, *values[N_PAIRS + 1] = { NULL };
-    for (size_t i = 0; i < N_PAIRS; i++) {
-        names[i] = pairs[i][0];
-        values[i] = pairs[i][1];
-    }
-    return PQconnectdbParams(names, values, 0);
 }
 
 /* Prints the error and, as patronictl does, a timestamped row, except in JSON and YAML. */
@@ -205,7 +115,9 @@ static int run_query_once(struct ctl *ctl, void *arg)
     if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
-    PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
+    PGconn *conn = member != NULL
+                       ? ctl_login_connect(&query->login, member, query->login.database, NULL)
+                       : NULL;
     int status = member != NULL ? execute_and_print(ctl, conn, query->sql) : report_no_member(ctl);
     PQfinish(conn);
     return status;
@@ -224,14 +136,11 @@ int ctl_cmd_query(struct ctl *ctl)
     auto_text struct text sql = text_new(LIMIT_CTL_OUTPUT);
     struct query query = { 0 };
     struct err err;
-    if (read_sql(args, &sql, &err) != ERR_OK || choose_login(ctl, &query, &err) != ERR_OK)
+    if (read_sql(args, &sql, &err) != ERR_OK || ctl_login_choose(ctl, &query.login, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     query.sql = text_str(&sql) + (text_starts_with(text_str(&sql), bom) ? strlen(bom) : 0);
-    /* These variables would send the SQL to another server than the chosen member. */
-    unsetenv("PGHOSTADDR");
-    unsetenv("PGSERVICE");
     int status = ctl_watch(ctl, run_query_once, &query, false);
-    password_free(query.password);
+    ctl_login_done(&query.login);
     return status;
 }
 
@@ -245,6 +154,6 @@ int ctl_cmd_dsn(struct ctl *ctl)
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     if (member == NULL)
         return ctl_fail("Can not find a suitable member");
-    printf("host=%s port=%d\n", json_string_or_empty(member, "host"), member_port(member));
+    printf("host=%s port=%d\n", json_string_or_empty(member, "host"), ctl_member_port(member));
     return CTL_OK;
 }

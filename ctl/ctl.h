@@ -26,6 +26,12 @@ struct ctl_pair {
     bool parameter; /* given with -p: relative to postgresql.parameters */
 };
 
+/* The values of an option that can be repeated. */
+struct ctl_list {
+    const char *items[LIMIT_ARGV];
+    size_t count;
+};
+
 /* The parsed command line. The strings point into argv. */
 struct ctl_args {
     const char *subcommand;
@@ -45,6 +51,8 @@ struct ctl_args {
     bool quiet, version;
     const char *command, *file, *dbname, *username, *delimiter; /* options of "query" */
     bool ask_password;
+    struct ctl_list databases, tables; /* options of "compare" */
+    const char *rate;
     const char *to, *accept, *hold; /* options of "upgrade" */
     bool check, cluster_only;
     double watch_s; /* repeat interval; 0 to run once */
@@ -205,6 +213,7 @@ typedef int ctl_cmd_fn(struct ctl *ctl);
 ctl_cmd_fn ctl_cmd_list;
 ctl_cmd_fn ctl_cmd_dsn;
 ctl_cmd_fn ctl_cmd_query;
+ctl_cmd_fn ctl_cmd_compare;
 ctl_cmd_fn ctl_cmd_remove;
 ctl_cmd_fn ctl_cmd_doctor;
 ctl_cmd_fn ctl_cmd_backup;

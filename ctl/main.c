@@ -25,6 +25,10 @@ static const struct {
       "Run SQL on a member; give the connection options before \"query\"" },
     { "doctor", ctl_cmd_doctor, "[-f FORMAT] [--timeout S]",
       "Check the cluster and print each problem with its remedy" },
+    { "compare", ctl_cmd_compare,
+      "[-m MEMBER] [--database NAME]… [--table NAME]… [--rate MB] [--timeout S]\n"
+      "                  [-U USER] [--password] [-f FORMAT] [-q]",
+      "Compare the standbys' rows with the leader's, while clients write" },
     { "get", ctl_cmd_get, "PATH [KEY]", "Print a reply of the local REST API, or one key of it",
       true },
     { "history", ctl_cmd_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
@@ -102,7 +106,8 @@ static int print_help(const char *subcommand)
          "      --wait               wait for completion\n"
          "      --version, --help\n\n"
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
-         "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.");
+         "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.\n"
+         "compare: 0 equal, 3 different, 4 something could not be checked.");
     if (subcommand != NULL)
         ctl_print_options(subcommand);
     return CTL_OK;

@@ -66,6 +66,26 @@ static bool add_dead_member(struct ctl_args *args, const char *member)
     return true;
 }
 
+static bool add_name(struct ctl_list *list, const char *option, const char *name)
+{
+    if (name[0] == '\0' || list->count == LIMIT_ARGV) {
+        ctl_fail("%s takes a name, at most %d times", option, LIMIT_ARGV);
+        return false;
+    }
+    list->items[list->count++] = name;
+    return true;
+}
+
+static bool add_database(struct ctl_args *args, const char *name)
+{
+    return add_name(&args->databases, "--database", name);
+}
+
+static bool add_table(struct ctl_args *args, const char *name)
+{
+    return add_name(&args->tables, "--table", name);
+}
+
 /* ---- the table ---- */
 
 #define ALL NULL
@@ -92,14 +112,14 @@ static const struct ctl_option {
     { "scope", ALL, TEXT(scope) },
     { "format",
       "list query remove doctor history operations switchover failover "
-      "restart reload reinit backup show-config",
+      "restart reload reinit backup show-config compare",
       PARSED(store_format), .letter = 'f' },
     { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
       .letter = 'x' },
     { "timestamp", "list topology", FLAG(timestamp), .letter = 't' },
     { "watch", "list topology query", PARSED(store_watch_interval), .letter = 'w' },
     { "role", "dsn query restart reload reinit flush", TEXT(role), .letter = 'r' },
-    { "quiet", "edit-config", FLAG(quiet), .letter = 'q' },
+    { "quiet", "edit-config compare", FLAG(quiet), .letter = 'q' },
     { "set", "edit-config", PARSED(add_setting), .letter = 's' },
     { "pg", "edit-config", PARSED(add_parameter), .letter = 'p' },
     /* --force means "do not prompt", so subcommands that never prompt accept it too. */
@@ -127,17 +147,20 @@ static const struct ctl_option {
     { "scheduled", "switchover restart", TEXT(scheduled) },
     { "pg-version", "restart", TEXT(pg_version) },
     { "timeout",
-      "doctor operations restart backup upgrade demote-cluster promote-cluster relocate rollout",
+      "doctor compare operations restart backup upgrade demote-cluster promote-cluster relocate rollout",
       TEXT(timeout) },
     { "apply", "edit-config", TEXT(apply) },
     { "replace", "edit-config", TEXT(replace) },
-    { "member", "dsn query recover-quorum", TEXT(member), .letter = 'm' },
+    { "member", "dsn query compare recover-quorum", TEXT(member), .letter = 'm' },
     { "command", "query", TEXT(command), .letter_in_query = 'c' },
     { "file", "query", TEXT(file), .letter_in_query = 'f' },
     { "dbname", "query", TEXT(dbname), .letter_in_query = 'd' },
-    { "username", "query", TEXT(username), .letter = 'U' },
-    { "password", "query", FLAG(ask_password) },
+    { "username", "query compare", TEXT(username), .letter = 'U' },
+    { "password", "query compare", FLAG(ask_password) },
     { "delimiter", "query", TEXT(delimiter) },
+    { "database", "compare", PARSED(add_database) },
+    { "table", "compare", PARSED(add_table) },
+    { "rate", "compare", TEXT(rate) },
     { "dead", "remove accept relocate", PARSED(add_dead_member) },
     { "type", "backup", TEXT(type) },
 };
@@ -290,6 +313,16 @@ static const char *removal_error(const struct ctl_args *args)
     return NULL;
 }
 
+static const char *comparison_error(const struct ctl_args *args)
+{
+    char *unit = NULL;
+    if (args->rate != NULL && (!(strtod(args->rate, &unit) >= 1) || *unit != '\0'))
+        return "--rate: expected megabytes per second, at least 1 and without a unit";
+    if (args->format != CTL_PRETTY && args->format != CTL_JSON)
+        return "compare prints the formats pretty and json";
+    return NULL;
+}
+
 const char *ctl_usage_error(const struct ctl_args *args)
 {
     if (strcmp(args->subcommand, "remove") == 0)
@@ -299,9 +332,11 @@ const char *ctl_usage_error(const struct ctl_args *args)
     if ((strcmp(args->subcommand, "rollout") == 0 || strcmp(args->subcommand, "relocate") == 0) &&
         args->timeout != NULL && !is_seconds(args->timeout))
         return "--timeout: expected a number of seconds";
-    if ((strcmp(args->subcommand, "doctor") == 0 || strcmp(args->subcommand, "backup") == 0) &&
+    bool compares = strcmp(args->subcommand, "compare") == 0;
+    if ((compares || strcmp(args->subcommand, "doctor") == 0 ||
+         strcmp(args->subcommand, "backup") == 0) &&
         args->timeout != NULL &&
         (!is_seconds(args->timeout) || strtol(args->timeout, NULL, 10) == 0))
         return "--timeout: expected a positive number of seconds";
-    return NULL;
+    return compares ? comparison_error(args) : NULL;
 }

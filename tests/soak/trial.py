@@ -12,6 +12,7 @@ from lab.docker import CommandFailed
 
 from . import contents, doctor, history
 from .actions import edit_config
+from .compare import CompareWatch
 from .configuration import LONG_DELAY_S, Configuration
 from .consumer import DECLARATION, SLOT, Consumer
 from .deployment import Site
@@ -31,6 +32,7 @@ class Trial:
         self.workload = Workload(self.site, seed)
         self.consumer: Consumer | None = None
         self.doctor: doctor.DoctorWatch | None = None
+        self.compare: CompareWatch | None = None
         self.lock = threading.Lock()
         self.aborted = threading.Event()
         self.identities: dict[Node, str] = {}
@@ -49,16 +51,17 @@ class Trial:
         self._finish(short)
         scheduled = sum(map(len, rounds))
         assert 2 * self.steps_skipped < scheduled, f"{self.steps_skipped} of {scheduled} steps were skipped"
-        assert self.doctor
+        assert self.doctor and self.compare
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
         return (f"{len(rounds)} rounds, {self.steps_taken} steps, timeline {self.workload.acks[-1].timeline}, "
                 f"{len(self.workload.acks)} rows ({len(self.given_up)} lost asynchronously), {self.remedies} remedies, "
+                f"compare found {self.compare.equal} equal tables, "
                 f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
 
     def close(self, keep: bool) -> None:
         self.aborted.set()
         self.workload.ending.set()
-        for thread in (self.consumer, self.doctor):
+        for thread in (self.consumer, self.doctor, self.compare):
             if thread:
                 thread.ending.set()
         try:
@@ -93,12 +96,15 @@ class Trial:
             contents.take_base_backup(site, primary)
         self.identities = {node: site.data_identity(node) for node in site.data}
         self.doctor = doctor.DoctorWatch(site, self.workload)
+        self.compare = CompareWatch(site)
 
     # --- a round ---
 
     def _play(self, steps: list[Step]) -> None:
         site = self.site
         site.round = Round(time.monotonic(), {site.mode})
+        assert self.compare
+        self.compare.damaged = any(step.kind == "file damaged" for step in steps)
         unlogged = self._unlogged_state()
         pool = concurrent.futures.ThreadPoolExecutor(max(1, len(steps)))
         try:
@@ -188,7 +194,8 @@ class Trial:
             raise Finding(2, f"a single fault ({fault}) stops writes: {error}") from None
 
     def _check_observations(self) -> None:
-        assert self.doctor
+        assert self.doctor and self.compare
+        self.compare.check()
         if text := history.two_primaries(list(self.workload.local_acks), self.site.thaws):
             raise Finding(1, text)
         if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
@@ -282,9 +289,10 @@ class Trial:
             site.ctl("reload", "--force", site.delayed.name)
         site.log("final checks")
         self._play([])
-        assert self.doctor
+        assert self.doctor and self.compare
         self.doctor.check_ran()
         self.workload.check_ran()
+        self.compare.finish()
         self.doctor.stop()
         self.workload.stop()
         primary = self.workload.primary

@@ -19,6 +19,8 @@ def kubectl_plugin(context):
     wait_for("a healthy report", lambda: plugin(release, "doctor").returncode == 0, 30, 1)
     assert plugin(release, "doctor", "--wait").returncode == 2
     assert plugin(release, "status", "--release", "absent").returncode == 1
+    assert json.loads(output(release, "compare", "-f", "json"))["summary"]["result"] == "equal"
+    assert "ttl" in output(release, "show-config")
     overview = release.rest(first, "/pgvigil/overview")[1]
     assert ["status" in member for member in overview["members"]] == [True] * 3, overview
 

@@ -1,0 +1,42 @@
+#pragma once
+/* A read-only session on one member, in which every wait is bounded. Each statement is a
+ * transaction of its own, so that no snapshot or lock outlasts it.
+ *
+ * Errors name the member. ERR_UNREACHABLE: no session. ERR_CONFLICT: a lock, recovery or DDL was in
+ * the way, and a retry may help. ERR_SYSTEM: the server cannot read its data. ERR_TIMEOUT and
+ * ERR_REFUSED: a retry does not help. */
+#include "ctl/login.h"
+
+struct reader {
+    const struct ctl_login *login;
+    const json_t *member;
+    const char *name;
+    const char *database;
+    bool in_recovery; /* expected of the server */
+    int version;      /* of the server, or 0 if not yet known */
+    int64_t timeout_ms;
+    bool lags; /* a wait for it has timed out, so the next one is not repeated at length */
+    PGconn *conn;
+};
+
+static inline void reader_result_done(PGresult **result)
+{
+    PQclear(*result);
+}
+#define auto_result __attribute__((cleanup(reader_result_done)))
+
+/* Does nothing if the session is open. */
+enum err_code reader_open(struct reader *reader, struct err *err);
+void reader_close(struct reader *reader);
+
+/* The parameters of a statement, as text. */
+#define PARAMETERS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+/* reader_receive() must follow, and reports a failure to send. `parameters` may be NULL. */
+void reader_send(struct reader *reader, const char *sql, const char *const *parameters);
+enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct err *err);
+enum err_code reader_query(struct reader *reader, const char *sql, const char *const *parameters,
+                           PGresult **ret_rows, struct err *err);
+
+/* Waits until `reader` shows every commit that `other` has shown so far. */
+enum err_code reader_catch_up(struct reader *reader, struct reader *other, struct err *err);
