@@ -38,7 +38,7 @@ CCACHE  := $(shell command -v ccache)
 PORTABLE := deb manifests
 INNER     = $(PORTABLE) images
 # These compile nothing.
-OUTER    := help clean push release helm
+OUTER    := help clean push release helm docs
 # The variables that are passed on to the container.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD DEB_VERSION SOURCE_DATE_EPOCH
 
@@ -214,6 +214,10 @@ install: $(PROGRAMS)
 		sed 's|/usr/local/bin/|$(PREFIX)/bin/|g' $$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} && \
 		chmod 0644 $(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} || exit 1; \
 	done
+
+## docs: build the manual as a site in build-site/
+docs:
+	@scripts/docs/build.sh $(BUILD)-site
 
 ## clean: remove the build directories
 clean:

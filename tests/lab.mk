@@ -78,6 +78,7 @@ check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production major-upg
 endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
 check-all $(if $(CASE),$(if $(filter flux network-policy,$(CASE)),kube-check),kube-check): kube-neighbors
+check-all $(if $(CASE),$(if $(filter manual-site,$(CASE)),integration),integration): docs
 kube-neighbors:
 	@tests/kube/build kube-router flux || true
 release-tools:

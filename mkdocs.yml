@@ -1,0 +1,106 @@
+# The manual as a site; "make docs" builds it. It loads nothing from other hosts, so it uses the system's fonts.
+site_name: pgvigil
+use_directory_urls: false
+hooks: [scripts/docs/hooks.py]
+
+theme:
+  name: material
+  font: false
+  icon: {logo: material/database-eye}
+  features: [content.code.copy, navigation.footer, navigation.top, search.highlight, toc.follow]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      # The same anchors as on GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+# Files outside docs/, and pages that only forward from the paths in earlier releases' messages.
+not_in_nav: |
+  /source/
+  /*.md
+
+nav:
+  - Start:
+      - index.md
+      - getting-started.md
+      - concepts.md
+      - guarantees.md
+  - Install:
+      - install/kubernetes.md
+      - install/machines.md
+      - install/import.md
+      - install/migration.md
+      - install/support.md
+      - upgrading.md
+      - upgrading-older.md
+  - Configure:
+      - configure/applications.md
+      - configure/settings.md
+      - configure/roles.md
+      - configure/passwords.md
+      - configure/tls.md
+      - configure/pooler.md
+      - configure/scripts.md
+  - Replicate:
+      - replication/standbys.md
+      - replication/slots.md
+      - replication/standby-clusters.md
+  - Back up:
+      - backup/backup.md
+      - backup/restore.md
+      - backup/verification.md
+      - backup/own-archive.md
+  - Operate:
+      - operate/monitoring.md
+      - operate/failover.md
+      - operate/maintenance.md
+      - operate/major-upgrade.md
+      - operate/volumes.md
+      - operate/compare.md
+      - operate/recovery.md
+      - operate/copied-volumes.md
+      - operate/watchdog.md
+  - Runbook: runbook.md
+  - Reference:
+      - reference/cli.md
+      - reference/configuration.md
+      - reference/rest.md
+      - reference/metrics.md
+      - reference/limits.md
+      - reference/patroni-differences.md
+      - reference/patroni.md
+      - reference/permissions.md
+      - reference/rules.md
+      - Chart values: source/charts/pgvigil/README.md
+      - source/CHANGELOG.md
+  - Design:
+      - internals/design.md
+      - internals/design/cycle.md
+      - internals/design/fencing.md
+      - internals/design/guard.md
+      - internals/design/election.md
+      - internals/design/replication.md
+      - internals/design/handover.md
+      - internals/design/rejoin.md
+      - internals/design/wal.md
+      - internals/design/lifecycle.md
+      - internals/design/etcd.md
+  - Internals:
+      - internals/architecture.md
+      - internals/controller.md
+      - internals/formats.md
+      - internals/testing.md
+      - internals/benchmarks.md
+      - internals/release.md
