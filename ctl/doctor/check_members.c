@@ -56,6 +56,14 @@ static void check_data_member(struct check *check, const json_t *member)
                               "Use the same image for all members, or run REINDEX and ALTER "
                               "DATABASE ... REFRESH COLLATION VERSION." },
             "collation versions on %s differ from those of the databases (%s)", name, collations);
+    const char *unchecked = json_text_at_path(member, "status.pgvigil.unchecked");
+    if (unchecked[0] != '\0')
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "database-unchecked", name,
+                "Let the superuser log in to every database, as with \"local all postgres scram-sha-256\" first in pg_hba.conf; see docs/operate/failover.md#damaged-data." },
+            "%s cannot search for lost files in %s", name, unchecked);
     int major = (int)(json_int_at_path(member, "status.server_version") / 10000);
     if (major > POSTGRES_NEWEST_TESTED)
         check_add_finding(

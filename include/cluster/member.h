@@ -55,7 +55,9 @@ struct member {
     bool votes;   /* pgvigil_votes: it votes on failover candidates in quorum mode (S9) */
     bool stalled; /* pgvigil_stalled: it is the leader, and PostgreSQL makes no progress (H1) */
     char stall[MEMBER_STALL_MAX]; /* pgvigil_stall: the cause of that; "": not reported */
-    bool damaged;  /* pgvigil_damaged: files of a database are missing or unreadable (H2) */
+    bool damaged; /* pgvigil_damaged: files of a database are missing or unreadable (H2) */
+    /* pgvigil_lost: "(database OID/file node)" for each finding, or one digest in parentheses */
+    char lost[LIMIT_REASON];
     bool checking; /* pgvigil_checking: it is searching for such damage */
     int64_t
         checked; /* pgvigil_checked: `checking` answers the data IDs below this revision; 0: not reported */

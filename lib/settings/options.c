@@ -396,6 +396,10 @@ static const struct option rows[] = {
             .max = 86400, .fallback = "-1",
             .help = "time within which a synchronous standby replaces a primary that runs but "
                     "makes no progress; -1 means three times ttl, and 0 only raises the alarm"),
+    DCS_ROW("damage_check_interval", OPTION_DURATION, damage_check_interval_s, .max = 2592000,
+            .fallback = "3600",
+            .help =
+                "time between routine searches of every database for lost files; 0 turns them off"),
     DCS_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
             .fallback = "off",
             .help = "whether commits wait for a synchronous standby; on in a new cluster; "

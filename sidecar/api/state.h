@@ -54,6 +54,7 @@ struct api_postgres {
     bool replay_paused;
     bool archive_recovery;  /* standby, not streaming, restore_command is set */
     const char *progress;   /* a message about the clone or rewind in progress */
+    const char *unchecked;  /* databases that the search for damage has skipped, or NULL */
     const char *collations; /* databases with a collation version mismatch */
     const char
         *ssl_error; /* why the running server could not start again; NULL: no reason is known */

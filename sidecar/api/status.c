@@ -242,6 +242,7 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     add_text(object, "step", state->running_step);
     add_text(object, "progress", state->postgres.progress);
     add_alarms(object, &state->alarms);
+    add_text(object, "unchecked", state->postgres.unchecked);
     add_text(object, "other_collations", state->postgres.collations);
     add_text(object, "etcd", state->etcd.warning);
     if (state->etcd.managed)

@@ -11,6 +11,7 @@
 #include "settings/parameters.h"
 #include "sidecar/backup/mailbox.h"
 #include "sidecar/core/upkeep/archive_clock.h"
+#include "sidecar/postgres/access/damage_check.h"
 #include "json/json.h"
 
 enum { STUCK_S = 10 }; /* at this archive lag, pgvigil-backup checks the repository more often */
@@ -96,6 +97,11 @@ static void add_recovery_window(const struct backups *backups, json_t *report)
         json_object_set_new(report, "recoverable_until", json_integer(until_s));
 }
 
+static bool announces_backup(const json_t *report)
+{
+    return json_object_get(report, "running") != NULL || json_object_get(report, "queued") != NULL;
+}
+
 static void make_report(struct backups *backups)
 {
     json_t *status = mailbox_status(backups->mailbox);
@@ -121,6 +127,9 @@ static void make_report(struct backups *backups)
     if (message != NULL)
         json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
     add_recovery_window(backups, report);
+    if (announces_backup(report) &&
+        !announces_backup(backups->report)) /* it may expire others (H2) */
+        damage_check_request(postgres_damage_check(backups->pg));
     json_decref(backups->report);
     backups->report = report;
 }

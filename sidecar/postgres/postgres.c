@@ -411,6 +411,11 @@ struct passwords *postgres_passwords(const struct postgres *postgres)
     return postgres->passwords;
 }
 
+struct damage_check *postgres_damage_check(const struct postgres *postgres)
+{
+    return postgres->damage;
+}
+
 struct ssl_check *postgres_ssl_check(const struct postgres *postgres)
 {
     return postgres->ssl;

@@ -66,6 +66,7 @@ const struct pg_server *postgres_server(const struct postgres *postgres);
 uint64_t postgres_segment_size(const struct postgres *postgres);
 struct passwords *postgres_passwords(const struct postgres *postgres);
 struct ssl_check *postgres_ssl_check(const struct postgres *postgres);
+struct damage_check *postgres_damage_check(const struct postgres *postgres);
 struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_get_storage_usage(const struct postgres *postgres, struct storage_usage *ret_usage);

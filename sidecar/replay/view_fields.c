@@ -114,6 +114,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, stalled)                                                                           \
     TEXT(stall, MEMBER_STALL_MAX)                                                                  \
     FIELD(bool, damaged)                                                                           \
+    TEXT(lost, LIMIT_REASON)                                                                       \
     FIELD(bool, checking)                                                                          \
     FIELD(int64_t, checked)                                                                        \
     FIELD(bool, verified)                                                                          \

@@ -185,6 +185,7 @@ static void fill_postgres(struct snapshot *shot)
         .replay_paused = facts->paused,
         .archive_recovery = facts->archive_recovery,
         .progress = null_if_empty(facts->progress),
+        .unchecked = null_if_empty(facts->unchecked),
         .collations = null_if_empty(facts->collations),
         .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
         .sync_wait_ms = facts->sync_wait_ms,

@@ -1,36 +1,20 @@
 #include "sidecar/core/health/damage.h"
 
-#include "sidecar/core/health/stall.h"
+#include <string.h>
+
+#include "base/text.h"
 #include "sidecar/core/plan/gate.h"
 
-/* A busy machine gets the time for a search. One through very many databases would delay every
- * takeover, so it is cut short if an earlier one has covered them. */
-enum { PATIENCE_MS = 5000, MANY_DATABASES = 8, MANY_DATABASES_MS = 500 };
+enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
 
-enum { RUNS = 1, NO_STREAM = 2, NO_LEADER = 4, REQUESTED = 8, FIRST_PEER = 16 };
-
-static bool handover_is_near(const struct view *view)
-{
-    return view_other_leads(view) &&
-           (view_failover_due(view) || stall_self_test_is_requested(view));
-}
-
-static uint32_t stopped_peers(const struct view *view)
-{
-    uint32_t signs = 0;
-    for (size_t i = 0; i < view->dcs.n_peers && !view_needs_promotion(view); i++)
-        if (view->dcs.peers[i].has_key && view->dcs.peers[i].member.state != MEMBER_RUNNING)
-            signs |= (uint32_t)FIRST_PEER << i;
-    return signs;
-}
-
+/* The leader may have a standby's damage too. */
 uint32_t damage_occasions(const struct view *view)
 {
-    if (view->lease.owns_key)
-        return RUNS | stopped_peers(view);
-    return (uint32_t)(RUNS | (view->pg.standby.streaming ? 0 : NO_STREAM) |
-                      (view->dcs.leader_exists ? 0 : NO_LEADER) |
-                      (handover_is_near(view) ? REQUESTED : 0));
+    uint32_t occasions = view->pg.stall.login_since.ms != 0 ? RUNS | LOGINS_FAIL : RUNS;
+    for (size_t i = 0; i < view->dcs.n_peers && view->lease.owns_key; i++)
+        if (view->dcs.peers[i].member.damaged)
+            occasions |= (uint32_t)FIRST_PEER << i;
+    return occasions;
 }
 
 int64_t damage_last_copy_revision(const struct view *view)
@@ -42,17 +26,40 @@ int64_t damage_last_copy_revision(const struct view *view)
     return last;
 }
 
-int64_t damage_patience_ms(const struct view *view, unsigned passed_again)
+bool damage_is_within(const char *part, const char *whole)
 {
-    return passed_again >= MANY_DATABASES && !view_is_primary(view) ? MANY_DATABASES_MS
-                                                                    : PATIENCE_MS;
+    for (const char *at = part; *at != '\0';) {
+        char finding[LIMIT_REASON] = "";
+        size_t len = 1 + strcspn(at + 1, "(");
+        if (strstr(whole, memcpy(finding, at, len)) == NULL)
+            return false;
+        at += len;
+    }
+    return part[0] != '\0';
+}
+
+bool damage_remember_leader(const struct view *view, char lost[LIMIT_REASON])
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    const char *now = view->pg.state == PG_UP && view_is_primary(view) ? "" : lost;
+    if (view_leader_is_primary(view) && (leader->member.damaged || !leader->member.checking))
+        now = leader->member.lost;
+    return !text_equal(now, lost) && text_copy(lost, LIMIT_REASON, now);
+}
+
+bool damage_forbids_copy(const struct view *view, const char *source)
+{
+    const struct peer *peer = view_peer(view, source);
+    return peer != NULL && peer->member.damaged && view->pg.dir != DATA_DIR_EMPTY &&
+           !damage_is_within(peer->member.lost, view->pg.lost);
 }
 
 void damage_fill_member(const struct view *view, struct member *member)
 {
-    member->damaged = view->pg.damage[0] != '\0';
-    member->checking = view->pg.checking &&
-                       (view->lease.owns_key || view_is_primary(view) || handover_is_near(view));
+    bool leads = view->lease.owns_key || view_is_primary(view);
+    member->damaged = view->pg.damage[0] != '\0' && (leads || !view->pg.damage_shared);
+    memcpy(member->lost, view->pg.lost, sizeof(member->lost));
+    member->checking = view->pg.checking && leads;
     member->checked = view->lease.owns_key ? damage_last_copy_revision(view) + 1 : 0;
     if (!view->lease.owns_key && gate_for_leading(view).verdict == GATE_CLOSED)
         tags_forbid_failover(&member->tags);
@@ -73,11 +80,15 @@ void damage_raise_alarm(struct alarms *alarms, const struct view *view,
         alarm_raise(alarms, ALARM_DATA_DAMAGED, "%s. Repair or drop what is damaged there",
                     decision->reason);
     else if (damage[0] != '\0' && view->lease.owns_key)
+        alarm_raise(
+            alarms, ALARM_DATA_DAMAGED,
+            "%s. No sound copy is replaced by this one. If a standby is sound, run \"pgvigilctl "
+            "switchover\" and then \"pgvigilctl reinit %s\"; otherwise repair or drop "
+            "what is damaged",
+            damage, view->self);
+    else if (view->pg.damage_shared)
         alarm_raise(alarms, ALARM_DATA_DAMAGED,
-                    "%s. No member copies this one. If a standby is sound, run \"pgvigilctl "
-                    "switchover\" and then \"pgvigilctl reinit %s\"; otherwise repair or drop "
-                    "what is damaged",
-                    damage, view->self);
+                    "%s. The leader has the same damage; repair or drop it there", damage);
     else if (damage[0] != '\0')
         alarm_raise(alarms, ALARM_DATA_DAMAGED,
                     "%s. This member is not promoted automatically. While a sound member leads, "

@@ -4,13 +4,17 @@
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
 
-/* Returns a set of signs that this copy may soon replace another. A new one calls for a search. */
+/* Returns a set of reasons for a search, which is never empty. Only a new one calls for it. */
 uint32_t damage_occasions(const struct view *view);
-/* So does a new value of this: a member writes a data ID just before it rewinds or clones (S2). */
+/* So does a new value of this on the leader: a member writes a data ID before it gives up its data (S2). */
 int64_t damage_last_copy_revision(const struct view *view);
-/* How long the gate waits for that search. `passed_again` counts the databases that it has found
- * sound; it is 0 for a postmaster's first search, and while a finding is being confirmed. */
-int64_t damage_patience_ms(const struct view *view, unsigned passed_again);
+
+/* Does `part` list findings, and `whole` each of them? Both are in the format of member.lost. */
+bool damage_is_within(const char *part, const char *whole);
+/* Keeps the findings of the leader, whose key ends with it. Returns whether they have changed. */
+bool damage_remember_leader(const struct view *view, char lost[LIMIT_REASON]);
+/* Would a copy of member `source` destroy something here that it has lost? */
+bool damage_forbids_copy(const struct view *view, const char *source);
 
 void damage_fill_member(const struct view *view, struct member *member);
 void damage_raise_alarm(struct alarms *alarms, const struct view *view,

@@ -1,6 +1,7 @@
 #include "sidecar/core/operations/reinit.h"
 
 #include "base/text.h"
+#include "sidecar/core/health/damage.h"
 #include "sidecar/core/rejoin/remote.h"
 
 static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
@@ -19,8 +20,7 @@ static const char *objection_to_copying_remote(const struct view *view, bool bas
 
 static const char *objection_to_copying_leader(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->dcs.leader);
-    return view_other_leads(view) && leader != NULL && leader->member.damaged
+    return view_other_leads(view) && damage_forbids_copy(view, view->dcs.leader)
                ? "the leader's data is damaged; see its alarm data-damaged"
                : NULL;
 }

@@ -222,14 +222,6 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
     return done_if(view->pg.dir != DATA_DIR_UNKNOWN);
 }
 
-/* The copy would have its source's damage, but not the finding (H2). */
-static enum await check_clone(const struct view *view, const struct step *step)
-{
-    const struct peer *source = view_peer(view, step->name);
-    return source != NULL && source->member.damaged ? AWAIT_FAILED
-                                                    : check_data_directory_ready(view, step);
-}
-
 /* These steps are complete as soon as their operation succeeds. They are listed explicitly so that
  * the compiler reports a step kind that is missing from the switch. */
 #define STEPS_WITHOUT_CONDITION(X)                                                                 \
@@ -289,9 +281,8 @@ enum await step_check_condition(const struct view *view, const struct step *step
     switch (step->kind) {
     case STEP_INITDB:
     case STEP_INSTALL_NEW_CLUSTER:
-        return check_data_directory_ready(view, step);
     case STEP_BASE_BACKUP:
-        return check_clone(view, step);
+        return check_data_directory_ready(view, step);
     case STEP_GUARD_DEADLINE:
         return check_guard_has_deadline(view);
     case STEP_SUSPEND_FENCING:

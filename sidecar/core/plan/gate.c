@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/election/vote.h"
+#include "sidecar/core/health/damage.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -31,8 +32,8 @@ static bool was_last_primary(const struct view *view)
 /* The last primary's copy is the cluster's already, and yields only to one with all its commits. */
 struct gate gate_for_leading(const struct view *view)
 {
-    if (view->pg.damage[0] == '\0')
-        return view->pg.checking
+    if (view->pg.damage[0] == '\0' || view->pg.damage_shared)
+        return view->pg.checking && !view->pg.followed
                    ? (struct gate){ GATE_PENDING, "checking this member's databases for damage" }
                    : open_gate;
     bool yields = sync_mode_is_active(&view->dcs.sync) && view_ready_successor(view) != NULL &&
@@ -50,23 +51,19 @@ struct gate gate_for_survivor(const struct view *view, const char *name)
         return closed("the other member is gone");
     if (peer->member.damaged)
         return closed("the other member's data is damaged");
-    if (peer->member.checking)
-        return (struct gate){ GATE_PENDING, "the other member is checking its databases" };
     return open_gate;
 }
 
 void gate_review(const struct view *view, struct decision *decision)
 {
     enum action action = decision->action;
-    const struct peer *source = view_peer(view, decision->peer);
-    bool copies = action == ACT_REWIND || action == ACT_CLONE || action == ACT_RECLONE ||
-                  action == ACT_TRIM_WAL;
-    if (!copies || source == NULL || !source->member.damaged)
+    bool destroys = action == ACT_REWIND || action == ACT_RECLONE || action == ACT_TRIM_WAL;
+    if (!destroys || !damage_forbids_copy(view, decision->peer))
         return;
     decision->source_damaged = true;
     (void)set_decision(decision, ACT_WAIT,
                        "the data of leader %s is damaged, so this member does not copy it",
-                       source->member.name);
+                       view->dcs.leader);
 }
 
 /* --- steps --- */
@@ -97,9 +94,11 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return gate_for_remote(view, step);
     if (!view_leader_is_primary(view) || strcmp(view->dcs.leader, step->name) != 0)
         return closed("the leader has stopped or changed, so the data is kept");
-    if (search_is_unannounced(view, memory))
-        return (struct gate){ GATE_PENDING, "the leader is about to check its databases" };
-    return gate_for_survivor(view, step->name);
+    if (damage_forbids_copy(view, step->name))
+        return closed("the leader's data is damaged");
+    if (search_is_unannounced(view, memory) || view_peer(view, step->name)->member.checking)
+        return (struct gate){ GATE_PENDING, "the leader is checking its databases" };
+    return open_gate;
 }
 
 /* A node that is told to stop does so with or without a successor (G2). */
@@ -130,8 +129,6 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         kind == STEP_RECOVER || kind == STEP_TRIM_WAL ||
         (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
         return gate_for_giving_up_data(view, step, memory);
-    if (kind == STEP_BASE_BACKUP && view_peer(view, step->name) != NULL)
-        return gate_for_survivor(view, step->name);
     if (replaces_running_leader(view, plan, kind))
         return gate_for_survivor(view, plan->successor);
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;

@@ -22,9 +22,9 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
 
 /* May this member's copy become the cluster's? */
 struct gate gate_for_leading(const struct view *view);
-/* May the copy of member `name` replace this member's, or take over from it? */
+/* May member `name` take over from this one? */
 struct gate gate_for_survivor(const struct view *view, const char *name);
-/* Replaces a decision to copy a damaged leader by a wait. */
+/* Replaces a decision to give up data for a damaged leader's by a wait. */
 void gate_review(const struct view *view, struct decision *decision);
 
 /* May this stopped primary follow a timeline that forked at `fork` without pg_rewind (W3)? */

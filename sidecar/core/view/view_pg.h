@@ -193,6 +193,9 @@ struct pg_primary_view {
     LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
     FIELD(struct stall_facts, stall)                                                               \
     TEXT(damage, LIMIT_REASON) /* what is wrong with a database's files (H2); "": nothing known */ \
+    TEXT(lost, LIMIT_REASON)   /* those findings, as in member.lost */                             \
+    FIELD(bool, damage_shared) /* the last leader had each of them too */                          \
+    FIELD(bool, followed)      /* it has streamed under a leader since it started */               \
     FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
     FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
     FIELD(uint32_t, newest_history)   /* the last history file in pg_wal before this start */      \

@@ -10,19 +10,30 @@
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/postgres/access/damage_file.h"
-#include "sidecar/postgres/access/damage_query.h"
 
 enum {
-    INTERVAL_MS = 30000,
-    SUSPECT_MS = 2000,  /* the interval while there is damage, or logins fail */
-    FRESH_MS = 1000,    /* a search that began this recently need not be repeated */
-    REST_FACTOR = 20,   /* with many databases, the pause is this many times a search's duration */
-    ATTEMPTS_MAX = 4,   /* for a database whose findings differ each time */
+    REPAIR_MS = 2000,  /* between searches of the damaged databases */
+    REST_FACTOR = 20,  /* that pause is at least this many times such a search's duration */
+    ACCESS_MS = 10000, /* between runs of access_sql, and before the first retry of a search */
+    RETRY_MAX_MS = 86400000,
+    ATTEMPTS_MAX = 4,   /* for a database whose errors differ each time */
+    START_MS = 5000,    /* how long the gate waits for a postmaster's first search */
+    COPY_MS = 30000,    /* and for the one before another member gives up its data */
     TIMEOUT_MS = 60000, /* long, because a login that waits for a lock would outlive it */
 };
 
 /* CREATE and DROP DATABASE wait 5 s for a session to leave. */
 #define SETTINGS "-c statement_timeout=4000"
+
+/* Changes with the databases that seem closed to this login. A search then finds out if they are. */
+static const char access_sql[] =
+    "WITH rules AS MATERIALIZED (SELECT name, auth_method FROM pg_hba_file_rules, unnest(database) name"
+    " WHERE (type = 'local') = (inet_client_addr() IS NULL) AND user_name && ARRAY['all', user::text]),"
+    " methods AS (SELECT datname, (SELECT auth_method FROM rules WHERE datallowconn AND CASE"
+    " WHEN name ^@ '/' THEN datname ~ substr(name, 2) ELSE name IN ('all', datname) END LIMIT 1) method"
+    " FROM pg_database WHERE NOT datistemplate)"
+    " SELECT hashtext(string_agg(datname, ',' ORDER BY datname) || pg_conf_load_time()) FROM methods"
+    " WHERE method IS DISTINCT FROM (SELECT method FROM methods WHERE datname = current_database())";
 
 struct damage_check {
     const struct pg_server *server;
@@ -30,19 +41,20 @@ struct damage_check {
     struct damage damage;
     struct source *work;          /* reads or writes the file */
     bool loaded, unsaved, unread; /* loaded: since the server started */
+    bool wanted, followed;
     uint32_t occasions;
-    int64_t copy_revision;
-    bool completed; /* a search has, since the server started */
-    struct mono awaited_since, began_at, ended_at;
-    bool wanted; /* an occasion came after the last search had begun */
+    int64_t copy_revision, access_hash;
+    int64_t retry_ms; /* after a search that skipped a database by accident; 0: it did not */
+    struct mono awaited_until, searched_at, repair_due, access_due;
+    char skipped[LIMIT_REASON];
 
     struct search {
+        bool whole, found, failed; /* whole: not only the damaged databases */
+        struct mono began_at;
         int64_t done_oid, oid;
-        unsigned passed, attempts;
+        unsigned attempts, skipped;
         char name[4 * LIMIT_NAME]; /* in UTF-8 */
         char suspicion[LIMIT_REASON];
-        bool found;
-        bool keeps_damage; /* a database has failed, or the damaged one could not be checked */
     } search;
 };
 
@@ -102,123 +114,135 @@ static void synchronize_file(struct damage_check *check)
 
 static void end_search(struct damage_check *check)
 {
+    const struct search *search = &check->search;
+    struct damage *damage = &check->damage;
+    struct mono now = loop_now(check->server->loop);
     close_sessions(check);
-    check->completed = true;
+    if (damage->n_lost == 0)
+        (void)text_copy(
+            damage->text, sizeof(damage->text),
+            damage->untracked
+                ? "too many files were lost to verify their repair; the runbook shows how to clear this"
+                : "");
+    check->repair_due = mono_add(
+        now, REPAIR_MS + (search->whole ? 0 : REST_FACTOR * mono_diff(now, search->began_at)));
+    if (search->whole) {
+        check->searched_at = now;
+        check->retry_ms = !search->failed                      ? 0
+                          : check->retry_ms < RETRY_MAX_MS / 2 ? 2 * check->retry_ms + ACCESS_MS
+                                                               : RETRY_MAX_MS;
+        if (search->skipped == 0)
+            check->skipped[0] = '\0';
+    }
     if (check->unsaved || check->unread)
         synchronize_file(check);
-    check->ended_at = loop_now(check->server->loop);
     pg_server_changed(check->server);
 }
 
-static bool has_damage_in(const struct damage *damage, int64_t database)
-{
-    for (size_t i = 0; i < damage->n_lost; i++)
-        if (damage->lost[i].database == database)
-            return true;
-    return damage->database == database;
-}
-
-/* Replaces the current database's lost files by the rows of damage_query. */
-static void record_lost_files(struct damage_check *check, const PGresult *rows)
+/* Forgets the findings in the databases with these OIDs. */
+static void forget(struct damage_check *check, int64_t first, int64_t last)
 {
     struct damage *damage = &check->damage;
     size_t before = damage->n_lost;
     damage->n_lost = 0;
     for (size_t i = 0; i < before; i++)
-        if (damage->lost[i].database != check->search.oid)
+        if (damage->lost[i].database < first || damage->lost[i].database > last)
             damage->lost[damage->n_lost++] = damage->lost[i];
-    for (int row = 0; row < PQntuples(rows); row++) {
-        if (damage->n_lost == LOST_FILES_MAX) {
-            check->unsaved |= !damage->untracked;
-            damage->untracked = true;
-            break;
-        }
-        damage->lost[damage->n_lost++] =
-            (struct lost_file){ check->search.oid, strtoll(PQgetvalue(rows, row, 1), NULL, 10),
-                                strtoll(PQgetvalue(rows, row, 2), NULL, 10),
-                                strtoll(PQgetvalue(rows, row, 3), NULL, 10) };
-        check->unsaved |= PQgetvalue(rows, row, 4)[0] == 't';
-    }
     check->unsaved |= damage->n_lost != before;
 }
 
-/* The alarm names a search's first finding. */
+static void add_finding(struct damage *damage, struct lost_file file)
+{
+    for (size_t i = 0; i < damage->n_lost; i++)
+        if (damage->lost[i].database == file.database && damage->lost[i].filenode == file.filenode)
+            return;
+    if (damage->n_lost < LOST_FILES_MAX)
+        damage->lost[damage->n_lost++] = file;
+    else
+        damage->untracked = true;
+}
+
+/* `lost` has the rows of check_files, or is NULL. The alarm names a search's first finding. */
 static void record_damage(struct damage_check *check, const PGresult *lost)
 {
-    struct damage *damage = &check->damage;
     struct search *search = &check->search;
     if (lost != NULL)
-        record_lost_files(check, lost);
-    if (!search->found && strcmp(damage->text, search->suspicion) != 0) {
-        memcpy(damage->text, search->suspicion, sizeof(damage->text));
-        damage->database = search->oid;
-        check->unsaved = true;
-    }
-    search->found = true;
-    if (check->unsaved)
-        synchronize_file(check);
-    pg_server_changed(check->server);
-}
-
-static void leave_database(struct damage_check *check)
-{
-    struct search *search = &check->search;
-    search->done_oid = search->oid;
-    search->suspicion[0] = '\0';
-    search->attempts = 0;
-    find_next_database(check);
-}
-
-/* A finding counts when it is made twice, because a concurrent DROP also removes files. `lost` has the
- * rows of missing files, or is NULL. */
-static void suspect(struct damage_check *check, const char *finding, const PGresult *lost)
-{
-    struct search *search = &check->search;
-    const char *error = strstr(finding, ":  "); /* follows libpq's account of the connection */
-    char text[LIMIT_REASON];
-    (void)snprintf(text, sizeof(text), "database \"%.63s\" is damaged: %.200s",
-                   search->oid != 0 ? search->name : check->server->config->postgresql.database,
-                   error != NULL ? error + strlen(":  ") : finding);
-    text_make_printable(text);
-    if (strcmp(text, search->suspicion) == 0) {
-        record_damage(check, lost);
-    } else if (++search->attempts < ATTEMPTS_MAX) {
-        memcpy(search->suspicion, text, sizeof(text));
-        find_next_database(check);
-        return;
-    }
-    search->keeps_damage = true;
-    if (search->oid != 0)
-        leave_database(check);
+        forget(check, search->oid, search->oid);
     else
-        end_search(check);
+        add_finding(&check->damage, (struct lost_file){ .database = search->oid });
+    for (int row = 0; row < PQntuples(lost); row++)
+        add_finding(&check->damage,
+                    (struct lost_file){ search->oid, strtoll(PQgetvalue(lost, row, 1), NULL, 10),
+                                        PQgetvalue(lost, row, 2)[0] == 't' });
+    if (!search->found)
+        (void)snprintf(check->damage.text, LIMIT_REASON, "database \"%.63s\" is damaged: %.200s",
+                       search->name, search->suspicion);
+    text_make_printable(check->damage.text);
+    search->found = check->unsaved = true;
+    synchronize_file(check);
 }
 
+/* Class 28 is a refused login, and 55000 a closed database. */
+static void record_skip(struct damage_check *check, const char *sqlstate)
+{
+    struct search *search = &check->search;
+    search->failed |= !text_starts_with(sqlstate, "28") && !text_equal(sqlstate, "55000");
+    (void)snprintf(check->skipped, LIMIT_REASON, "%u of its databases, such as \"%.63s\": %.200s",
+                   ++search->skipped, search->name, search->suspicion);
+    text_make_printable(check->skipped);
+}
+
+/* A result counts when it comes twice, because a concurrent DROP also removes files and ends sessions. */
 static void on_files_checked(void *arg, const struct session_answer *answer)
 {
     struct damage_check *check = arg;
     struct search *search = &check->search;
-    if (answer->damage) {
-        suspect(check, answer->err->text, NULL);
-    } else if (answer->code == ERR_OK && PQntuples(answer->result) > 0) {
-        char finding[LIMIT_URL];
-        (void)snprintf(finding, sizeof(finding), "the file %s was lost or truncated",
+    const char *error =
+        strstr(answer->err->text, ":  "); /* follows libpq's account of the connection */
+    char text[LIMIT_REASON] = "";
+    if (answer->code != ERR_OK)
+        (void)text_copy(text, sizeof(text),
+                        error != NULL ? error + strlen(":  ") : answer->err->text);
+    else if (PQntuples(answer->result) > 0)
+        (void)snprintf(text, sizeof(text), "the file %s was lost",
                        PQgetvalue(answer->result, 0, 0));
-        suspect(check, finding, answer->result);
-    } else {
-        search->keeps_damage |=
-            answer->code != ERR_OK && has_damage_in(&check->damage, search->oid);
-        if (answer->code == ERR_OK)
-            record_lost_files(check, answer->result);
-        search->passed += answer->code == ERR_OK;
-        leave_database(check);
+    bool repeated = text_equal(text, search->suspicion);
+    memcpy(search->suspicion, text, sizeof(text));
+    if (text[0] == '\0') {
+        forget(check, search->oid, search->oid);
+    } else if (!repeated && ++search->attempts < ATTEMPTS_MAX) {
+        find_next_database(check);
+        return;
+    } else if (repeated && (answer->damage || answer->code == ERR_OK)) {
+        record_damage(check, answer->result);
+    } else if (search->whole) {
+        record_skip(check, answer->sqlstate);
     }
+    search->done_oid = search->oid;
+    search->suspicion[0] = '\0';
+    search->attempts = 0;
+    if (search->oid != 0)
+        find_next_database(check);
+    else
+        end_search(check);
 }
 
+/* Replay creates a lost file again without its pages, so a known loss lasts as long as its relation.
+ * An extension's access method may keep no file, and a standby has none for unlogged relations. */
 static void check_files(struct damage_check *check, struct session *session)
 {
-    auto_text struct text sql = text_new(LIMIT_FILE);
-    damage_query(&check->damage, check->search.oid, &sql);
+    auto_text struct text sql = text_newf(
+        LIMIT_FILE,
+        "SELECT path, filenode, size IS NULL AND NOT pg_is_in_recovery() FROM pg_class,"
+        " pg_relation_filenode(oid) filenode, pg_relation_filepath(oid) path, pg_stat_file(path, true)"
+        " WHERE relpersistence = 'p' AND relam < 16384 AND path IS NOT NULL"
+        " AND oid NOT IN (SELECT indexrelid FROM pg_index WHERE NOT indisvalid)"
+        " AND (size IS NULL OR filenode = ANY ('{0");
+    for (size_t i = 0; i < check->damage.n_lost; i++)
+        if (check->damage.lost[i].database == check->search.oid &&
+            !check->damage.lost[i].restorable)
+            text_addf(&sql, ",%" PRId64, check->damage.lost[i].filenode);
+    text_addf(&sql, "}')) ORDER BY filenode LIMIT %d", LOST_FILES_MAX + 1);
     session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
 
@@ -226,24 +250,19 @@ static void on_next_database(void *arg, const struct session_answer *answer)
 {
     struct damage_check *check = arg;
     struct search *search = &check->search;
-    if (answer->damage) {
+    if (answer->code != ERR_OK) {
         search->oid = 0;
-        suspect(check, answer->err->text, NULL);
-    } else if (answer->code == ERR_OK && PQntuples(answer->result) > 0) {
+        (void)text_copy(search->name, sizeof(search->name),
+                        check->server->config->postgresql.database);
+        on_files_checked(check, answer);
+    } else if (PQntuples(answer->result) > 0) {
         search->oid = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
+        forget(check, search->done_oid + 1, search->oid - 1);
         session_copy_column(answer->result, 1, search->name, sizeof(search->name));
         check_files(check,
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
-        if (answer->code == ERR_OK && !search->keeps_damage && check->damage.untracked)
-            (void)text_copy(
-                check->damage.text, sizeof(check->damage.text),
-                "too many files were lost to verify their repair; the runbook shows how to clear this");
-        search->keeps_damage |= check->damage.untracked;
-        if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
-            check->damage = (struct damage){ .database = 0 };
-            check->unsaved = true;
-        }
+        forget(check, search->done_oid + 1, INT64_MAX);
         end_search(check);
     }
 }
@@ -253,76 +272,120 @@ static void find_next_database(struct damage_check *check)
     auto_text struct text sql =
         text_newf(LIMIT_FILE,
                   "SELECT oid, datname, datname = current_database() FROM pg_database"
-                  " WHERE oid > '%" PRId64 "' AND datconnlimit <> -2"
-                  " AND (datallowconn AND NOT datistemplate OR oid IN ('%" PRId64 "'",
-                  check->search.done_oid, check->damage.database);
+                  " WHERE oid::int8 > %" PRId64 " AND datconnlimit <> -2 AND (%s OR oid = ANY ('{0",
+                  check->search.done_oid, check->search.whole ? "NOT datistemplate" : "false");
     for (size_t i = 0; i < check->damage.n_lost; i++)
-        text_addf(&sql, ",'%" PRId64 "'", check->damage.lost[i].database);
-    text_add(&sql, ")) ORDER BY oid LIMIT 1");
+        text_addf(&sql, ",%" PRId64, check->damage.lost[i].database);
+    text_add(&sql, "}')) ORDER BY oid LIMIT 1");
     session_close(check->other);
     session_run(check->catalog, text_str(&sql), TIMEOUT_MS, on_next_database, check);
 }
 
-static bool routine_search_is_due(const struct damage_check *check, const struct view *view)
+static void on_access_read(void *arg, const struct session_answer *answer)
 {
-    bool suspected = check->damage.text[0] != '\0' || view->pg.stall.login_since.ms != 0;
-    int64_t rest_ms = mono_diff(view->now, check->ended_at);
-    if (suspected)
-        return rest_ms >= SUSPECT_MS;
-    return rest_ms >= INTERVAL_MS &&
-           rest_ms >= REST_FACTOR * mono_diff(check->ended_at, check->began_at);
+    struct damage_check *check = arg;
+    int64_t before = check->access_hash;
+    if (answer->code == ERR_OK)
+        check->access_hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
+    check->wanted |= check->access_hash != before;
+    close_sessions(check);
+    pg_server_changed(check->server);
 }
 
 static void search_if_due(struct damage_check *check, const struct view *view)
 {
     uint32_t occasions = damage_occasions(view);
     int64_t copy_revision = damage_last_copy_revision(view);
-    bool urgent = (occasions & ~check->occasions) != 0 || copy_revision != check->copy_revision;
-    bool fresh = check->completed && mono_diff(view->now, check->began_at) < FRESH_MS;
+    bool copied = copy_revision != check->copy_revision && view->lease.owns_key &&
+                  !view_needs_promotion(view);
+    if (copied || check->occasions == 0)
+        check->awaited_until = mono_add(view->now, copied ? COPY_MS : START_MS);
+    check->wanted |= copied || (occasions & ~check->occasions) != 0;
     check->occasions = occasions;
     check->copy_revision = copy_revision;
-    if (urgent)
-        check->awaited_since = view->now;
-    check->wanted |= urgent && mono_diff(view->now, check->began_at) >= FRESH_MS;
-    if (is_searching(check) || fresh ||
-        !(check->wanted || !check->completed || routine_search_is_due(check, view)))
+    if (is_searching(check))
         return;
-    check->wanted = false;
-    check->search = (struct search){ .oid = 0 };
-    check->began_at = view->now;
-    find_next_database(check);
+    if (!check->wanted)
+        check->awaited_until = view->now;
+    int64_t interval_ms = check->server->settings->damage_check_interval_s * 1000;
+    int64_t rest_ms = mono_diff(view->now, check->searched_at);
+    check->wanted |= (interval_ms > 0 && rest_ms >= interval_ms) ||
+                     (check->retry_ms > 0 && rest_ms >= check->retry_ms);
+    if (check->wanted || (check->damage.n_lost > 0 && !mono_before(view->now, check->repair_due))) {
+        check->search =
+            (struct search){ .whole = check->wanted, .began_at = view->now, .done_oid = -1 };
+        check->wanted = false;
+        find_next_database(check);
+    } else if (!mono_before(view->now, check->access_due)) {
+        check->access_due = mono_add(view->now, ACCESS_MS);
+        session_run(check->catalog, access_sql, TIMEOUT_MS, on_access_read, check);
+    }
+}
+
+/* Writes the findings as member.lost. */
+static void list_findings(const struct damage *damage, char ret_list[LIMIT_REASON])
+{
+    auto_text struct text list = text_new(LIMIT_FILE);
+    uint64_t sum = 0;
+    for (size_t i = 0; i < damage->n_lost; i++) {
+        const struct lost_file *file = &damage->lost[i];
+        text_addf(&list, "(%" PRId64 "/%" PRId64 ")", file->database, file->filenode);
+        sum += (uint64_t)file->filenode * (uint64_t)file->filenode + (uint64_t)file->database;
+    }
+    if (list.len < LIMIT_REASON && !damage->untracked)
+        (void)text_copy(ret_list, LIMIT_REASON, text_str(&list));
+    else
+        (void)snprintf(ret_list, LIMIT_REASON, "(%zu files, %" PRIx64 ")", damage->n_lost, sum);
 }
 
 void damage_check_update(struct damage_check *check, struct view *view)
 {
     struct pg_view *pg = &view->pg;
-    if (check->awaited_since.ms == 0) { /* a stopped server can become the leader too (V2) */
-        check->awaited_since = view->now;
+    struct damage *damage = &check->damage;
+    bool first = check->awaited_until.ms == 0; /* a stopped server can become the leader too (V2) */
+    if (first)
+        check->awaited_until = mono_add(view->now, START_MS);
+    if (first || (pg->state != PG_DOWN && !check->loaded && check->work == NULL)) {
         check->loaded = true;
         synchronize_file(check);
     }
     check->loaded &= pg->state != PG_DOWN;
-    if (pg->state != PG_DOWN && !check->loaded && check->work == NULL) {
-        check->loaded = true;
-        synchronize_file(check);
-    }
+    for (size_t i = 0; i < damage->n_lost; i++)
+        damage->lost[i].restorable &= pg->state == PG_UP;
     if (pg->state == PG_UP || pg->no_session == NO_SESSION_FAILING ||
         pg->stall.login_since.ms != 0) {
         search_if_due(check, view);
     } else {
         close_sessions(check);
         check->occasions = 0;
-        check->completed = false;
     }
     if (pg->dir == DATA_DIR_EMPTY) {
-        check->damage = (struct damage){ .database = 0 };
+        *damage = (struct damage){ .n_lost = 0 };
         check->unsaved = false;
     }
-    memcpy(pg->damage, check->damage.text, sizeof(pg->damage));
-    bool routine = check->completed && check->search.suspicion[0] == '\0';
-    pg->checking =
-        is_searching(check) && mono_diff(view->now, check->awaited_since) <
-                                   damage_patience_ms(view, routine ? check->search.passed : 0);
+    if (damage_remember_leader(view, damage->leader_lost) && damage->n_lost > 0 &&
+        check->work == NULL && pg->state == PG_UP) {
+        check->unsaved = true;
+        synchronize_file(check);
+    }
+    memcpy(pg->damage, damage->text, sizeof(pg->damage));
+    list_findings(damage, pg->lost);
+    pg->damage_shared = damage_is_within(pg->lost, damage->leader_lost);
+    pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
+    pg->followed = check->followed =
+        pg->state == PG_UP &&
+        (check->followed || (pg->standby.streaming && view_other_leads(view)));
+}
+
+void damage_check_request(struct damage_check *check)
+{
+    check->wanted = true;
+    pg_server_changed(check->server);
+}
+
+const char *damage_check_skipped(const struct damage_check *check)
+{
+    return check->skipped;
 }
 
 struct damage_check *damage_check_new(const struct pg_server *server)

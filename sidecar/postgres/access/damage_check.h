@@ -1,6 +1,6 @@
 #pragma once
-/* Searches for damage that needs no reading of the tables (H2): logs in to each database in turn,
- * and checks that every logged relation has its file. */
+/* Searches for damage that PostgreSQL states itself (H2): logs in to each database in turn, and
+ * checks that every valid, logged relation has a file. */
 #include "sidecar/postgres/server.h"
 
 struct damage_check;
@@ -8,5 +8,8 @@ struct damage_check;
 struct damage_check *damage_check_new(const struct pg_server *server);
 struct damage_check *damage_check_free(struct damage_check *check);
 
-/* Call in every cycle. Starts a search if one is due, and sets pg.damage and pg.checking. */
+/* Call in every cycle. Starts a search if one is due, and puts the findings into view->pg. */
 void damage_check_update(struct damage_check *check, struct view *view);
+void damage_check_request(struct damage_check *check);
+/* Describes the databases that the last search could not check, or returns "". */
+const char *damage_check_skipped(const struct damage_check *check);

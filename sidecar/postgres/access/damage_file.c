@@ -17,17 +17,19 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
         (file_read(path, &text, NULL) != ERR_OK ||
          json_parse(text_str(&text), text.len, file_name, &json, NULL) != ERR_OK))
         return false;
-    *ret_damage = (struct damage){ .database = json_int_at(json, "database"),
-                                   .untracked = json_true_at(json, "untracked") };
+    *ret_damage = (struct damage){ .untracked = json_true_at(json, "untracked") };
     const json_t *lost = json_object_get(json, "lost");
     for (size_t i = 0; i < json_array_size(lost) && i < LOST_FILES_MAX; i++) {
         const json_t *file = json_array_get(lost, i);
         ret_damage->lost[ret_damage->n_lost++] =
-            (struct lost_file){ json_int_at(file, "database"), json_int_at(file, "filenode"),
-                                json_int_at(file, "at"), json_int_at(file, "segment") };
+            (struct lost_file){ .database = json_int_at(file, "database"),
+                                .filenode = json_int_at(file, "filenode") };
     }
-    const char *message = json_string_value(json_object_get(json, "message"));
-    (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
+    (void)text_copy(ret_damage->text, LIMIT_REASON, json_string_or_empty(json, "message"));
+    (void)text_copy(ret_damage->leader_lost, LIMIT_REASON,
+                    json_string_or_empty(json, "leader_lost"));
+    if (ret_damage->text[0] != '\0' && ret_damage->n_lost == 0) /* 0.5.0 listed only files */
+        ret_damage->lost[ret_damage->n_lost++].database = json_int_at(json, "database");
     return true;
 }
 
@@ -39,16 +41,13 @@ bool damage_file_write(const char *data, const struct damage *damage)
         return file_remove(path, NULL) == ERR_OK;
     auto_text struct text text = text_new(LIMIT_FILE);
     json_t *lost = json_array();
-    for (size_t i = 0; i < damage->n_lost; i++) {
-        const struct lost_file *file = &damage->lost[i];
-        json_array_append_new(
-            lost, json_pack("{s:I,s:I,s:I,s:I}", "database", (json_int_t)file->database, "filenode",
-                            (json_int_t)file->filenode, "at", (json_int_t)file->at_s, "segment",
-                            (json_int_t)file->segment));
-    }
+    for (size_t i = 0; i < damage->n_lost; i++)
+        json_array_append_new(lost, json_pack("{s:I,s:I}", "database",
+                                              (json_int_t)damage->lost[i].database, "filenode",
+                                              (json_int_t)damage->lost[i].filenode));
     auto_json json_t *json =
-        json_pack("{s:s,s:I,s:o,s:b}", "message", damage->text, "database",
-                  (json_int_t)damage->database, "lost", lost, "untracked", damage->untracked);
+        json_pack("{s:s,s:s,s:o,s:b}", "message", damage->text, "leader_lost", damage->leader_lost,
+                  "lost", lost, "untracked", damage->untracked);
     if (json == NULL)
         return false;
     json_write(&text, json);

@@ -9,15 +9,15 @@
 
 enum { LOST_FILES_MAX = 256 };
 
-/* A relation's file that was missing, and when. Replay creates it again without its pages. */
 struct lost_file {
-    int64_t database, filenode, at_s;
-    int64_t segment; /* the first that was lost */
+    int64_t database; /* its OID; 0: the list of databases */
+    int64_t filenode; /* 0: PostgreSQL cannot open the database */
+    bool restorable;  /* no WAL was replayed since the file was last missing; not saved */
 };
 
 struct damage {
-    char text[LIMIT_REASON]; /* "": none */
-    int64_t database;        /* its OID; 0: the list of databases */
+    char text[LIMIT_REASON];        /* "": none */
+    char leader_lost[LIMIT_REASON]; /* the last leader's member.lost */
     size_t n_lost;
     struct lost_file lost[LOST_FILES_MAX];
     bool untracked; /* further files were lost, so no search can show that the data is sound */

@@ -95,6 +95,7 @@ struct pg_facts {
     bool hide_pending;                 /* the values of pending parameters must not be published */
     char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
     int subscriptions;                 /* logical replication subscriptions with a running worker */
+    char unchecked[LIMIT_REASON];      /* see damage_check_skipped */
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
     int64_t sync_wait_ms;              /* see core/sync/sync_wait.h */
     enum archive_mode archive_mode;

@@ -226,6 +226,7 @@ void postgres_fill_facts(struct postgres *postgres)
     facts->clone_percent = postgres->activity.clone_percent;
     facts->crashes = postmaster_start_history(postgres->postmaster)->crashes;
     facts->crashed_at = postmaster_start_history(postgres->postmaster)->crashed_at;
+    text_copy(facts->unchecked, sizeof(facts->unchecked), damage_check_skipped(postgres->damage));
     text_copy(facts->collations, sizeof(facts->collations), checkup_collations(postgres->checkup));
     facts->ssl_rejected = ssl_check_error(postgres->ssl)[0] != '\0';
     declared_fill_facts(postgres->declared, facts);

@@ -28,7 +28,6 @@ def missing_file(context):
     sound = backup.take(cluster, "full")
     path = f"{PGDATA}/" + primary.sql("select pg_relation_filepath('t')")[0][0]
     primary.exec("mv", path, "/tmp/file")
-    wait_for("the alarm", lambda: "data-damaged" in primary.alarms(), 120, 0.5)
     with pytest.raises(CommandFailed, match="backup-damaged"):
         backup.take(cluster, "full")
     first, second = backup.wait_backups(primary, ["full", "full"])["backups"]

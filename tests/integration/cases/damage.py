@@ -1,7 +1,6 @@
 """H1, H2: the sound copy wins, and a fault that a takeover cannot cure moves nothing."""
 import contextlib
 import json
-import signal
 
 import psycopg2
 
@@ -9,7 +8,7 @@ from lab import majors, upgrade
 from lab.cluster import DATA, IMAGE, wait_for
 from lab.docker import docker
 from scenarios import evidence
-from scenarios.members import psql, wait_alarm, wait_no_alarms
+from scenarios.members import psql, restart, wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA, catch_up, kill_postmaster, old_directories
 from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 
@@ -17,6 +16,7 @@ from . import case, now
 
 DAMAGED = "data-damaged"
 FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
+OFTEN = {"damage_check_interval": 2}
 
 
 def table_file(primary, standby, database):
@@ -44,7 +44,7 @@ def primary_reset(context):
     """The standby has lost a table and PG_VERSION. It waits for the primary, also after its own restart."""
     primary, standby = up(context, ttl=5)
     standby.exec("rm", table_file(primary, standby, "postgres"), f"{PGDATA}/base/5/PG_VERSION")
-    wait_alarm(standby, "postgres-stalled")
+    wait_alarm(standby, DAMAGED)
     primary.kill()
     wait_alarm(standby, "no-primary", "damaged")
     standby.stop()
@@ -57,19 +57,13 @@ def primary_reset(context):
 
 @case("damaged-standby-unnoticed")
 def unnoticed(context):
-    """A file of another database is lost just before a switchover, and again before a crash."""
-    primary, standby = up(context)
-    path = table_file(primary, standby, "app")
-    holds("the file and the last search grow older", 2, lambda: not standby.alarms())
-    standby.exec("mv", path, "/tmp/file")
+    """A routine search finds a lost file in another database. Neither a switchover nor a crash promotes that copy."""
+    primary, standby = up(context, dcs=OFTEN)
+    standby.exec("rm", table_file(primary, standby, "app"))
+    wait_alarm(standby, DAMAGED)
     primary.ctl("switchover", "--force", ok=False)
     assert context.cluster.wait_leader() is primary
-    standby.exec("mv", "/tmp/file", path)
-    wait_no_alarms(primary, standby)
-    context.cluster.wait_sync()
-    holds("no search is recent", 2, lambda: not standby.alarms())
     postmaster = primary.postmaster()
-    standby.exec("rm", path)
     kill_postmaster(primary)
     wait_for("a new postmaster", lambda: primary.postmaster() not in (None, postmaster), 60)
     replace_damaged(context, primary, standby, "app")
@@ -113,7 +107,7 @@ def two_databases(context):
 @case("damaged-primary-partly-repaired")
 def partly_repaired(context):
     """Crash recovery creates two lost files again. The alarm lasts until both tables are dropped."""
-    primary, standby = up(context)
+    primary, standby = up(context, dcs=OFTEN)
     psql(primary, "create table other as select generate_series(1, 500)")
     paths = {"kept": table_file(primary, standby, "postgres"),
              "other": PGDATA + "/" + psql(primary, "select pg_relation_filepath('other')")}
@@ -133,77 +127,134 @@ def partly_repaired(context):
     assert context.settle() is primary
 
 
-@case("damaged-file-emptied")
-def emptied(context):
-    """An emptied table or index is found, but not a table that VACUUM has truncated before it updated pg_class."""
-    primary, standby = up(context)
-    for sql in ("create table gone as select 1", "vacuum freeze gone", "delete from gone"):
-        psql(primary, sql)
-
-    def is_truncated():
-        psql(primary, "vacuum gone")
-        return psql(primary, "select pg_relation_size('gone')") == "0"
-    wait_for("the truncation", is_truncated, 60, 0.5)
-    psql(primary, "update pg_class set relpages = 1, reltuples = 1, relallvisible = 1 where relname = 'gone'")
-    psql(primary, "create table indexed (n int primary key)")
-    index = PGDATA + "/" + psql(primary, "select pg_relation_filepath('indexed_pkey')")
-    for path in (index, table_file(primary, standby, "app")):
-        standby.exec("truncate", "-s0", path)
-        standby.ctl("restart", standby.name, "--force")
-        wait_alarm(standby, DAMAGED, path.removeprefix(PGDATA + "/"))
-        psql(primary, f"update pg_class set relpages = 0 where relfilenode = {path.rpartition('/')[2]}",
-             "postgres" if path == index else "app")
-        holds("the finding outlasts new statistics", 5, lambda: DAMAGED in standby.alarms())
-        if path == index:
-            psql(primary, "reindex table indexed")
-            wait_no_alarms(standby)
-    replace_damaged(context, primary, standby, "app")
-    assert DAMAGED not in primary.logs()
+def lose_index(primary, standby, *nodes):
+    table_file(primary, standby, "scratch")
+    psql(primary, "create index lost on kept (generate_series)", "scratch")
+    path = PGDATA + "/" + psql(primary, "select pg_relation_filepath('lost')", "scratch")
+    primary.sql("checkpoint", timeout=60)
+    catch_up(primary, standby)
+    standby.sql("checkpoint", timeout=60)
+    for node in nodes:
+        node.exec("mv", path, "/tmp/index")
+    return path
 
 
-@case("damaged-table-shortened")
-def shortened(context):
-    """A lost later segment and a truncated one are found, and so is an emptied table that was never vacuumed.
-    Statistics from before a truncation by VACUUM are no finding."""
-    primary, standby = up(context)
-    context.writer.stop()
+@case("damage-not-seen-in-statistics")
+def not_seen_in_statistics(context):
+    """Statistics are restored onto the empty file of a failed CREATE INDEX CONCURRENTLY. The standby takes over."""
+    primary, standby = up(context, ttl=5, dcs=OFTEN)
+    psql(primary, "create table twice as select 1 n from generate_series(1, 2)")
+    with contextlib.suppress(psycopg2.IntegrityError):
+        primary.sql("create unique index concurrently failed on twice (n)", timeout=60)
+    if int(psql(primary, "show server_version_num")) >= 180000:
+        psql(primary, "select pg_restore_relation_stats('schemaname', 'public', 'relname', 'failed', 'relpages', 30)")
+    else:
+        psql(primary, "update pg_class set relpages = 30 where relname = 'failed'")
+    assert psql(primary, "select relpages, pg_relation_size(oid) from pg_class where relname = 'failed'") == "30|0"
+    holds("no finding", 6, lambda: DAMAGED not in primary.alarms() | standby.alarms())
+    primary.kill()
+    first_commit(context, standby, now())
+    primary.start()
+    assert context.settle() is standby and DAMAGED not in primary.logs() + standby.logs()
 
-    def create(name, pages):
-        primary.sql(f"create table {name} (n int, pad char(900)) with (fillfactor = 10, autovacuum_enabled = off);"
-                    f" insert into {name} select generate_series(1, {pages}), ''", timeout=600)
-        primary.sql(f"analyze {name}", timeout=120)
-        return psql(primary, f"select pg_relation_filepath('{name}')")
 
-    create("shrunk", 20000)
-    primary.sql("delete from shrunk where n > 10", timeout=120)
+@case("damaged-on-both-members")
+def on_both_members(context):
+    """Both have lost one index. The standby takes over, also after its own crash, and the former primary is rewound."""
+    primary, standby = up(context, ttl=5)
+    lose_index(primary, standby, primary, standby)
+    restart(standby)
+    wait_alarm(standby, DAMAGED, "same damage")
+    context.cluster.wait_sync()
+    standby.cut_wal(primary)
+    primary.sql("create table lonely ()", options="-c synchronous_commit=local")
+    primary.kill()
+    standby.heal()
+    standby.kill()
+    standby.start()
+    first_commit(context, standby, now())
+    primary.start()
+    context.cluster.wait_sync(120, standby=primary)
+    psql(standby, "reindex index lost", "scratch")
+    wait_no_alarms(primary, standby)
+    assert context.settle() is standby and evidence.planned(primary, "pg_rewind")
 
-    def is_truncated():
-        primary.sql("vacuum shrunk", timeout=120)
-        return psql(primary, "select pg_relation_size('shrunk') / 8192") == "10"
-    wait_for("the truncation", is_truncated, 180, 0.5)
-    psql(primary, "update pg_class set relpages = 20000 where relname = 'shrunk'")
-    faults = {"small": ("truncate -s0", create("small", 10)), "medium": ("truncate -s8M", create("medium", 20000)),
-              "large": ("rm", create("large", 150000) + ".1")}
-    primary.sql("checkpoint", timeout=300)
-    standby.ctl("restart", standby.name, "--force", timeout=300)
-    assert DAMAGED not in primary.logs()
-    for name, (command, path) in faults.items():
-        primary.exec(*command.split(), f"{PGDATA}/{path}")
-        wait_alarm(primary, DAMAGED, path + " ")
-        psql(primary, f"update pg_class set relpages = 0 where relname = '{name}'")
-        first_segment = f"{PGDATA}/{path.removesuffix('.1')}"
-        if name == "large":  # as after a write and a truncation by VACUUM
-            primary.exec("sh", "-ec", f"touch {first_segment}; truncate -s 24K {first_segment}_fsm")
-        holds("the finding outlasts new statistics", 5, lambda p=path: p + " " in primary.alarms()[DAMAGED])
-        primary.sql(f"drop table {name}", timeout=120)
-        wait_for("the end of the alarm", lambda: DAMAGED not in primary.alarms(), 60)
-    assert DAMAGED not in standby.logs() and not context.writer.missing(standby)
+
+@case("damaged-leader-is-cloned")
+def leader_is_cloned(context):
+    """In strict mode, a new volume gets a copy of a primary that has lost an index. The file can be put back."""
+    primary, standby = up(context, dcs={**OFTEN, "synchronous_mode_strict": True})
+    path = lose_index(primary, standby, primary)
+    wait_alarm(primary, DAMAGED)
+    standby.kill()
+    standby.on_volume(f"rm -r {DATA}/pg")
+    standby.start()
+    wait_alarm(standby, DAMAGED, "same damage")
+    first_commit(context, primary, now())
+    primary.exec("cp", "/tmp/index", path)
+    wait_no_alarms(primary)
+    replace_damaged(context, primary, standby, "scratch")
+
+
+@case("damage-search-barred")
+def search_barred(context):
+    """doctor names a database that pg_hba.conf closes to the superuser. That holds no rewind."""
+    primary, standby = up(context, ttl=5)
+    table_file(primary, standby, "app")
+
+    def set_hba(*first):
+        for node in (primary, standby):
+            config = context.cluster.config_of(node)
+            config["postgresql"]["pg_hba"][:0] = first
+            node.configure(config)
+            node.ctl("reload", "--force", node.name)
+
+    def unchecked():
+        report = standby.ctl("doctor", ok=None)
+        return [node for node in (primary, standby) if f'{node.name} cannot search' in report and '"app"' in report]
+    assert not unchecked()
+    set_hba("local app postgres reject", "host app postgres all reject")
+    wait_for("doctor's findings", lambda: len(unchecked()) == 2, 60, 1)
+    standby.cut_wal(primary)
+    primary.sql("create table lonely ()", options="-c synchronous_commit=local")
+    primary.kill()
+    standby.heal()
+    first_commit(context, standby, now())
+    primary.start()
+    assert context.settle() is standby and evidence.planned(primary, "pg_rewind")
+    set_hba()
+    wait_for("their end", lambda: not unchecked(), 60, 1)
+
+
+@case("damage-search-is-rare")
+def search_is_rare(context):
+    """No member logs in to an owner's database, not even for a takeover, until the interval is shortened."""
+    primary, standby = up(context, ttl=5, dcs={"damage_check_interval": 0})
+    psql(primary, "create role owner login createdb password 'owner'")
+    psql(primary, "create database app")
+
+    def sessions(node):
+        return int(psql(node, "select sessions from pg_stat_database where datname = 'app'"))
+
+    def drops():
+        primary.exec("psql", "-v", "ON_ERROR_STOP=1", "host=/tmp user=owner password=owner dbname=postgres",
+                     stdin="create database mine; drop database mine with (force);")
+        return sessions(primary) == 0
+    holds("no search", 12, drops)
+    context.cluster.wait_sync()
+    primary.kill()
+    first_commit(context, standby, now())
+    holds("no search", 2, lambda: sessions(standby) == 0)
+    standby.ctl("edit-config", "--force", "-s", "damage_check_interval=1")
+    wait_for("routine searches", lambda: sessions(standby) >= 2, 60, 0.5)
+    primary.start()
+    assert context.settle() is standby
 
 
 @case("damaged-file-created-again")
 def created_again(context):
     """Replay creates a lost file again, without its rows. The finding outlasts that and a restart."""
-    primary, standby = up(context)
+    primary, standby = up(context, dcs=OFTEN)
     path = table_file(primary, standby, "app")
     standby.exec("rm", path)
     wait_alarm(standby, DAMAGED)
@@ -219,7 +270,7 @@ def created_again(context):
 
 @case("damaged-leader-is-not-copied")
 def leader_is_not_copied(context):
-    """After a manual failover to a damaged member, the sound copy is kept, and its alarm's command makes it lead."""
+    """After a failover to unnoticed damage, the sound copy is kept, and its alarm's command makes it lead."""
     sound, damaged = up(context, ttl=5)
     damaged.exec("rm", table_file(sound, damaged, "app"))
     context.writer.stop()
@@ -227,8 +278,7 @@ def leader_is_not_copied(context):
     sound.sql("create table lonely ()", options="-c synchronous_commit=local")
     sound.kill()
     damaged.heal()
-    wait_alarm(damaged, "no-primary", "pgvigilctl failover")
-    damaged.ctl("failover", "--candidate", damaged.name, "--force")
+    context.cluster.wait_leader(other_than=sound)
     sound.start()
     wait_alarm(sound, DAMAGED, f"pgvigilctl failover --candidate {sound.name}")
     assert "damaged" in sound.ctl("reinit", sound.name, "--force", ok=False)
@@ -288,15 +338,14 @@ def half_rewound(context):
 
 @case("damage-not-seen-in-ddl")
 def not_seen_in_ddl(context):
-    """Tables and databases come and go while the standby searches after each broken stream. Nothing is reported."""
-    primary, standby = up(context)
+    """Tables and databases come and go while the standby searches every second. Nothing is reported."""
+    primary, standby = up(context, dcs={"damage_check_interval": 1})
     churn = ("create table t (n serial primary key, t text);", "create unlogged table u (n serial primary key);",
              "create table p (n int primary key) partition by list (n);", "vacuum full t, pg_class;", "truncate t;",
              "insert into t select generate_series(1, 500);", "vacuum freeze t;", "delete from t;", "vacuum t;",
              "reindex table concurrently t;", "drop table t, u, p;")
     for _ in range(8):
         psql(primary, 'create database "base/1 x"')
-        primary.signal("walsender replicator .*streaming", signal.SIGTERM)
         primary.exec("psql", "-v", "ON_ERROR_STOP=1", "host=/tmp password=demo-superuser dbname='base/1 x'",
                      stdin="\n".join(churn * 4))
         psql(primary, 'drop database "base/1 x"')

@@ -76,6 +76,7 @@ def damaged_member(context):
     other.stop()
     remote.sql("checkpoint", timeout=60)
     leader.exec("rm", f"{PGDATA}/{path}")
+    leader.ctl("edit-config", "--force", "-s", "damage_check_interval=2")
     wait_alarm(leader, "data-damaged")
     remove_standby_cluster(leader)
     wait_alarm(leader, "no-primary", "pgvigilctl failover")

@@ -86,13 +86,13 @@ START_TEST(a_standby_remembers_the_stall_until_the_leader_has_recovered)
 }
 END_TEST
 
-START_TEST(an_absent_member_is_no_occasion_for_a_search)
+START_TEST(a_damaged_standby_calls_for_a_search_and_a_lost_leader_does_not)
 {
     view_of_leader(&view);
     uint32_t before = damage_occasions(&view);
-    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    view.dcs.peers[0].member.damaged = true;
     ck_assert_uint_ne(damage_occasions(&view), before);
-    view.dcs.peers[0].has_key = false;
+    view_of_leaderless(&view);
     ck_assert_uint_eq(damage_occasions(&view), before);
 }
 END_TEST
@@ -133,7 +133,7 @@ int main(void)
     tcase_add_test(tests, one_database_does_not_take_the_leader_out_of_service);
     tcase_add_test(tests, a_stalled_leader_is_replaced_only_if_that_can_help);
     tcase_add_test(tests, a_standby_remembers_the_stall_until_the_leader_has_recovered);
-    tcase_add_test(tests, an_absent_member_is_no_occasion_for_a_search);
+    tcase_add_test(tests, a_damaged_standby_calls_for_a_search_and_a_lost_leader_does_not);
     tcase_add_test(tests, a_primary_announces_its_search_even_without_the_key);
     tcase_add_test(tests, a_lack_of_inodes_ends_later_than_it_begins);
     tcase_add_test(tests, only_a_low_volume_holds_back_a_rewind);

@@ -49,6 +49,8 @@ START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.pg.checking = true;
     ck_assert(!DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.pg.followed = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
     damage();
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked && alarm_has("reinit a"));
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_CLOSED);
@@ -180,7 +182,7 @@ START_TEST(a_plan_waits_for_the_evidence_and_ends_without_it)
 }
 END_TEST
 
-START_TEST(a_damaged_leader_is_not_copied)
+START_TEST(a_damaged_leader_replaces_no_data)
 {
     view_of_stopped(&view);
     view.requests.reinit = other()->damaged = true;
@@ -190,14 +192,12 @@ START_TEST(a_damaged_leader_is_not_copied)
     ck_assert(!alarm_has("failover"));
     damage();
     ck_assert(!alarm_has("failover"));
-    view.requests.reinit = false;
     view.pg.dir = DATA_DIR_EMPTY;
-    DECIDES(&view, "clone", ACT_WAIT);
-    ck_assert(alarm_has("Repair") && verdict(ACT_CLONE, STEP_BASE_BACKUP) == GATE_CLOSED);
-    const struct step clone = { .kind = STEP_BASE_BACKUP, .name = "b" };
-    ck_assert_int_eq(step_check_condition(&view, &clone, &nothing), AWAIT_FAILED);
-    other()->damaged = false;
-    ck_assert_int_ne(step_check_condition(&view, &clone, &nothing), AWAIT_FAILED);
+    ck_assert(reinit_objection(&view, false, false) == NULL &&
+              verdict(ACT_RECLONE, STEP_REMOVE_DATA) == GATE_OPEN);
+    view.requests.reinit = false;
+    DECIDES(&view, "clone", ACT_CLONE);
+    ck_assert_int_eq(verdict(ACT_CLONE, STEP_BASE_BACKUP), GATE_OPEN);
 }
 END_TEST
 
@@ -219,23 +219,26 @@ START_TEST(a_handover_needs_its_successor_and_fencing_nothing)
 }
 END_TEST
 
-START_TEST(each_sign_of_a_takeover_or_copy_calls_for_a_search)
+START_TEST(damage_that_the_leader_has_too_holds_nothing)
 {
-    struct member member = { .checking = false };
-    (_i == 4 ? view_of_leader : view_of_standby)(&view);
-    uint32_t before = damage_occasions(&view);
-    view.pg.standby.streaming &= _i != 0;
-    view.dcs.leader_exists = _i != 1;
-    other()->stalled = _i == 2;
-    if (_i == 3)
-        view_ask_failover(&view, "b", "a");
-    if (_i == 4)
-        view_edit_peer(&view, "b")->data_id_revision = 999;
-    ck_assert((damage_occasions(&view) & ~before) != 0 || damage_last_copy_revision(&view) == 999);
-    view.pg.checking = true;
+    struct member member = { .damaged = false };
+    char remembered[LIMIT_REASON] = "";
+    view_of_stopped(&view);
+    other()->damaged = text_copy(other()->lost, LIMIT_REASON, "(5/16384)(7/0)");
+    ck_assert(damage_remember_leader(&view, remembered));
+    text_copy(view.pg.lost, LIMIT_REASON, "(7/0)(5/1638)");
+    ck_assert_int_eq(verdict(ACT_REWIND, STEP_REWIND), GATE_CLOSED);
+    text_copy(view.pg.lost, LIMIT_REASON, "(7/0)(9/1)(5/16384)");
+    ck_assert_int_eq(verdict(ACT_REWIND, STEP_REWIND), GATE_OPEN);
+    view_of_leaderless(&view);
+    ck_assert(!damage_remember_leader(&view, remembered));
+    damage();
+    view.pg.damage_shared = damage_is_within("(7/0)", remembered);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     damage_fill_member(&view, &member);
-    ck_assert(member.checking == (_i >= 2));
-    ck_assert((damage_patience_ms(&view, 100) < damage_patience_ms(&view, 2)) == (_i != 4));
+    ck_assert(!member.damaged && !member.tags.nofailover && alarm_has("same damage"));
+    view_of_leader(&view);
+    ck_assert(damage_remember_leader(&view, remembered) && remembered[0] == '\0');
 }
 END_TEST
 
@@ -350,9 +353,9 @@ int main(void)
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
     tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
     tcase_add_test(tests, a_plan_waits_for_the_evidence_and_ends_without_it);
-    tcase_add_test(tests, a_damaged_leader_is_not_copied);
+    tcase_add_test(tests, a_damaged_leader_replaces_no_data);
     tcase_add_test(tests, a_handover_needs_its_successor_and_fencing_nothing);
-    tcase_add_loop_test(tests, each_sign_of_a_takeover_or_copy_calls_for_a_search, 0, 5);
+    tcase_add_test(tests, damage_that_the_leader_has_too_holds_nothing);
     tcase_add_test(tests, the_end_of_wal_alone_skips_no_rewind);
     tcase_add_test(tests, only_a_cold_start_asks_the_archive_for_timelines);
     tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
