@@ -13,14 +13,15 @@ enum { DEFAULT_TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400, LEADER_CHECK_MS = 2000 };
 static const char databases_sql[] =
     "SELECT datname FROM pg_database WHERE datname <> 'template0' AND datconnlimit <> -2 ORDER BY oid";
 
-/* The next tables after OID $1, up to $2. The name in $3 also selects a table's partitions. */
+/* The next tables after OID $1, up to $2. The name in $3 also selects a table's descendants. */
 static const char tables_sql[] =
     "SELECT c.oid, format('%I.%I', nspname, relname)"
     " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
     " WHERE c.oid > $1::oid AND c.oid <= $2::oid AND relkind IN ('r', 'm') AND relpersistence <> 't'"
-    " AND ($3 = '' OR (ARRAY(SELECT pg_partition_ancestors(c.oid)::oid) || c.oid) && ARRAY("
+    " AND ($3 = '' OR c.oid IN (WITH RECURSIVE named(oid) AS ("
     "  SELECT r.oid FROM pg_class r JOIN pg_namespace s ON s.oid = r.relnamespace"
-    "  WHERE parse_ident(nullif($3, ''))::name[] IN (ARRAY[r.relname], ARRAY[s.nspname, r.relname])))"
+    "  WHERE parse_ident(nullif($3, ''))::name[] IN (ARRAY[r.relname], ARRAY[s.nspname, r.relname])"
+    "  UNION SELECT inhrelid FROM pg_inherits, named WHERE inhparent = named.oid) TABLE named))"
     " ORDER BY c.oid LIMIT 1000";
 
 struct comparison {
@@ -122,6 +123,9 @@ static void compare_database(struct comparison *run, const char *database)
     run->place.database = run->readers[SIDE_LEADER].database = run->readers[SIDE_STANDBY].database =
         database;
     enum err_code code = open_both(run, &err);
+    /* Rows that the leader has lost are also absent from a standby that has yet to replay them. */
+    if (code == ERR_OK)
+        code = reader_catch_up(&run->readers[SIDE_STANDBY], &run->readers[SIDE_LEADER], &err);
     if (code == ERR_OK && tables->count == 0)
         code = compare_tables(run, "", &run->table_found[0], &err);
     for (size_t i = 0; i < tables->count && code == ERR_OK; i++)
@@ -191,9 +195,9 @@ static int compare_members(struct comparison *run, const json_t *standbys)
     for (size_t i = 0; i < json_array_size(standbys) && run->stop.code == ERR_OK; i++)
         compare_member(run, json_array_get(standbys, i), databases);
     for (size_t i = 0; i < tables->count && run->stop.code == ERR_OK; i++)
-        if (!run->table_found[i])
+        if (!run->table_found[i] && run->report.totals[VERDICT_NOT_CHECKED] == 0)
             err_set(&run->stop, ERR_NOT_FOUND,
-                    "no database that was read has the table %s; write its name as in SQL",
+                    "no selected database has the table %s; write its name as in SQL",
                     tables->items[i]);
     return report_end(&run->report, run->stop.text);
 }

@@ -165,7 +165,8 @@ static enum err_code wait_until(struct reader *reader, const char *sql,
                                 const char *const *parameters, const char *otherwise,
                                 struct err *err)
 {
-    struct mono deadline = mono_add(clock_mono(), reader->lags ? POLL_MAX_MS : reader->timeout_ms);
+    struct mono deadline =
+        mono_add(clock_mono(), reader->lags ? reader->timeout_ms / 10 : reader->timeout_ms);
     for (int pause_ms = 1;; pause_ms = pause_ms < POLL_MAX_MS / 2 ? 2 * pause_ms : POLL_MAX_MS) {
         auto_result PGresult *rows = NULL;
         enum err_code code = reader_query(reader, sql, parameters, &rows, err);
@@ -179,6 +180,7 @@ static enum err_code wait_until(struct reader *reader, const char *sql,
         if (!mono_before(clock_mono(), deadline))
             return fail(reader, ERR_TIMEOUT, otherwise, err);
         (void)poll(NULL, 0, pause_ms);
+        reader->waited_ms += pause_ms;
     }
 }
 

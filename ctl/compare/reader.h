@@ -15,7 +15,8 @@ struct reader {
     bool in_recovery; /* expected of the server */
     int version;      /* of the server, or 0 if not yet known */
     int64_t timeout_ms;
-    bool lags; /* a wait for it has timed out, so the next one is not repeated at length */
+    bool lags;         /* a wait for it has timed out, so the next one is not repeated at length */
+    int64_t waited_ms; /* in all of reader_catch_up() */
     PGconn *conn;
 };
 

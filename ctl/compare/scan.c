@@ -9,7 +9,8 @@
 enum {
     ATTEMPTS = 5, /* of one range, and of a table that is rewritten */
     RETRY_MS = 100,
-    RANGE_MS = 250, /* ranges shrink if they take longer, as with large TOAST values */
+    RANGE_MS = 250,        /* ranges shrink if they take longer, as with large TOAST values */
+    RANGE_BYTES = 8 << 20, /* with TOAST values, on average */
     NAME_MAX_BYTES = 520,
 };
 
@@ -106,24 +107,35 @@ static enum err_code check_shape(struct scan *scan, struct err *err)
     return ERR_OK;
 }
 
+/* A clock that stands still during waits for replay, which a smaller range would not shorten. */
+static int64_t working_ms(const struct scan *scan)
+{
+    return clock_mono().ms - scan->readers[SIDE_LEADER].waited_ms -
+           scan->readers[SIDE_STANDBY].waited_ms;
+}
+
 static enum err_code compare_next_range(struct scan *scan, struct err *err)
 {
     struct page_range *range = &scan->range;
-    struct mono began = clock_mono();
+    int64_t began_ms = working_ms(scan), page_bytes = scan->shape.bytes / scan->shape.pages;
     enum err_code code = pages_compare(scan->readers, *range, &scan->counts, err);
     if (code != ERR_OK) {
+        bool lags = scan->readers[SIDE_LEADER].lags || scan->readers[SIDE_STANDBY].lags;
+        if (code == ERR_TIMEOUT && !lags && range->count > SLICE_PAGES)
+            code = ERR_CONFLICT; /* a shorter statement may succeed */
         range->count = code == ERR_SYSTEM ? range->count : SLICE_PAGES;
         return code;
     }
-    int64_t took_ms = mono_diff(clock_mono(), began), left = scan->shape.pages - range->first;
+    int64_t took_ms = working_ms(scan) - began_ms, left = scan->shape.pages - range->first;
     int64_t pages = range->count < left ? range->count : left;
     scan->failures = 0;
     range->first += pages;
     if (took_ms > RANGE_MS && range->count > SLICE_PAGES)
         range->count /= 2;
-    else if (took_ms < RANGE_MS / 2 && range->count < RANGE_PAGES_MAX)
+    else if (took_ms < RANGE_MS / 2 && range->count < RANGE_PAGES_MAX &&
+             range->count * page_bytes < RANGE_BYTES)
         range->count *= 2;
-    if (!scan->progress(scan->arg, scan->shape.bytes / scan->shape.pages * pages,
+    if (!scan->progress(scan->arg, page_bytes * pages,
                         (int)(100 * range->first / scan->shape.pages)))
         return err_set(err, ERR_CANCELLED, "the comparison was stopped");
     return ERR_OK;

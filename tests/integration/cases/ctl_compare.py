@@ -11,7 +11,7 @@ from scenarios.standby_cluster import two_sites, wait_site
 from . import case
 
 SCHEMA = """
-create table short with (autovacuum_enabled = off) as select n from generate_series(1, 300000) n;
+create table short with (autovacuum_enabled = off) as select n from generate_series(1, 100000) n;
 create table stale with (autovacuum_enabled = off) as select n from generate_series(1, 100) n;
 create table lost with (autovacuum_enabled = off) as select 1 n;
 create table "Odd; ""name"" %s" as select now() t, 1::money s, null::int page, 'x' hash;
@@ -42,7 +42,7 @@ def own_time_zone(node, config):
 
 def up(context, **options):
     cluster = context.up(**options)
-    context.load(pause=0.02)
+    context.load(lanes=1, pause=0.05)
     primary = cluster.leader()
     return primary, cluster.node(cluster.sync_standbys()[0])
 
@@ -54,7 +54,7 @@ def finds_losses(context):
     primary.sql(SCHEMA, timeout=60)
     status, report = compare(standby)
     assert (status, set(tables(report, "not checked"))) == (EQUAL, {"public.scratch", "public.empty"}), report
-    assert tables(report, "equal")["public.short"]["rows"] == 300000
+    assert tables(report, "equal")["public.short"]["rows"] == 100000
     status, report = compare(primary, "--table", "parted", "--table", 'public."Odd; ""name"" %s"')
     assert (status, set(tables(report, "equal"))) == (EQUAL, {"public.part", 'public."Odd; ""name"" %s"'}), report
     for option in ("--table", "--database", "--member", "--rate"):
@@ -96,13 +96,13 @@ def under_writes(context):
     primary, _ = up(context)
     primary.sql("create table busy as select n, 0 v from generate_series(1, 20000) n; create index on busy (n);"
                 "create table changing (n int)", timeout=60)
-    with subprocess.Popen([f"{CLIENT_BIN}/pgbench", "-h", primary.ip, "-U", "postgres", "-n", "-c3", "-R150", "-T900",
-                           "-f-"], stdin=subprocess.PIPE, text=True,
+    with subprocess.Popen([f"{CLIENT_BIN}/pgbench", "-h", primary.ip, "-U", "postgres", "-n", "-c3", "-R60", "-T900",
+                           "-f-", "postgres"], stdin=subprocess.PIPE, text=True,
                           env={**os.environ, "PGPASSWORD": PASSWORDS["postgres"]}) as pgbench:
         try:
             pgbench.stdin.write(CHURN)
             pgbench.stdin.close()
-            for _ in range(15):
+            for _ in range(8):
                 _, report = compare(primary, "--database", "postgres")
                 assert not tables(report, "different"), tables(report, "different")
                 assert set(tables(report, "not checked")) <= {"public.changing", "public.brief"}, report
@@ -116,15 +116,16 @@ def under_writes(context):
 @case("compare-cannot-tell")
 def cannot_tell(context):
     """A lock, paused replay and a commit that only a standby shows are "not checked"; a switchover stops it."""
-    primary, standby = up(context, data=3)
+    primary, standby = up(context, data=3, ttl=60)  # the paused standby must stay synchronous
     other = next(node for node in context.cluster.data if node not in (primary, standby))
     primary.sql("create table t as select 1 n; create table large as select generate_series(1, 1000000)", timeout=60)
     assert compare(primary, "--table", "t")[0] == EQUAL
 
     def reason(member):
-        status, report = compare(primary, "--table", "t", "-m", member.name, "--timeout", "3")
+        status, report = compare(primary, "--database=postgres", "--table=t", "-m", member.name, "--timeout", "3")
         assert status == INCOMPLETE, report
-        return tables(report, "not checked")["public.t"]["reason"]
+        entry, = tables(report, "not checked").values()
+        return entry["reason"]
     with Session(primary) as session:
         session.query("begin; lock t")
         assert "lock timeout" in reason(standby)
@@ -155,8 +156,8 @@ def cannot_tell(context):
 def standby_cluster(context):
     """A standby leader and its standby are equal while the source writes."""
     _, _, site = two_sites(context)
-    context.load()
+    context.load(lanes=1, pause=0.05)
     leader, _ = wait_site(site)
-    for _ in range(5):
+    for _ in range(2):
         status, report = compare(leader, "--database", "postgres")
         assert (status, report["leader"]) == (EQUAL, leader.name), report
