@@ -39,6 +39,7 @@ struct options {
     char *app_user;
     char *existing_secret; /* "": none */
     bool watch_nodes;
+    char *spread_over; /* the label that has a node's zone; "": none */
     bool pooler;
     bool roles; /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_rollout, manages_scale;

@@ -145,11 +145,32 @@ static void find_routing_problem(struct diagnosis *diagnosis, const struct diagn
     diagnosis->n++;
 }
 
+static void find_shared_zone(struct diagnosis *diagnosis, const struct rollout_view *view)
+{
+    const struct pod *witness = quorum_witness_pod(view->pods);
+    const struct pod *voters[] = { rollout_pod_at(view, 0), rollout_pod_at(view, 1), witness };
+    for (size_t i = 0; i < 3 && witness != NULL; i++) {
+        const struct pod *a = voters[i], *b = voters[(i + 1) % 3];
+        if (a == NULL || b == NULL || a->zone[0] == '\0' || strcmp(a->zone, b->zone) != 0)
+            continue;
+        struct problem *problem = draft(diagnosis, PROBLEM_SHARED_ZONE);
+        problem_write(problem->message,
+                      "the etcd voters %s and %s are both in %s, whose loss would stop writes",
+                      a->name, b->name, a->zone);
+        problem_write(
+            problem->remedy,
+            "Provide nodes in three zones, and see \"Zones\" in docs/install/kubernetes.md");
+        diagnosis->n++;
+        return;
+    }
+}
+
 void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input *input)
 {
     diagnosis->n = 0;
     find_deleted_claims(diagnosis, input->view);
     find_routing_problem(diagnosis, input);
+    find_shared_zone(diagnosis, input->view);
     if (input->pods_known)
         find_missing_members(diagnosis, input->view);
     if (input->watch_failure == NULL)

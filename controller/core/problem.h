@@ -4,7 +4,13 @@
 
 enum { PROBLEM_TEXT = 1000 };
 
-enum problem_kind { PROBLEM_CLAIM_DELETED, PROBLEM_MEMBER_MISSING, PROBLEM_ROUTING, PROBLEM_WATCH };
+enum problem_kind {
+    PROBLEM_CLAIM_DELETED,
+    PROBLEM_MEMBER_MISSING,
+    PROBLEM_ROUTING,
+    PROBLEM_WATCH,
+    PROBLEM_SHARED_ZONE,
+};
 
 struct problem {
     enum problem_kind kind;

@@ -64,15 +64,16 @@ struct pod {
     bool deleting;              /* deletionTimestamp is set */
     /* its node is unreachable: Ready is false although ContainersReady is true */
     bool node_unreachable;
-    bool cordoned;       /* its node is unschedulable; always false if nodes are not watched */
-    int64_t deadline_ms; /* wall time of deletionTimestamp; 0 if it is not terminating */
-    int64_t grace_ms;    /* the grace period that ends then */
-    int64_t overdue_ms;  /* time elapsed since deletionTimestamp; 0 if that has not passed */
-    int64_t created_ms;  /* wall time of creationTimestamp; 0 if unknown */
-    int64_t started_ms;  /* wall time at which its oldest running container started, or 0 */
-    int64_t version;     /* resourceVersion as a number: newer is greater */
-    bool patching;       /* a label patch is in flight or in backoff */
-    bool maybe_primary;  /* an unanswered patch may still set the primary label */
+    bool cordoned;         /* its node is unschedulable; always false if nodes are not watched */
+    char zone[LIMIT_NAME]; /* of its node; "" if unknown */
+    int64_t deadline_ms;   /* wall time of deletionTimestamp; 0 if it is not terminating */
+    int64_t grace_ms;      /* the grace period that ends then */
+    int64_t overdue_ms;    /* time elapsed since deletionTimestamp; 0 if that has not passed */
+    int64_t created_ms;    /* wall time of creationTimestamp; 0 if unknown */
+    int64_t started_ms;    /* wall time at which its oldest running container started, or 0 */
+    int64_t version;       /* resourceVersion as a number: newer is greater */
+    bool patching;         /* a label patch is in flight or in backoff */
+    bool maybe_primary;    /* an unanswered patch may still set the primary label */
 };
 
 struct pods {

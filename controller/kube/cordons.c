@@ -12,6 +12,7 @@ enum { POLL_MS = 3000, ANSWER_MS = 5000 };
 struct cordons {
     struct kube *kube;
     struct pods *pods;
+    const char *zone_label;
     struct http_call *call;
     size_t next_pod;
     struct mono due;
@@ -32,11 +33,17 @@ static bool is_cordoned(const json_t *node)
     return json_true_at_path(node, "spec.unschedulable");
 }
 
-static void store_node_cordon(struct pods *pods, const json_t *node)
+static void store_node(struct cordons *cordons, const json_t *node)
 {
-    for (size_t i = 0; i < pods->n; i++)
-        if (strcmp(pods->pod[i].node, json_text_at_path(node, "metadata.name")) == 0)
-            pods->pod[i].cordoned = is_cordoned(node);
+    const char *zone =
+        json_string_or_empty(json_at_path(node, "metadata.labels"), cordons->zone_label);
+    for (size_t i = 0; i < cordons->pods->n; i++) {
+        struct pod *pod = &cordons->pods->pod[i];
+        if (strcmp(pod->node, json_text_at_path(node, "metadata.name")) != 0)
+            continue;
+        pod->cordoned = is_cordoned(node);
+        (void)text_copy(pod->zone, sizeof(pod->zone), zone);
+    }
 }
 
 static void read_next_node(struct cordons *cordons);
@@ -48,7 +55,7 @@ static void on_node(void *arg, const struct http_result *result)
     auto_json json_t *node = NULL;
     cordons->call = http_call_free(cordons->call);
     if (kube_parse_response(cordons->kube, result, "node", &node, &err) == ERR_OK)
-        store_node_cordon(cordons->pods, node);
+        store_node(cordons, node);
     else
         log_debug("fleet: %s", err.text);
     cordons->due = mono_add(clock_mono(), kube_retry_ms(result, POLL_MS));
@@ -60,7 +67,8 @@ static void read_next_node(struct cordons *cordons)
 {
     while (cordons->call == NULL && cordons->next_pod < cordons->pods->n) {
         const struct pod *pod = &cordons->pods->pod[cordons->next_pod++];
-        if (pod->component == COMPONENT_DATA && pod->node[0] != '\0')
+        bool needs_zone = pod->component == COMPONENT_WITNESS && cordons->zone_label[0] != '\0';
+        if ((pod->component == COMPONENT_DATA || needs_zone) && pod->node[0] != '\0')
             cordons->call =
                 kube_get(cordons->kube, ANSWER_MS, on_node, cordons, "/api/v1/nodes/%s", pod->node);
     }
@@ -80,11 +88,12 @@ bool cordons_are_complete(const struct cordons *cordons)
     return cordons->complete;
 }
 
-struct cordons *cordons_new(struct kube *kube, struct pods *pods)
+struct cordons *cordons_new(struct kube *kube, struct pods *pods, const char *zone_label)
 {
     struct cordons *cordons = mem_struct(struct cordons);
     cordons->kube = kube;
     cordons->pods = pods;
+    cordons->zone_label = zone_label;
     return cordons;
 }
 

@@ -1,12 +1,12 @@
 #pragma once
-/* Polls the data pods' nodes, one at a time, and sets `cordoned` in their pods. */
+/* Polls the members' nodes, one at a time, and sets `cordoned` and `zone` in their pods. */
 #include "controller/core/view.h"
 #include "controller/kube/kube.h"
 
 struct cordons;
 
-/* `kube` and `pods` are borrowed. */
-struct cordons *cordons_new(struct kube *kube, struct pods *pods);
+/* The arguments are borrowed. `zone_label` may be "". */
+struct cordons *cordons_new(struct kube *kube, struct pods *pods, const char *zone_label);
 struct cordons *cordons_free(struct cordons *cordons);
 /* Starts a round if one is due. */
 void cordons_poll(struct cordons *cordons, struct mono now);

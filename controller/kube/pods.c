@@ -326,6 +326,7 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
     known->patching = former.patching;
     known->maybe_primary = former.maybe_primary;
     known->cordoned = former.cordoned;
+    memcpy(known->zone, former.zone, sizeof(known->zone));
     return true;
 }
 

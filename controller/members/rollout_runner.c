@@ -515,7 +515,7 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
         .claims = &runner->claims, .warnings = &runner->warnings, .done = on_patched, .arg = runner
     };
     runner->view.storage = &runner->claims.view;
-    runner->cordons = cordons_new(spec->kube, spec->pods);
+    runner->cordons = cordons_new(spec->kube, spec->pods, spec->options->spread_over);
     runner->workloads = workloads_new(&(struct workloads_spec){ .loop = spec->loop,
                                                                 .kube = spec->kube,
                                                                 .ns = spec->ns,

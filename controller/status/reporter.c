@@ -19,6 +19,7 @@ static const struct {
     [PROBLEM_MEMBER_MISSING] = { "MemberMissing", "member-missing", false },
     [PROBLEM_ROUTING] = { "RoutingFailed", "routing-failed", true },
     [PROBLEM_WATCH] = { "WatchFailing", "watch-failing", false },
+    [PROBLEM_SHARED_ZONE] = { "VotersShareZone", "voters-share-zone", false },
 };
 
 struct reporter {

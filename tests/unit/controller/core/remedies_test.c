@@ -176,6 +176,19 @@ START_TEST(a_shortened_text_is_marked)
 }
 END_TEST
 
+START_TEST(only_voters_in_one_known_zone_are_reported)
+{
+    static const char *const zones[][3] = { { "a", "a", "c" }, { "a", "b", "a" }, { "a", "b", "b" },
+                                            { "a", "a", "a" }, { "a", "b", "c" }, { "a", "", "" } };
+    SET_TEXT(db[0].zone, zones[_i][0]);
+    SET_TEXT(db[1].zone, zones[_i][1]);
+    SET_TEXT(witness->zone, zones[_i][2]);
+    diagnosis_update(&diagnosis, &(struct diagnosis_input){ .view = &view, .routed = true });
+    ck_assert_uint_eq(diagnosis.n, _i < 4);
+    ck_assert(_i >= 4 || diagnosis.problems[0].kind == PROBLEM_SHARED_ZONE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("remedies");
@@ -193,6 +206,7 @@ int main(void)
     tcase_add_test(tests, a_standby_is_rescued_first);
     tcase_add_test(tests, strict_mode_needs_a_third_member_for_the_rescue);
     tcase_add_test(tests, a_shortened_text_is_marked);
+    tcase_add_loop_test(tests, only_voters_in_one_known_zone_are_reported, 0, 6);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
