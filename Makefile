@@ -257,9 +257,9 @@ images: all
 
 manifests:
 	@cp deploy/prometheus/pgvigil.rules.yml charts/pgvigil/files/
-	@echo '# The chart with its own values, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
+	@echo '# The chart with localImages=true, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
 	@echo '---' >>deploy/kubernetes/pgvigil.yaml
-	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests | \
+	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests --set localImages=true | \
 		sed 1d >>deploy/kubernetes/pgvigil.yaml
 endif
 

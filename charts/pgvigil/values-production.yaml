@@ -2,7 +2,7 @@
 #
 #   kubectl create secret generic s3-login --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #   helm install db charts/pgvigil -f charts/pgvigil/values-production.yaml --set backup.s3.bucket=BUCKET \
-#     --set routing=slice --wait
+#     --set routing=slice --set localImages=true --wait
 
 # With slice, db-primary follows a failover almost a second sooner. Set it in your copy for a new release. It is not set
 # here because changing an installed release to it interrupts new connections until the controllers have restarted.
@@ -19,8 +19,9 @@ storage:
   data: {size: 100Gi}
   # etcd: {size: 4Gi}   # for disks with a minimum size, such as GKE's Hyperdisk
 spreadOver: topology.kubernetes.io/zone
-# With three zones, set this at installation. Otherwise two voters can end up in one zone.
+# With three zones, set these at installation. Otherwise two voters can end up in one zone.
 # spreadRequired: true
+# spreadMinDomains: 3
 
 pooler:
   enabled: true

@@ -81,7 +81,7 @@ databases: []
 postgres:
   # Any PostgreSQL 16, 17 or 18 image; another major version also needs upgrade.from. Use an exact tag or a
   # digest: a different C library can change the sort order and corrupt indexes.
-  image: postgres:17.12-trixie
+  image: docker.io/postgres:17.12-trixie
   # Directory of the PostgreSQL programs in that image. Empty: found at run time.
   binDir: ""
   resources:
@@ -366,6 +366,8 @@ restapi:
   verifyClient: none
 
 imagePullPolicy: IfNotPresent
+# Never pull images named pgvigil/…. Set it if you load them on the nodes: on Docker Hub, these names are not ours.
+localImages: false
 imagePullSecrets: []
 clusterDomain: cluster.local
 
@@ -380,8 +382,10 @@ terminationGracePeriodSeconds: 120
 antiAffinity: ""
 # Topology key over which the etcd voters are spread if possible, such as topology.kubernetes.io/zone.
 spreadOver: ""
-# Leave a member Pending instead of spreading unevenly. Every node then needs the label spreadOver.
+# Leave an etcd voter Pending instead of spreading unevenly. Every node then needs the label spreadOver.
 spreadRequired: false
+# With spreadRequired, 3 keeps the voters apart even while a zone has no node.
+spreadMinDomains: 0
 nodeSelector: {}
 tolerations: []
 # Added to the rules of antiAffinity. The test pod and the rollout hook get only nodeAffinity.

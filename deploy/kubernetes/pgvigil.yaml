@@ -1,4 +1,4 @@
-# The chart with its own values, release db in namespace default; made by `make manifests`.
+# The chart with localImages=true, release db in namespace default; made by `make manifests`.
 ---
 # Source: pgvigil/templates/policy.yaml
 apiVersion: networking.k8s.io/v1
@@ -298,6 +298,7 @@ data:
             client_url: http://db-witness.db.default.svc.cluster.local:2379
             api_url: http://db-witness.db.default.svc.cluster.local:8008
         stop_patience: 100
+    bootstrap: {dcs: {"ttl":10}}
   first.sh: |
     #!/bin/sh
     # post_bootstrap, in the PostgreSQL container; $1 is a connection string. It runs again after a failure, so each part
@@ -419,7 +420,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "52d056a2657efb7e"
+    pgvigil/revision: "2ab5e8ae7e8c593e"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -455,7 +456,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"52d056a2657efb7e\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"2ab5e8ae7e8c593e\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -699,7 +700,7 @@ spec:
       containers:
         - name: controller
           image: pgvigil/controller:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
             - name: PGVIGIL_POD_NAMESPACE
@@ -813,9 +814,9 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 52d056a2657efb7e --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 2ab5e8ae7e8c593e --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -850,7 +851,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -875,7 +876,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "52d056a2657efb7e"
+    pgvigil/revision: "2ab5e8ae7e8c593e"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -940,7 +941,7 @@ spec:
       initContainers:
         - name: prepare
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           command:
             - /bin/sh
             - -ec
@@ -962,7 +963,7 @@ spec:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
           image: pgvigil/etcd:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
           ports:
@@ -989,7 +990,7 @@ spec:
       containers:
         - name: sidecar
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
             - {name: PGVIGIL_NAME, value: db-witness}
@@ -1061,7 +1062,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "52d056a2657efb7e"
+    pgvigil/revision: "2ab5e8ae7e8c593e"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1118,7 +1119,7 @@ spec:
       initContainers:
         - name: prepare
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           command:
             - /bin/sh
             - -ec
@@ -1140,7 +1141,7 @@ spec:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
           image: pgvigil/etcd:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
           ports:
@@ -1166,7 +1167,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
           image: pgvigil/sidecar:0.6.0
-          imagePullPolicy: IfNotPresent
+          imagePullPolicy: Never
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1226,7 +1227,7 @@ spec:
             - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
       containers:
         - name: postgres
-          image: postgres:17.12-trixie
+          image: docker.io/postgres:17.12-trixie
           imagePullPolicy: IfNotPresent
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, "120"]
           ports:

@@ -62,3 +62,22 @@ def test_members_can_be_forced_into_separate_zones(release):
     found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True}))
     assert [found[part]["spec"]["topologySpreadConstraints"][0]["whenUnsatisfiable"]
             for part in ("data", "witness", "controller")] == ["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"]
+
+
+def test_only_voters_count_for_the_required_spread(release):
+    found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True, "spreadMinDomains": 3}))
+    for part in ("data", "witness"):
+        required = found[part]["spec"]["topologySpreadConstraints"][0]
+        assert required["minDomains"] == 3
+        assert required["labelSelector"]["matchExpressions"][1]["values"] == [f"shop-{n}" for n in range(2, 9)]
+
+
+def test_witness_knows_the_ttl(release):
+    objects = render(release, {"ttl": "fast"})
+    assert f'{{"ttl":{settings(objects)["ttl"]}}}' in one(objects, "ConfigMap", "shop-config")["data"]["witness.yml"]
+
+
+def test_gcs_does_not_resume_unless_asked(release):
+    gcs = {"repo1-type": "gcs", "repo1-gcs-bucket": "b"}
+    for options, line in ((gcs, "resume=n"), ({**gcs, "resume": True}, "resume=y")):
+        assert line in json.dumps(render(release, {"backup": {"enabled": True, "options": options}}))

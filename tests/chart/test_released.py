@@ -44,7 +44,8 @@ def test_released_values_keep_their_images_until_they_are_set(release):
 def test_reused_values_lack_nothing(release):
     """A value that is added to values.yaml needs the same default in the templates."""
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    words.append("--set=postgres.image=postgres:17.12-trixie")
     for version in RELEASES[1:]:
         with with_defaults_of(version) as chart:
             for values in FEATURES:
-                assert load(release, values, chart, words) == load(release, values), (version, values)
+                assert load(release, values, chart, words) == load(release, values, words=words), (version, values)

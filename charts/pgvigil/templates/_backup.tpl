@@ -46,6 +46,8 @@
 {{- end }}
 {{- if (.repo.encryption).secret }}{{ $_ := set $options "repo1-cipher-type" "aes-256-cbc" }}{{ end }}
 {{- if eq .name "backup" }}
+{{- /* For resuming, pgBackRest rewrites one object more often than GCS allows. */}}
+{{- if eq (toString (get (.repo.options | default dict) "repo1-type")) "gcs" }}{{ $_ := set $options "resume" false }}{{ end }}
 {{- $_ := set $options "repo1-retention-full" ((.repo.retention).days | default (.repo.retention).full | default 4) }}
 {{- if (.repo.retention).days }}{{ $_ := set $options "repo1-retention-full-type" "time" }}{{ end }}
 {{- end }}
@@ -148,7 +150,7 @@
 {{- define "pgvigil.pgbackrestInit" -}}
 - name: pgbackrest
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ .Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
   command: [/bin/sh, -ec, "cp -Rf /opt/pgbackrest/* /copy/; cp -f /usr/local/bin/pgvigil-restore /copy/bin/"]
   securityContext: {{ include "pgvigil.security" . | nindent 4 }}
   resources: {{ toYaml .Values.sidecar.resources | nindent 4 }}
@@ -186,7 +188,7 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 {{- define "pgvigil.backupContainer" -}}
 - name: backup
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ .Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
   command: [pgvigil-guard, --supervise, --grace, "1", --, pgvigil-backup, run, /etc/pgbackrest/pgvigil-backup.yml]
   env:
     - name: PGVIGIL_NAME

@@ -119,7 +119,7 @@ spec:
     {{- end }}
     - name: sidecar
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-      imagePullPolicy: {{ .Values.imagePullPolicy }}
+      imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
       restartPolicy: Always
       command: [pgvigil-guard, --supervise, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}, --, pgvigil-sidecar, /etc/pgvigil{{ if not $tuned }}/pgvigil.yml{{ end }}]
       env:
@@ -171,7 +171,7 @@ spec:
   containers:
     - name: postgres
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
-      imagePullPolicy: {{ .Values.imagePullPolicy }}
+      imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.postgres.image) }}
       command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
       {{- with .Values.postgres.extraEnv }}
       env: {{ toYaml . | nindent 8 }}

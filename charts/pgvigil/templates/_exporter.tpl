@@ -18,7 +18,7 @@
 {{- define "pgvigil.exporterContainer" -}}
 - name: postgres-exporter
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ .Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
   command:
     - /bin/sh
     - -c

@@ -242,9 +242,27 @@ affinity:
 {{- end }}
 {{- with .root.Values.spreadOver }}
 topologySpreadConstraints:
+  {{- if and $.root.Values.spreadRequired (has "data" $.components) }}
   - topologyKey: {{ . }}
     maxSkew: 1
-    whenUnsatisfiable: {{ if and $.root.Values.spreadRequired (has "data" $.components) }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
+    whenUnsatisfiable: DoNotSchedule
+    {{- with $.root.Values.spreadMinDomains }}
+    minDomains: {{ . }}
+    {{- end }}
+    labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
+      {{- if not (include "pgvigil.external" $.root) }}
+        {{- /* Only the voters count. The list does not depend on replicas, so that scaling replaces no pod. */}}
+        - key: statefulset.kubernetes.io/pod-name
+          operator: NotIn
+          values:
+            {{- range untilStep 2 9 1 }}
+            - {{ include "pgvigil.fullname" $.root }}-{{ . }}
+            {{- end }}
+      {{- end }}
+  {{- end }}
+  - topologyKey: {{ . }}
+    maxSkew: 1
+    whenUnsatisfiable: ScheduleAnyway
     labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
 {{- end }}
 {{- end }}
@@ -305,7 +323,7 @@ matchExpressions:
 {{- define "pgvigil.prepareContainer" -}}
 - name: prepare
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ .Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
   command:
     - /bin/sh
     - -ec
@@ -330,7 +348,7 @@ matchExpressions:
 {{- define "pgvigil.etcdContainer" -}}
 - name: etcd
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.etcd.image) }}
-  imagePullPolicy: {{ .Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.etcd.image) }}
   restartPolicy: Always
   command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
   ports:

@@ -7,6 +7,28 @@
 {{- end }}
 {{- end }}
 
+{{/* Not empty if `image` is in Docker Hub's namespace pgvigil, which is not this project's. */}}
+{{- define "pgvigil.isLocalImage" -}}
+{{ if regexMatch "^((index[.])?docker[.]io/)?pgvigil/" (include "pgvigil.image" .) }}true{{ end }}
+{{- end }}
+
+{{- define "pgvigil.pullPolicy" -}}
+{{ if and .root.Values.localImages (include "pgvigil.isLocalImage" .) }}Never{{ else }}{{ .root.Values.imagePullPolicy }}{{ end }}
+{{- end }}
+
+{{/* The images that a node could pull from there. A digest fixes the content. */}}
+{{- define "pgvigil.foreignImages" -}}
+{{- $found := list }}
+{{- $etcd := ternary .Values.etcd.image "" (empty (include "pgvigil.external" .)) }}
+{{- range $image := list .Values.sidecar.image $etcd .Values.controller.image .Values.postgres.image (.Values.pooler).image | compact | uniq }}
+{{- $named := dict "root" $ "image" $image }}
+{{- if and (include "pgvigil.isLocalImage" $named) (not (contains "@" $image)) (ne (include "pgvigil.pullPolicy" $named) "Never") }}
+{{- $found = append $found $image }}
+{{- end }}
+{{- end }}
+{{- join ", " $found }}
+{{- end }}
+
 {{/* The user's `containers`, with global.imageRegistry applied. */}}
 {{- define "pgvigil.containers" -}}
 {{- $containers := deepCopy .containers }}

@@ -17,7 +17,7 @@ volumes:
 
 {{- define "pgvigil.waiterContainer" -}}
 image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-imagePullPolicy: {{ .Values.imagePullPolicy }}
+imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
 securityContext: {{ include "pgvigil.security" . | nindent 2 }}
 resources: {{ toYaml .Values.rolloutHook.resources | nindent 2 }}
 {{- end }}

@@ -4,7 +4,7 @@
 {{- range $step := list "old" "new" }}
 - name: pgvigil-{{ $step }}-version
   image: {{ include "pgvigil.image" (dict "root" $.root "image" (get $ $step)) }}
-  imagePullPolicy: {{ $.root.Values.imagePullPolicy }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" $.root "image" (get $ $step)) }}
   command:
     - /bin/sh
     - -ec

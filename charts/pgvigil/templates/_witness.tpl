@@ -11,6 +11,13 @@ pgvigil:
     stop_patience: 100
 {{- end }}
 
+{{/* etcd's election timeout follows ttl, and is chosen before /config can be read. As on the data pods, a change of ttl
+     replaces no pod. */}}
+{{- define "pgvigil.witnessConfigWithTtl" -}}
+{{ include "pgvigil.witnessConfig" . }}
+bootstrap: {dcs: {{ pick (include "pgvigil.settings" . | fromYaml) "ttl" | toJson }}}
+{{- end }}
+
 {{/* Empty for a controller image of a release that cannot lift the scheduling gate, as --reuse-values keeps it.
      A digest has no version, but is old if it already runs beside a witness without the gate. */}}
 {{- define "pgvigil.controllerManagesWitness" -}}
@@ -70,7 +77,7 @@ spec:
   containers:
     - name: sidecar
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-      imagePullPolicy: {{ .Values.imagePullPolicy }}
+      imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
       command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
       env:
         - {name: PGVIGIL_NAME, value: {{ include "pgvigil.fullname" . }}-witness}

@@ -7,7 +7,7 @@ metadata:
 data:
   data.yml: | {{- include "pgvigil.dataConfig" . | nindent 4 }}
   {{- if not (include "pgvigil.external" .) }}
-  witness.yml: | {{- include "pgvigil.witnessConfig" . | nindent 4 }}
+  witness.yml: | {{- include "pgvigil.witnessConfigWithTtl" . | nindent 4 }}
   {{- end }}
   {{- if include "pgvigil.hasBootstrapScript" . }}
   {{- include "pgvigil.bootstrapFiles" . | nindent 2 }}

@@ -46,7 +46,7 @@ spec:
       containers:
         - name: controller
           image: {{ include "pgvigil.image" (dict "root" . "image" .Values.controller.image) }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.controller.image) }}
           env:
             - {name: PGVIGIL_RELEASE, value: {{ include "pgvigil.fullname" . | quote }}}
             {{- if .Values.nameOverride }}
@@ -101,6 +101,9 @@ spec:
             - {name: PGVIGIL_POOLER, value: "true"}
             {{- end }}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
+            {{- with .Values.spreadOver }}
+            - {name: PGVIGIL_SPREAD_OVER, value: {{ quote . }}}
+            {{- end }}
             - {name: PGVIGIL_LOG_LEVEL, value: {{ .Values.controller.logLevel }}}
           ports:
             - {name: rest, containerPort: 8008}

@@ -86,7 +86,7 @@ spec:
       containers:
         - name: pooler
           image: {{ include "pgvigil.image" (dict "root" . "image" ($pooler.image | default .Values.sidecar.image)) }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" ($pooler.image | default .Values.sidecar.image)) }}
           command: [pgvigil-guard, --supervise, --grace, {{ quote $grace }}, --, pgvigil-pooler, /etc/pgvigil/pooler/pooler.yml]
           env:
             - {name: PGVIGIL_POOLER_DRAIN_TIMEOUT, value: {{ quote $drain }}}

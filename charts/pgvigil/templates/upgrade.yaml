@@ -69,7 +69,7 @@ spec:
       containers:
         - name: rehearsal
           image: {{ include "pgvigil.image" (dict "root" . "image" (last $images)) }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" (last $images)) }}
           command:
             - /bin/sh
             - -ec

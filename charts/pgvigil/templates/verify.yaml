@@ -55,7 +55,7 @@ spec:
           containers:
             - name: verify
               image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
-              imagePullPolicy: {{ .Values.imagePullPolicy }}
+              imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.postgres.image) }}
               command:
                 - /bin/sh
                 - -ec

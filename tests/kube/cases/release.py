@@ -90,7 +90,7 @@ def from_registry(context):
         primary = release.wait_healthy(300)
         used = {container["image"] for pod in release.pods()
                 for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])}
-        assert {image for image in used if not image.startswith("postgres:")} == set(references[:3]), used
+        assert {image for image in used if not image.startswith("docker.io/postgres:")} == set(references[:3]), used
         context.begin_watch()
         began = context.load().now()
         release.kill_postmaster(primary)

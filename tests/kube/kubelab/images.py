@@ -127,5 +127,5 @@ def of_the_chart():
     """The images that the chart's values name; PostgreSQL's official name is given to ours, since no registry is asked."""
     values = _chart_values()
     docker("tag", "pgvigil/postgres", values["postgres"]["image"])
-    names = [values[part]["image"] for part in ("postgres", "sidecar", "etcd", "controller")]
+    names = [values[part]["image"].removeprefix("docker.io/") for part in ("postgres", "sidecar", "etcd", "controller")]
     return [n for n in names if docker("image", "ls", "-q", n)]

@@ -19,7 +19,7 @@ POOLER = {"pooler.enabled": True}
 
 def postgres_image():
     with open(os.path.join(CHART, "values.yaml"), encoding="utf-8") as source:
-        return yaml.safe_load(source)["postgres"]["image"]
+        return yaml.safe_load(source)["postgres"]["image"].removeprefix("docker.io/")
 
 
 def from_app_secret(release, name, key):

@@ -25,7 +25,7 @@ spec:
   containers:
     - name: psql
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
-      imagePullPolicy: {{ .Values.imagePullPolicy }}
+      imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.postgres.image) }}
       securityContext: {{ include "pgvigil.security" . | nindent 8 }}
       resources: {{ toYaml .Values.rolloutHook.resources | nindent 8 }}
       env:
