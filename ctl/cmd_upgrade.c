@@ -8,9 +8,11 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cluster/member.h"
 #include "cluster/operation_json.h"
 #include "cluster/rest.h"
 #include "ctl/operation.h"
+#include "postgres/warnings.h"
 #include "program/subprocess.h"
 #include "settings/config.h"
 #include "settings/password.h"
@@ -102,6 +104,18 @@ static void add_program(const struct config *config, struct command_line *comman
         command_add(command, "pgvigil-upgrade");
 }
 
+static void add_member_slots(const struct ctl_cluster *cluster, struct command_line *command)
+{
+    const json_t *members = json_object_get(cluster->cluster, "members");
+    auto_text struct text list = text_new(LIMIT_FILE);
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        char slot[LIMIT_NAME];
+        member_slot_name(json_string_or_empty(json_array_get(members, i), "name"), slot);
+        text_addf(&list, "%s,", slot);
+    }
+    command_add(command, "--member-slots=%s", text_str(&list));
+}
+
 static int print_line(void *arg, const char *line)
 {
     (void)arg;
@@ -114,7 +128,8 @@ static int print_line(void *arg, const char *line)
 }
 
 /* Returns the exit status. `ret_result` is set if the rehearsal ran to its end. */
-static int rehearse(const struct ctl *ctl, const json_t *leader, long hold_s, json_t **ret_result)
+static int rehearse(const struct ctl *ctl, const struct ctl_cluster *cluster, long hold_s,
+                    json_t **ret_result)
 {
     const struct config *config = member_config(ctl);
     auto_command struct command_line command = { .n = 0 };
@@ -123,7 +138,7 @@ static int rehearse(const struct ctl *ctl, const json_t *leader, long hold_s, js
     struct err err;
     sigset_t before;
     int status = CTL_FAILED;
-    export_address(config, leader);
+    export_address(config, ctl_cluster_leader(cluster));
     if (config != NULL && export_login(config, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     const char *user = getenv("PGUSER"), *scratch = getenv("TMPDIR");
@@ -133,6 +148,7 @@ static int rehearse(const struct ctl *ctl, const json_t *leader, long hold_s, js
     command_add(&command, "--to=%s", ctl->args.to);
     command_add(&command, "--hold=%ld", hold_s);
     command_add(&command, "--accept=%s", ctl->args.accept != NULL ? ctl->args.accept : "");
+    add_member_slots(cluster, &command);
     if (user != NULL)
         command_add(&command, "--user=%s", user);
     if (scratch != NULL && scratch[0] == '/')
@@ -213,15 +229,45 @@ static int report_refusal(const struct ctl_answer *answer)
     return ctl_fail("the leader refuses the upgrade: %s", answer->body);
 }
 
+static bool has_line(const json_t *lines, const json_t *line)
+{
+    for (size_t i = 0; i < json_array_size(lines); i++)
+        if (json_equal(json_array_get(lines, i), line))
+            return true;
+    return false;
+}
+
+/* Reports success only if the leader states that nothing was left behind. */
+static void print_outcome(struct ctl *ctl, const struct operation *operation,
+                          const json_t *afterwards)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    auto_json json_t *status = NULL;
+    if (ctl_cluster_load(ctl, &cluster, &(struct err){ ERR_OK }) == ERR_OK &&
+        cluster.leader != NULL)
+        status = ctl_get_json(ctl, ctl_member_url(ctl_cluster_leader(&cluster)),
+                              REST_PATRONI "?details=1", CALL_MS);
+    const json_t *warnings = json_at_path(status, "details.warnings");
+    printf("%s: %s\n", status != NULL && warnings == NULL ? "Success" : "Finished",
+           operation->reason);
+    for (size_t i = 0; i < json_array_size(afterwards); i++)
+        if (!has_line(warnings, json_array_get(afterwards, i)))
+            printf("To do: %s\n", json_string_value(json_array_get(afterwards, i)));
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        printf("Warning: %s\n", json_string_value(json_array_get(warnings, i)));
+    if (warnings != NULL)
+        puts(WARNINGS_REMEDY ".");
+}
+
 static int wait_for_upgrade(struct ctl *ctl, const struct ctl_cluster *cluster,
-                            struct operation *operation)
+                            struct operation *operation, const json_t *afterwards)
 {
     const struct ctl_wait wait = { .api_url = ctl_member_url(ctl_cluster_leader(cluster)),
                                    .cluster = cluster,
                                    .timeout_ms = ctl_timeout_ms(&ctl->args, DEFAULT_WAIT_S) };
     if (!ctl_operation_wait(ctl, &wait, operation))
         return ctl_fail("%s", operation->reason);
-    printf("Success: the cluster runs PostgreSQL %s\n", ctl->args.to);
+    print_outcome(ctl, operation, afterwards);
     return CTL_OK;
 }
 
@@ -248,11 +294,7 @@ static int request_and_wait(struct ctl *ctl, const struct ctl_cluster *cluster, 
         ask_leader(ctl, ctl_member_url(ctl_cluster_leader(cluster)), body);
     if (!ctl_operation_from_answer(&answer, &operation))
         return report_refusal(&answer);
-    if (wait_for_upgrade(ctl, cluster, &operation) != CTL_OK)
-        return CTL_FAILED;
-    for (size_t i = 0; i < json_array_size(afterwards); i++)
-        printf("To do: %s\n", json_string_value(json_array_get(afterwards, i)));
-    return CTL_OK;
+    return wait_for_upgrade(ctl, cluster, &operation, afterwards);
 }
 
 static bool is_number(const char *text, long least)
@@ -313,11 +355,11 @@ int ctl_cmd_upgrade(struct ctl *ctl)
         return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
     struct operation unfinished;
     if (!ctl->args.check && find_unfinished_upgrade(ctl, ctl_member_url(leader), &unfinished))
-        return wait_for_upgrade(ctl, &cluster, &unfinished);
+        return wait_for_upgrade(ctl, &cluster, &unfinished, NULL);
     if (ctl->args.cluster_only)
         return check_cluster_only(ctl, ctl_member_url(leader));
     long hold_s = find_hold_s(ctl, ctl_member_url(leader));
-    int status = rehearse(ctl, leader, hold_s, &rehearsal);
+    int status = rehearse(ctl, &cluster, hold_s, &rehearsal);
     if (rehearsal == NULL || json_int_at(rehearsal, "from") == json_int_at(rehearsal, "to"))
         return status;
     auto_json json_t *body = request_body(&ctl->args, rehearsal, hold_s);

@@ -17,6 +17,8 @@
 
 enum { LOOKUP_POOL_SIZE = 4, SERVER_LIFETIME_S = 3600 /* PgBouncer's default */ };
 
+enum { AFTER_HOLD_S = 30 }; /* for the queue of held clients to drain */
+
 /* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {
     const char *name, *value;
@@ -75,6 +77,15 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
+/* PgBouncer's default limits must not end the wait of a client that is being held. */
+static void add_wait_limit(const struct pooler_config *config, const char *name, int64_t default_s,
+                           struct text *to)
+{
+    int64_t needed_s = config->hold_timeout_s + AFTER_HOLD_S;
+    if (needed_s > default_s && pooler_config_setting(config, name) == NULL)
+        text_addf(to, "%s = %lld\n", name, (long long)needed_s);
+}
+
 void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
                                size_t index, const char *quote, struct text *to)
 {
@@ -124,6 +135,8 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
               version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
               LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
     add_managed_settings(config, target, version, to);
+    add_wait_limit(config, "query_wait_timeout", 120, to);
+    add_wait_limit(config, "client_login_timeout", 60, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
         if (version >= defaults[i].since &&
             (defaults[i].before == 0 || version < defaults[i].before) &&

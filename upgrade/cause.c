@@ -20,6 +20,8 @@ static const char *find_error(const char *line)
         if (found != NULL)
             return found + strlen(*mark);
     }
+    if (strstr(line, "CONTEXT:  line ") != NULL) /* of pg_hba.conf */
+        return strstr(line, "line ");
     return strstr(line, "unrecognized configuration parameter");
 }
 

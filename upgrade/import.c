@@ -125,7 +125,7 @@ static enum err_code survey_source(struct job *job, struct err *err)
 static void set_json(struct text *sql, const char *name, const json_t *value)
 {
     auto_text struct text json = json_to_text(value, SCRIPT_MAX);
-    import_sql_set_variable(sql, name, text_str(&json));
+    tool_set_variable(sql, name, text_str(&json));
 }
 
 /* `database` is one of job.databases, or NULL for a script about the roles. */

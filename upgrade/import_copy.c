@@ -71,7 +71,7 @@ enum err_code import_copy_schema(const struct import *import, const char *from, 
         return code;
     text_add(&sql, "\\set VERBOSITY terse\n\\o /dev/null\n");
     if (import->owner != NULL)
-        import_sql_set_variable(&sql, "owner", import->owner);
+        tool_set_variable(&sql, "owner", import->owner);
     import_sql_adapt_schema(text_str(&script), import->owner != NULL, &sql);
     if (sql.overflow)
         return err_set(err, ERR_LIMIT, "the schema exceeds %d bytes", SCHEMA_MAX);

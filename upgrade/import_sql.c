@@ -4,11 +4,9 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "upgrade/tool.h"
 
-#define READ_ONLY                                                                                  \
-    "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL statement_timeout = '5min';"
-
-const char import_read_roles_sql[] = READ_ONLY
+const char import_read_roles_sql[] = TOOL_READ_ONLY
     "SELECT CASE WHEN has_table_privilege('pg_authid', 'SELECT') THEN 'pg_authid' ELSE 'pg_roles' END"
     " AS catalog \\gset\n"
     "SELECT coalesce(jsonb_agg(to_jsonb(r) || jsonb_build_object("
@@ -17,7 +15,7 @@ const char import_read_roles_sql[] = READ_ONLY
     "  FROM pg_auth_members m WHERE member = r.oid))), '[]')"
     " FROM :catalog r WHERE rolname !~ '^pg_'";
 
-const char import_read_database_sql[] = READ_ONLY
+const char import_read_database_sql[] = TOOL_READ_ONLY
     "SELECT to_jsonb(d) || jsonb_build_object('owner', pg_get_userbyid(datdba),"
     " 'major', current_setting('server_version_num')::int / 10000,"
     " 'encoding', pg_encoding_to_char(encoding), 'megabytes', pg_database_size(datname) >> 20,"
@@ -166,14 +164,6 @@ const char import_finish_roles_sql[] =
     " CASE WHEN r->>'rolpassword' ~ '^md5' THEN 'SCRAM cannot use an MD5 hash'"
     " ELSE 'only a superuser can read the old one' END)"
     " FROM " COPIED_ROLES " AND (r->'rolcanlogin')::bool AND r->>'rolpassword' !~ '^SCRAM'";
-
-void import_sql_set_variable(struct text *sql, const char *name, const char *value)
-{
-    text_addf(sql, "\\set %s '", name);
-    for (; *value != '\0'; value++)
-        text_addf(sql, strchr("'\\\n\r", *value) != NULL ? "\\%03o" : "%c", *value);
-    text_add(sql, "'\n");
-}
 
 /* Some minor releases keep an internal version among a column's options. A pg_dump that does not
  * know this prints it, and its server rejects it. Returns false if `line` has no such option. */

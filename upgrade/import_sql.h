@@ -10,9 +10,6 @@ extern const char import_read_roles_sql[], import_read_database_sql[];
 extern const char import_create_roles_sql[], import_create_database_sql[];
 extern const char import_finish_database_sql[], import_finish_roles_sql[];
 
-/* Appends SQL that sets a psql variable. */
-void import_sql_set_variable(struct text *sql, const char *name, const char *value);
-
 /* Appends pg_dump's script for a schema, adjusted for the new cluster. With `as_owner`, the role in
  * the psql variable owner creates everything but the extensions. */
 void import_sql_adapt_schema(const char *script, bool as_owner, struct text *sql);

@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "program/progress.h"
 #include "upgrade/import.h"
+#include "upgrade/installed.h"
 #include "upgrade/rehearsal.h"
 #include "upgrade/servers.h"
 #include "upgrade/steps.h"
@@ -73,6 +74,9 @@ static enum err_code run_command(const struct upgrade_options *options, struct e
         break;
     case COMMAND_IMPORT:
         code = import_run(options, private_dir, err);
+        break;
+    case COMMAND_FILES:
+        code = installed_check(options, err);
         break;
     case COMMAND_RUN:
         code = steps_run(options, private_dir, err);

@@ -12,16 +12,18 @@ const char upgrade_usage[] =
     "       pgvigil-upgrade prepare --old-data=DIR --new-data=DIR [OPTION...]\n"
     "       pgvigil-upgrade run --old-data=DIR --new-data=DIR [OPTION...]\n"
     "       pgvigil-upgrade import --new-data=DIR --new-bin=DIR [--user=NAME]\n"
+    "       pgvigil-upgrade files --old-bin=DIR --new-bin=DIR\n"
     "\n"
     "check rehearses a major upgrade on a copy of the primary's schema, lists the obstacles and\n"
     "predicts the pause. It connects as PGHOST, PGPASSWORD and libpq's other variables say, and\n"
-    "changes nothing there. prepare and run are steps of the sidecar; to upgrade a cluster, use\n"
+    "changes nothing there. files, prepare and run are steps of the sidecar; to upgrade, use\n"
     "\"pgvigilctl upgrade\". The sidecar runs import for bootstrap.method: import.\n"
     "\n"
     "  --old-bin=DIR         the old version's programs; check can search for them\n"
     "  --new-bin=DIR         the new version's programs; check can search for them\n"
     "  --user=NAME           the superuser that initdb created (postgres)\n"
     "  --timeout=SECONDS     give up after this time\n"
+    "  --member-slots=LIST   the physical slots that the sidecars create again\n"
     "check:\n"
     "  --to=MAJOR            the new version (that of --new-bin)\n"
     "  --scratch=DIR         where the copy is made (/var/tmp)\n"
@@ -29,12 +31,13 @@ const char upgrade_usage[] =
     "  --accept=LIST         consent to any of pause,slots,space\n"
     "  --json                print the result as JSON, and the report on standard error\n"
     "prepare and run:\n"
-    "  --new-wal=DIR         an empty directory for the new pg_wal\n";
+    "  --new-wal=DIR         an empty directory for the new pg_wal\n"
+    "  --lost-slots=DIR      move the logical slots that cannot be kept there, instead of failing\n";
 
 enum { CHECK = 1 << COMMAND_CHECK, STEPS = 1 << COMMAND_PREPARE | 1 << COMMAND_RUN };
-enum { IMPORT = 1 << COMMAND_IMPORT };
+enum { IMPORT = 1 << COMMAND_IMPORT, FILES = 1 << COMMAND_FILES };
 enum { DIGITS_MAX = 7 };
-enum value_kind { VALUE_TEXT, VALUE_PATH, VALUE_NUMBER, VALUE_FLAG };
+enum value_kind { VALUE_TEXT, VALUE_LIST, VALUE_PATH, VALUE_NUMBER, VALUE_FLAG };
 
 #define AT(member) offsetof(struct upgrade_options, member)
 static const struct row {
@@ -43,14 +46,16 @@ static const struct row {
     enum value_kind kind;
     int commands;
 } rows[] = {
-    { "--old-bin", AT(old_bin), VALUE_PATH, CHECK | STEPS },
-    { "--new-bin", AT(new_bin), VALUE_PATH, CHECK | STEPS | IMPORT },
+    { "--old-bin", AT(old_bin), VALUE_PATH, CHECK | STEPS | FILES },
+    { "--new-bin", AT(new_bin), VALUE_PATH, CHECK | STEPS | IMPORT | FILES },
     { "--user", AT(user), VALUE_TEXT, CHECK | STEPS | IMPORT },
     { "--timeout", AT(timeout_s), VALUE_NUMBER, CHECK | STEPS },
     { "--to", AT(to), VALUE_NUMBER, CHECK },
     { "--scratch", AT(scratch), VALUE_PATH, CHECK },
     { "--hold", AT(hold_s), VALUE_NUMBER, CHECK },
-    { "--accept", AT(accept), VALUE_TEXT, CHECK },
+    { "--accept", AT(accept), VALUE_LIST, CHECK },
+    { "--member-slots", AT(member_slots), VALUE_LIST, CHECK | STEPS },
+    { "--lost-slots", AT(lost_slots), VALUE_PATH, STEPS },
     { "--json", AT(json), VALUE_FLAG, CHECK },
     { "--old-data", AT(old_data), VALUE_PATH, STEPS },
     { "--new-data", AT(new_data), VALUE_PATH, STEPS | IMPORT },
@@ -79,7 +84,7 @@ static enum err_code store_value(const struct row *row, const char *value,
         *(bool *)field = true;
         return value == NULL ? ERR_OK : err_set(err, ERR_INVALID, "%s takes no value", row->name);
     }
-    if (value == NULL || (value[0] == '\0' && row->offset != AT(accept)))
+    if (value == NULL || (value[0] == '\0' && row->kind != VALUE_LIST))
         return err_set(err, ERR_INVALID, "%s needs a value", row->name);
     if (row->kind == VALUE_NUMBER) {
         if (strlen(value) > DIGITS_MAX || value[strspn(value, "0123456789")] != '\0')
@@ -130,6 +135,10 @@ static enum err_code validate_options(const struct upgrade_options *options, str
         return options->new_data != NULL && options->new_bin != NULL
                    ? ERR_OK
                    : err_set(err, ERR_INVALID, "--new-data and --new-bin are required");
+    if (options->command == COMMAND_FILES)
+        return options->old_bin != NULL && options->new_bin != NULL
+                   ? ERR_OK
+                   : err_set(err, ERR_INVALID, "--old-bin and --new-bin are required");
     if (options->old_data == NULL || options->new_data == NULL || options->old_bin == NULL ||
         options->new_bin == NULL)
         return err_set(err, ERR_INVALID,
@@ -148,9 +157,11 @@ enum err_code upgrade_options_parse(int argc, const char *const *argv,
         options.command = COMMAND_RUN;
     else if (text_equal(command, "import"))
         options.command = COMMAND_IMPORT;
+    else if (text_equal(command, "files"))
+        options.command = COMMAND_FILES;
     else if (!text_equal(command, "check"))
         return err_set(err, ERR_INVALID,
-                       "expected check, prepare, run or import; see pgvigil-upgrade --help");
+                       "expected check, files, prepare, run or import; see pgvigil-upgrade --help");
     for (int i = 1; i < argc; i++) {
         const struct row *row = find_row(argv[i], options.command);
         const char *value = strchr(argv[i], '=');

@@ -4,12 +4,14 @@
 
 #include "base/err.h"
 
-enum upgrade_command { COMMAND_CHECK, COMMAND_PREPARE, COMMAND_RUN, COMMAND_IMPORT };
+enum upgrade_command { COMMAND_CHECK, COMMAND_PREPARE, COMMAND_RUN, COMMAND_IMPORT, COMMAND_FILES };
 
 struct upgrade_options {
     enum upgrade_command command;
     const char *old_data, *new_data, *old_bin, *new_bin;
     const char *new_wal; /* NULL: inside new_data */
+    const char *member_slots;
+    const char *lost_slots; /* NULL: a logical slot that cannot be kept fails the upgrade */
     const char *user, *scratch, *accept;
     int to, hold_s, timeout_s; /* 0: not given */
     bool json;

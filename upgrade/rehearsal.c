@@ -13,7 +13,7 @@
 #include "upgrade/twin.h"
 #include "json/json.h"
 
-enum { OLDEST_MAJOR = 15 };
+enum { OLDEST_MAJOR = 15, ADVISED_TIMEOUT_S = 7 };
 /* What the twin does not show: the poolers' drain, the last WAL file's archiving and the commit. */
 enum { COORDINATION_MS = 500 };
 enum {
@@ -27,6 +27,7 @@ struct rehearsal {
     int to;
     struct survey survey;
     struct findings findings;
+    struct inventory inventory;
     double pause_s; /* 0: the twin was not upgraded */
 };
 
@@ -69,6 +70,11 @@ static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
     int hold_s = rehearsal->options->hold_s;
     rehearsal->pause_s = (double)(measured_ms + COORDINATION_MS) / 1000;
     progress_print("Predicted pause: %.1f s", rehearsal->pause_s);
+    if (rehearsal->pause_s > ADVISED_TIMEOUT_S)
+        progress_print(
+            "Clients with shorter timeouts fail meanwhile, even behind a pooler. That includes "
+            "the %d s that are advised for switchovers, so raise them first.",
+            ADVISED_TIMEOUT_S);
     if (hold_s > 0 && rehearsal->pause_s > hold_s - UNDO_S)
         findings_add(
             &rehearsal->findings, "pause",
@@ -118,6 +124,7 @@ static enum err_code rehearse_in_scratch(struct rehearsal *rehearsal, struct err
                   .to = rehearsal->to },
         .private_dir = rehearsal->private_dir,
         .survey = &rehearsal->survey,
+        .inventory = &rehearsal->inventory,
         .findings = &rehearsal->findings,
     };
     progress_print("Copying the schema (databases: %ld, tables: %ld)", rehearsal->survey.databases,
@@ -152,11 +159,17 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     progress_print("Rehearsing the upgrade from PostgreSQL %s to %d", survey->version,
                    rehearsal->to);
     code = survey_databases(survey, rehearsal->old_bin, rehearsal->to, &rehearsal->findings, err);
+    rehearsal->inventory = inventory_new((struct inventory_scope){
+        INVENTORY_UPGRADE, survey->major, rehearsal->to, rehearsal->options->member_slots });
+    if (code == ERR_OK)
+        code = inventory_take_cluster(&rehearsal->inventory, rehearsal->old_bin, err);
+    for (char *rest = rehearsal->inventory.warnings.data; rest != NULL && *rest != '\0';)
+        findings_add(&rehearsal->findings, "afterwards", "%s", strsep(&rest, "\n"));
     if (code == ERR_OK)
         code = rehearse_in_scratch(rehearsal, err);
     if (rehearsal->pause_s > 0)
         progress_print(
-            "After the pause there is one copy of the data, and no automatic failover, until a standby is cloned.");
+            "All standbys stop serving until they are cloned. Until the first clone, there is one copy of the data and no automatic failover.");
     findings_print(&rehearsal->findings);
     return code;
 }
@@ -190,6 +203,7 @@ enum err_code rehearsal_run(const struct upgrade_options *options, const char *p
         code = err_set(err, ERR_REFUSED, "the rehearsal found %zu obstacle%s; nothing was changed",
                        obstacles, obstacles > 1 ? "s" : "");
     findings_done(&rehearsal.findings);
+    inventory_done(&rehearsal.inventory);
     survey_done(&rehearsal.survey);
     return code;
 }

@@ -3,15 +3,17 @@
 #include <errno.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/clean.h"
 #include "base/file.h"
+#include "postgres/carry.h"
 #include "program/progress.h"
-#include "upgrade/carry.h"
 #include "upgrade/cause.h"
 #include "upgrade/servers.h"
+#include "upgrade/slots.h"
 #include "upgrade/tool.h"
 
 enum { JOBS_MAX = 4 };
@@ -103,6 +105,7 @@ struct side {
     const char *name, *bin, *data;
     const char *settings;
     int major;
+    char options[LIMIT_PATH]; /* of its servers */
 };
 
 static enum err_code read_data_major(struct side *side, struct err *err)
@@ -128,9 +131,8 @@ static void add_path(struct text *conf, const char *name, const char *path)
 /* Both servers get the real parameters, so that one that the new version rejects fails before the
  * commit. Those files may name the old data_directory. A background worker could write to linked
  * files (U1). */
-static enum err_code add_side(const struct side *side, const char *config_dir,
-                              const char *private_dir, struct command_line *command,
-                              struct err *err)
+static enum err_code add_side(struct side *side, const char *config_dir, const char *private_dir,
+                              struct command_line *command, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
@@ -138,13 +140,15 @@ static enum err_code add_side(const struct side *side, const char *config_dir,
     add_path(&conf, "data_directory", side->data);
     command_add(command, "--%s-bindir=%s", side->name, side->bin);
     command_add(command, "--%s-datadir=%s", side->name, side->data);
-    command_add(command,
-                "--%s-options=-c config_file=%s/%s -c hba_file=%s/pg_hba.conf"
-                " -c archive_command= -c synchronous_standby_names= -c max_worker_processes=0"
-                " -c logging_collector=off -c log_destination=stderr -c lc_messages=C%s%s%s",
-                side->name, private_dir, side->name, private_dir, side->settings,
-                side->major >= 15 ? " -c archive_library=" : "",
-                side->major >= 17 ? " -c synchronized_standby_slots=" : "");
+    (void)snprintf(side->options, sizeof(side->options),
+                   "-c config_file=%s/%s"
+                   " -c archive_command= -c synchronous_standby_names= -c max_worker_processes=0"
+                   " -c logging_collector=off -c log_destination=stderr -c lc_messages=C%s%s%s",
+                   private_dir, side->name, side->settings,
+                   side->major >= 15 ? " -c archive_library=" : "",
+                   side->major >= 17 ? " -c synchronized_standby_slots=" : "");
+    command_add(command, "--%s-options=%s -c hba_file=%s/pg_hba.conf", side->name, side->options,
+                private_dir);
     return file_replace_in_directory(private_dir, side->name, &conf, err);
 }
 
@@ -213,12 +217,72 @@ static enum err_code run_pg_upgrade(const struct upgrade_options *options,
     return code;
 }
 
+/* Starts a server as pg_upgrade does: -b keeps autovacuum and subscriptions from running. */
+static enum err_code start_side(const struct side *side, const char *private_dir, bool trusting,
+                                struct err *err)
+{
+    auto_text struct text options = text_newf(
+        LIMIT_FILE, "-b -p 5432 -k %s -c listen_addresses= -c max_slot_wal_keep_size=-1 %s",
+        private_dir, side->options);
+    if (trusting)
+        text_addf(&options, " -c hba_file=%s/pg_hba.conf", private_dir);
+    tool_set_session(side->major);
+    tool_use_database("template1");
+    return servers_start(side->bin, side->data, text_str(&options), err) == ERR_OK
+               ? ERR_OK
+               : err_wrap(err, "PostgreSQL %d does not start", side->major);
+}
+
+/* Returns `code` unless the stop fails. */
+static enum err_code stop_side(const struct side *side, enum err_code code, struct err *err)
+{
+    return servers_stop(side->data, side->data, err) == ERR_OK ? code : ERR_TIMEOUT;
+}
+
+/* Until the stop, clients could still change a setting or a position. */
+static enum err_code examine_old_side(const struct side *old, const char *private_dir,
+                                      const char *lost_slots, struct inventory *inventory,
+                                      struct err *err)
+{
+    auto_text struct text lost = text_new(LIMIT_FILE);
+    enum err_code code = start_side(old, private_dir, true, err);
+    if (code == ERR_OK)
+        code = inventory_take_cluster(inventory, old->bin, err);
+    if (code == ERR_OK)
+        code = slots_find_losses(old->bin, inventory, &lost, err);
+    code = stop_side(old, code, err);
+    if (code != ERR_OK || lost.len == 0)
+        return code;
+    if (lost_slots != NULL)
+        return slots_set_aside(old->data, &lost, lost_slots, err);
+    return err_set(err, ERR_REFUSED,
+                   "logical slot %s has changes that its consumer has not confirmed; see "
+                   "docs/operate/major-upgrade.md#logical-slots, or accept \"slots\" to lose it",
+                   text_str(&lost));
+}
+
+/* Writes only to shared catalogs, which are not linked (U1). The second start loads the real
+ * pg_hba.conf, which must not fail for the first time after the commit. */
+static enum err_code complete_new_side(const struct side *new, const char *private_dir,
+                                       struct inventory *inventory, struct err *err)
+{
+    enum err_code code = ERR_OK;
+    if (inventory->commands.len + inventory->warnings.len > 0)
+        code = start_side(new, private_dir, true, err);
+    if (code == ERR_OK)
+        code = inventory_carry(inventory, new->bin, err);
+    if (code == ERR_OK)
+        code = inventory_store_warnings(inventory, new->bin, err);
+    code = stop_side(new, code, err);
+    return code == ERR_OK ? stop_side(new, start_side(new, private_dir, false, err), err) : code;
+}
+
 enum err_code steps_run(const struct upgrade_options *options, const char *private_dir,
                         struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     /* With archive_mode off, the old server would discard WAL that waits for the archive. It
-     * also keeps the WAL of the slots that the sidecar has set aside, and puts back in an undo. */
+     * also keeps the WAL of the slots that are set aside, which an undo puts back. */
     struct side old = { "old", options->old_bin, options->old_data, " -c wal_keep_size=100TB" };
     struct side new = { "new", options->new_bin, options->new_data, " -c archive_mode=off" };
     enum err_code code = read_data_major(&old, err);
@@ -233,7 +297,9 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
     command_add(&command, "--jobs=%d", count_jobs());
     command_add(&command, "--username=%s", options->user);
     command_add(&command, "--socketdir=%s", private_dir);
-    tool_set_session(old.major);
+    tool_use_private_server(private_dir, options->user, old.major);
+    auto_inventory struct inventory inventory = inventory_new(
+        (struct inventory_scope){ INVENTORY_UPGRADE, old.major, new.major, options->member_slots });
     if (code == ERR_OK)
         code = add_side(&old, old.data, private_dir, &command, err);
     if (code == ERR_OK)
@@ -241,6 +307,10 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
     if (code == ERR_OK)
         code = carry_other_files(old.data, new.data, err);
     if (code == ERR_OK)
+        code = examine_old_side(&old, private_dir, options->lost_slots, &inventory, err);
+    if (code == ERR_OK)
         code = run_pg_upgrade(options, &command, err);
+    if (code == ERR_OK)
+        code = complete_new_side(&new, private_dir, &inventory, err);
     return code == ERR_OK ? steps_sync_cluster(new.data, err) : code;
 }

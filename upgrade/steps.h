@@ -19,7 +19,7 @@ enum err_code steps_sync_cluster(const char *data, struct err *err);
 /* Initializes and syncs the new directory. The old server may be running. */
 enum err_code steps_prepare(const struct upgrade_options *options, struct err *err);
 
-/* Upgrades the stopped old cluster with hard links, and syncs. No server is left running. With any
+/* Upgrades the stopped old cluster with hard links, carries its inventory over, and syncs. No server is left running. With any
  * result, pg_upgrade may have renamed the old pg_control, but has changed no linked file (U1).
  * ERR_REFUSED: pg_upgrade failed. */
 enum err_code steps_run(const struct upgrade_options *options, const char *private_dir,

@@ -1,6 +1,7 @@
 #include "upgrade/survey.h"
 
 #include "base/clean.h"
+#include "upgrade/slots.h"
 #include "upgrade/tool.h"
 
 #define BOUNDED "SET statement_timeout = '5min'; SET default_transaction_read_only = on;"
@@ -18,8 +19,10 @@ static const char server_sql[] = BOUNDED
     " (SELECT string_agg(" CONF_LINE ", '') FROM pg_settings WHERE name IN"
     "  ('shared_preload_libraries', 'dynamic_library_path', 'extension_control_path', 'wal_level',"
     "   'max_connections', 'max_locks_per_transaction', 'max_prepared_transactions',"
-    "   'max_wal_senders', 'track_commit_timestamp')),"
-    " replace(encode(pg_read_binary_file(current_setting('hba_file')), 'escape'), '\\\\', '\\')"
+    "   'max_wal_senders', 'max_replication_slots', 'track_commit_timestamp')),"
+    " (SELECT string_agg(replace(encode(pg_read_binary_file(file), 'escape'), '\\\\', '\\'), E'\\n'"
+    "  ORDER BY file <> current_setting('hba_file')) FROM (SELECT current_setting('hba_file')"
+    "  UNION SELECT to_jsonb(r)->>'file_name' FROM pg_hba_file_rules r) f (file))"
     " FROM pg_database WHERE datname = current_database()";
 
 static const char cluster_findings_sql[] = BOUNDED
@@ -50,41 +53,29 @@ static const char cluster_findings_sql[] = BOUNDED
     " the upgrade. Set it to an absolute path.', name) FROM pg_settings"
     " WHERE name LIKE 'ssl%' AND setting LIKE '../%' AND current_setting('ssl')::bool;"
 
-    "SELECT 'slots', format('Logical slot %I will be lost, because %s.', slot_name,"
-    " CASE WHEN " BEFORE_17 " THEN 'pg_upgrade keeps slots only from PostgreSQL 17 on'"
-    " ELSE 'it has no consumer; start that, or drop the slot' END)"
-    " FROM pg_replication_slots"
-    " WHERE slot_type = 'logical' AND NOT temporary AND (" BEFORE_17 " OR NOT active);"
+    /* The running server has ignored such a file since a reload. */
+    "SELECT 'obstacle', format('Line %s of %s would keep PostgreSQL from starting: %s. Correct it.',"
+    " line_number, coalesce(to_jsonb(r)->>'file_name', 'pg_hba.conf'), coalesce(error, 'see its log'))"
+    " FROM pg_hba_file_rules r WHERE type IS NULL;"
 
-    "SELECT CASE WHEN subenabled THEN 'obstacle' ELSE 'afterwards' END, format(CASE WHEN subenabled"
-    " THEN 'pg_upgrade keeps the position of subscription %1$I in database %2$I only from PostgreSQL"
-    " 17 on. Stop writes on the publisher, let it catch up, and run ALTER SUBSCRIPTION %1$I DISABLE.'"
-    " ELSE 'in database %2$I, before the publisher takes writes, run: ALTER SUBSCRIPTION %1$I ENABLE;"
-    " ALTER SUBSCRIPTION %1$I REFRESH PUBLICATION WITH (copy_data = false);' END, subname, datname)"
-    " FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE " BEFORE_17;
+    "SELECT 'obstacle', format('pg_upgrade keeps the position of subscription %1$I in database %2$I"
+    " only from PostgreSQL 17 on. Stop writes on the publisher, let it catch up, and run"
+    " ALTER SUBSCRIPTION %1$I DISABLE.', subname, datname)"
+    " FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE subenabled AND " BEFORE_17;
 
 static const char subscription_findings_sql[] = BOUNDED
     "SELECT 'obstacle', format('A subscription is still copying table %s in database %I. Wait until"
     " it has finished.', srrelid::regclass, current_database())"
     " FROM pg_subscription_rel WHERE srsubstate NOT IN ('i', 'r');";
 
-/* From version 18 on, text search and pg_trgm fold case with the database's provider, not libc. */
-static const char index_findings_sql[] =
-    "SELECT 'afterwards', format('in database %I, run: REINDEX INDEX CONCURRENTLY %s;',"
-    " datname, indexrelid::regclass)"
-    " FROM pg_index JOIN pg_class c ON c.oid = indexrelid, pg_database"
-    " WHERE datname = current_database() AND datlocprovider <> 'c' AND relkind = 'i'"
-    " AND relpersistence <> 't' AND EXISTS (SELECT FROM pg_opclass o WHERE o.oid = ANY (indclass)"
-    "  AND (opcintype = 'tsvector'::regtype OR opcname LIKE '%trgm_ops')) ORDER BY 2;";
-
 /* Version 18 limits them with max_active_replication_origins, which cannot be set beforehand. */
 static const char origin_findings_sql[] = BOUNDED
-    "SELECT 'obstacle', format('There are %s subscriptions, and the new version starts with room for"
-    " 10. Drop the others, and create them again after the upgrade.', count(*))"
-    " FROM pg_subscription HAVING count(*) > 10 AND NOT " BEFORE_17;
+    "SELECT 'obstacle', format('There are %s subscriptions and other replication origins, and the new"
+    " version starts with room for 10. Drop the others, and create them again after the upgrade.', count(*))"
+    " FROM pg_replication_origin WHERE roname !~ '^pg_' OR NOT " BEFORE_17 " HAVING count(*) > 10";
 
 /* pg_settings would show this session's own, empty lists. */
-static const char library_inventory_sql[] = BOUNDED
+static const char library_needs_sql[] = BOUNDED
     "SELECT format('INSERT INTO used_library VALUES (%L, %L);', name,"
     " CASE WHEN name LIKE 'local%' AND library !~ '/' THEN '$libdir/plugins/' ELSE '' END || library)"
     " FROM (SELECT lower(name), setting FROM pg_file_settings WHERE seqno IN"
@@ -95,8 +86,8 @@ static const char library_inventory_sql[] = BOUNDED
     " string_to_table(setting, ',') item, btrim(item, ' \"') library"
     " WHERE name ~ '^(session|local)_preload_libraries$|^archive_library$|^a logical slot$' AND library <> ''";
 
-/* The number of tables, then the inventory. The columns for an ICU locale were renamed in 17. */
-static const char inventory_sql[] = BOUNDED
+/* The number of tables, then the needs. The columns for an ICU locale were renamed in 17. */
+static const char needs_sql[] = BOUNDED
     "SELECT count(*) FROM pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384;"
 
     "SELECT format('INSERT INTO used_extension VALUES (%L, %L, %L);',"
@@ -122,7 +113,7 @@ enum err_code survey_server(struct survey *survey, const char *bin, struct err *
                                &survey->parameters, &survey->twin_parameters,
                                &survey->hba };
     survey->values = text_new(CONF_FILE_MAX);
-    survey->inventory = text_new(CONF_FILE_MAX);
+    survey->needs = text_new(CONF_FILE_MAX);
     tool_set_session(0);
     if (tool_query(bin, server_sql, &survey->values, err) != ERR_OK)
         return err_wrap(err, "could not query the primary as the superuser");
@@ -139,28 +130,26 @@ enum err_code survey_server(struct survey *survey, const char *bin, struct err *
     return ERR_OK;
 }
 
-static void add_to_inventory(struct survey *survey, const struct text *values, const char *after)
+static void add_to_needs(struct survey *survey, const struct text *values, const char *after)
 {
     while ((after = tool_next_value(values, after)) != NULL)
-        text_addf(&survey->inventory, "%s\n", after);
+        text_addf(&survey->needs, "%s\n", after);
 }
 
-static enum err_code survey_database(struct survey *survey, const char *bin, int to,
+static enum err_code survey_database(struct survey *survey, const char *bin,
                                      struct findings *findings, struct err *err)
 {
     auto_text struct text values = text_new(CONF_FILE_MAX);
-    auto_text struct text sql = text_newf(LIMIT_FILE, "%s%s", subscription_findings_sql,
-                                          survey->major < 18 && to >= 18 ? index_findings_sql : "");
-    enum err_code code = tool_query(bin, inventory_sql, &values, err);
+    enum err_code code = tool_query(bin, needs_sql, &values, err);
     if (code != ERR_OK)
         return code;
     const char *value = text_str(&values);
     survey->databases++;
     survey->tables += strtol(value, NULL, 10);
-    add_to_inventory(survey, &values, value);
-    if (survey->inventory.overflow)
+    add_to_needs(survey, &values, value);
+    if (survey->needs.overflow)
         return err_set(err, ERR_LIMIT, "the list of extensions exceeds %d bytes", CONF_FILE_MAX);
-    return findings_query(findings, bin, text_str(&sql), err);
+    return findings_query(findings, bin, subscription_findings_sql, err);
 }
 
 enum err_code survey_databases(struct survey *survey, const char *bin, int to,
@@ -171,19 +160,16 @@ enum err_code survey_databases(struct survey *survey, const char *bin, int to,
     if (code == ERR_OK && survey->major < 18 && to >= 18)
         code = findings_query(findings, bin, origin_findings_sql, err);
     if (code == ERR_OK)
-        code = tool_query(bin, library_inventory_sql, &libraries, err);
-    add_to_inventory(survey, &libraries, NULL);
+        code = tool_query(bin, library_needs_sql, &libraries, err);
+    add_to_needs(survey, &libraries, NULL);
     if (code == ERR_OK)
-        code = tool_query(
-            bin,
-            BOUNDED
-            "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1",
-            &names, err);
+        code = slots_predict_losses(bin, survey->major, findings, err);
+    if (code == ERR_OK)
+        code = tool_list_databases(bin, &names, err);
     for (const char *name = NULL;
          code == ERR_OK && (name = tool_next_value(&names, name)) != NULL;) {
-        /* Unlike --dbname, the variable is never read as a connection string. */
-        (void)setenv("PGDATABASE", name, 1);
-        if (survey_database(survey, bin, to, findings, err) != ERR_OK)
+        tool_use_database(name);
+        if (survey_database(survey, bin, findings, err) != ERR_OK)
             code = err_wrap(err, "could not examine database %s", name);
     }
     return code;
@@ -212,5 +198,5 @@ enum err_code survey_dump_schema(const char *bin, const char *path, struct err *
 void survey_done(struct survey *survey)
 {
     text_done(&survey->values);
-    text_done(&survey->inventory);
+    text_done(&survey->needs);
 }

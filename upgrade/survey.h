@@ -11,15 +11,15 @@ struct survey {
     const char *version, *encoding, *collate, *ctype; /* these strings point into `values` */
     const char *parameters;                           /* all configuration files as one */
     const char *twin_parameters; /* the part of them that a schema can depend on */
-    const char *hba;
+    const char *hba;             /* followed by the files that it includes */
     struct text values;
     /* INSERT statements for the tables used_extension (database, name, version),
      * used_collation (provider, locale, version) and used_library (used_by, name) */
-    struct text inventory;
+    struct text needs;
     long tables, databases;
 };
 
-/* Fills in all but the inventory and the counts. `bin` has psql. */
+/* Fills in all but the needs and the counts. `bin` has psql. */
 enum err_code survey_server(struct survey *survey, const char *bin, struct err *err);
 enum err_code survey_databases(struct survey *survey, const char *bin, int to,
                                struct findings *findings, struct err *err);

@@ -48,6 +48,29 @@ const char *tool_next_value(const struct text *values, const char *previous)
     return next < text_str(values) + values->len ? next : NULL;
 }
 
+void tool_set_variable(struct text *sql, const char *name, const char *value)
+{
+    text_addf(sql, "\\set %s '", name);
+    for (; value != NULL && *value != '\0'; value++)
+        text_addf(sql, strchr("'\\\n\r", *value) != NULL ? "\\%03o" : "%c", *value);
+    text_add(sql, "'\n");
+}
+
+enum err_code tool_list_databases(const char *bin, struct text *names, struct err *err)
+{
+    return tool_query(
+        bin,
+        TOOL_READ_ONLY
+        "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1",
+        names, err);
+}
+
+/* Unlike --dbname, the variable is never read as a connection string. */
+void tool_use_database(const char *name)
+{
+    (void)setenv("PGDATABASE", name, 1);
+}
+
 void tool_set_session(int major)
 {
     auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);

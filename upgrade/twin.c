@@ -64,6 +64,8 @@ enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
         code = start_server(twin, step->old_bin, step->old_data, "-b -c fsync=off", err);
     if (code == ERR_OK)
         code = load_dump(twin, dump, err);
+    if (code == ERR_OK && inventory_carry(twin->inventory, step->old_bin, err) != ERR_OK)
+        findings_add(twin->findings, "obstacle", "%s. Change or remove it.", err->text);
     if (code == ERR_OK)
         code = servers_stop(step->old_data, step->new_data, err);
     return code == ERR_OK ? steps_prepare(step, err) : code;
@@ -84,7 +86,8 @@ static int collect_complaint(void *arg, const char *line)
     return 0;
 }
 
-/* postgres -C parses the file and exits, so no parameter takes effect. */
+/* postgres -C starts no server. For this parameter, it first checks the others against each other
+ * and loads shared_preload_libraries. */
 static enum err_code check_parameters(const struct twin *twin, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
@@ -92,7 +95,7 @@ static enum err_code check_parameters(const struct twin *twin, struct err *err)
     const struct subprocess_spec spec = { &command, NULL, NULL, collect_complaint, &complaints };
     int status = 0;
     command_add(&command, "%s/postgres", twin->step.new_bin);
-    command_add(&command, "-Cport");
+    command_add(&command, "-Cshared_memory_size");
     command_add(&command, "-D%s", twin->step.new_data);
     command_add(&command, "--config-file=%s/parameters", twin->private_dir);
     command_add(&command, "--log-line-prefix=");
@@ -108,7 +111,7 @@ static enum err_code check_parameters(const struct twin *twin, struct err *err)
     return code;
 }
 
-static const char inventory_tables_sql[] =
+static const char needs_tables_sql[] =
     "BEGIN;"
     "CREATE TEMP TABLE used_library (used_by text, name text);"
     "CREATE TEMP TABLE used_extension (database text, name text, version text);"
@@ -125,7 +128,7 @@ static const char comparison_sql[] =
     " ORDER BY 2;"
 
     /* Other errors come from what the twin lacks: TLS and included files. */
-    "SELECT 'obstacle', format('The new version rejects line %s of pg_hba.conf: %s. Change the line,"
+    "SELECT 'obstacle', format('The new version rejects line %s of pg_hba.conf and its included files: %s. Change the line,"
     " or install a build that supports it.', line_number, error) FROM pg_hba_file_rules"
     " WHERE error ~ 'by this build|invalid authentication method|unrecognized authentication option';"
 
@@ -153,9 +156,8 @@ static const char comparison_sql[] =
 enum err_code twin_examine_new_version(struct twin *twin, struct err *err)
 {
     const struct upgrade_options *step = &twin->step;
-    auto_text struct text sql =
-        text_newf(CONF_FILE_MAX + LIMIT_FILE, "%s%s%s", inventory_tables_sql,
-                  text_str(&twin->survey->inventory), comparison_sql);
+    auto_text struct text sql = text_newf(CONF_FILE_MAX + LIMIT_FILE, "%s%s%s", needs_tables_sql,
+                                          text_str(&twin->survey->needs), comparison_sql);
     enum err_code code = check_parameters(twin, err);
     struct mono began = clock_mono();
     /* A missing library is left to pg_upgrade, so that the other obstacles are found too. */

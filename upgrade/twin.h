@@ -4,12 +4,14 @@
  * workers, and of the primary's parameters only survey.twin_parameters. */
 #include <stdint.h>
 
+#include "upgrade/inventory.h"
 #include "upgrade/survey.h"
 
 struct twin {
     struct upgrade_options step; /* its directories and programs */
     const char *private_dir;
     const struct survey *survey;
+    struct inventory *inventory; /* of the primary */
     struct findings *findings;
     int64_t restart_ms; /* of the new version's server */
 };

@@ -3,6 +3,7 @@
 
 #include "base/clean.h"
 #include "ctl/doctor/check.h"
+#include "postgres/warnings.h"
 
 static const struct known_alarm {
     const char *code, *check;
@@ -22,6 +23,7 @@ static const struct known_alarm {
     { "setting-ignored", "alarms", LEVEL_WARNING, "Correct or remove the setting" },
     { "tls-refused", "alarms", LEVEL_WARNING, "Replace the certificate or the CA file" },
     { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
+    { "left-behind", "alarms", LEVEL_WARNING, WARNINGS_REMEDY },
     { "data-damaged", "alarms", LEVEL_CRITICAL, "Follow the message, and check the storage" },
     { "postgres-stalled", "alarms", LEVEL_CRITICAL, "Check the member's node and its storage" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
@@ -106,6 +108,20 @@ static const struct known_alarm *find_alarm(const char *code)
     return &other;
 }
 
+/* The message of left-behind has room for only a few of its warnings. */
+static void add_findings(struct check *check, struct finding finding, const json_t *member,
+                         const json_t *alarm)
+{
+    const json_t *warnings = text_equal(finding.code, "left-behind")
+                                 ? json_at_path(member, "status.details.warnings")
+                                 : NULL;
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        check_add_finding(check, finding, "%s", json_string_value(json_array_get(warnings, i)));
+    if (json_array_size(warnings) == 0)
+        check_add_finding(check, finding, "%s: %s", finding.member,
+                          json_string_or_empty(alarm, "message"));
+}
+
 void check_add_alarms(struct check *check, const char *id)
 {
     size_t i, j;
@@ -118,9 +134,9 @@ void check_add_alarms(struct check *check, const char *id)
                 continue;
             auto_text struct text remedy = text_new(LIMIT_FILE);
             text_addf(&remedy, "%s; see docs/runbook.md#%s.", remedy_of_alarm(check, kind), code);
-            check_add_finding(
-                check, (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
-                "%s: %s", name_of(member), json_string_or_empty(alarm, "message"));
+            add_findings(check,
+                         (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
+                         member, alarm);
         }
     }
 }

@@ -48,7 +48,8 @@
     X(PEER_LOGIN_FAILING, "peer-login-failing")                                                    \
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
-    X(PLAINTEXT, "plaintext")
+    X(PLAINTEXT, "plaintext")                                                                      \
+    X(LEFT_BEHIND, "left-behind")
 
 #define ALARM_ENUM(name, text) ALARM_##name,
 enum alarm_code { ALARM_CODES(ALARM_ENUM) ALARM_MAX };

@@ -44,6 +44,9 @@ struct upgrade {
     X(UNKNOWN, "")                                                                                 \
     X(NOTHING, "ready")                                                                            \
     X(NO_PROGRAMS, "programs")                                                                     \
+    X(NO_FILE, "file")                                                                             \
+    X(UNCHECKED, "unchecked")                                                                      \
+    X(BAD_SSL, "ssl")                                                                              \
     X(BIN_DIR, "bin_dir")                                                                          \
     X(LAYOUT, "layout")                                                                            \
     X(TABLESPACES, "tablespaces")                                                                  \
@@ -57,12 +60,15 @@ struct upgrade {
 enum upgrade_finding { UPGRADE_FINDINGS(UPGRADE_FINDING_ENUM) };
 #undef UPGRADE_FINDING_ENUM
 
+enum { UPGRADE_DETAIL_MAX = 128 };
+
 struct upgrade_report {
     int64_t survey; /* the revision of pgvigil/upgrade-survey that `finding` answers; 0: none */
     enum upgrade_finding finding;
-    bool superseded; /* its data is of the version that the cluster has left */
-    bool unfinished; /* it has directories of an upgrade */
-    bool own_slots;  /* this standby has logical slots that its clone would lack */
+    bool superseded;                 /* its data is of the version that the cluster has left */
+    bool unfinished;                 /* it has directories of an upgrade */
+    bool own_slots;                  /* this standby has slots that its clone would lack */
+    char detail[UPGRADE_DETAIL_MAX]; /* of the finding */
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);

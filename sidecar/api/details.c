@@ -175,6 +175,8 @@ json_t *details_status(const struct details_input *input)
     if (state->postgres.crashes > 0)
         json_object_set_new(details, "seconds_since_crash",
                             json_integer(mono_diff(input->now, state->postgres.crashed_at) / 1000));
+    if (json_array_size(state->warnings) > 0)
+        json_object_set_new(details, "warnings", json_deep_copy(state->warnings));
     add_storage_details(details, input);
     json_t *status = status_json(state, &(struct request){ .now = input->now });
     json_object_set_new(status, "details", details);

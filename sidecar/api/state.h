@@ -119,6 +119,7 @@ struct api_state {
     const char *running; /* the action that blocks other requests, such as "restart"; NULL: none */
     const char *running_step; /* the name of the running plan's current step */
     struct alarms alarms;
+    const json_t *warnings; /* of an import or upgrade; may be NULL */
 
     size_t n_rules;
     const int64_t *longest_cycle_ms; /* NULL: not measured */

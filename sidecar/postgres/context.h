@@ -73,6 +73,7 @@ struct postgres {
     struct upgrade_survey survey;
     struct upgrade_sweep sweep;
     struct upgrade_analyze analyze;
+    struct upgrade_warnings warnings;
 
     /* State that postgres.c derives from the probe's results. */
     struct probe_fingerprint fingerprint;

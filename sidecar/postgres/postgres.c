@@ -92,9 +92,11 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->restore = restore_watch_new(server, conf, upstream, postgres->archiver, found);
     postgres->retention = retention_new(server, conf, postgres->slots, postgres->archiver);
     postgres->declared = declared_new(server);
-    postgres->survey = (struct upgrade_survey){ server, conf, postgres->archiver };
+    postgres->survey =
+        (struct upgrade_survey){ server, conf, postgres->archiver, postgres->ssl, postgres->slots };
     postgres->sweep.upkeep.server = server;
-    upgrade_analyze_init(&postgres->analyze, server);
+    upgrade_warnings_init(&postgres->warnings, server);
+    upgrade_analyze_init(&postgres->analyze, server, &postgres->warnings);
     datadir_rescan(postgres->scan);
     postgres_guard_changed(postgres);
     return postgres;
@@ -105,6 +107,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     if (postgres == NULL)
         return NULL;
     upgrade_analyze_done(&postgres->analyze);
+    upgrade_warnings_done(&postgres->warnings);
     upkeep_done(&postgres->sweep.upkeep);
     upgrade_survey_done(&postgres->survey);
     declared_free(postgres->declared);
@@ -331,6 +334,13 @@ static void fill_upgrade_view(struct postgres *postgres, struct view *view)
     upgrade_survey_update(&postgres->survey, view);
     upgrade_sweep_update(&postgres->sweep, &datadir_scan_state(postgres->scan)->result, view);
     upgrade_analyze_update(&postgres->analyze, view);
+    view->upgrade.analyzed &= upgrade_warnings_update(&postgres->warnings, view);
+    view->upgrade.has_warnings = json_array_size(postgres->warnings.list) > 0;
+}
+
+const json_t *postgres_warnings(const struct postgres *postgres)
+{
+    return postgres->warnings.list;
 }
 
 void postgres_fill_view(struct postgres *postgres, struct view *view)

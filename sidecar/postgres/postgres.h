@@ -61,6 +61,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view);
 const struct pg_facts *postgres_facts(const struct postgres *postgres);
 
 const struct alarms *postgres_alarms(const struct postgres *postgres);
+/* The array of lines that the alarm left-behind sums up. It lives as long as `postgres`. */
+const json_t *postgres_warnings(const struct postgres *postgres);
 const struct pg_server *postgres_server(const struct postgres *postgres);
 /* The size of a WAL segment according to the last scan; 0: not known. */
 uint64_t postgres_segment_size(const struct postgres *postgres);

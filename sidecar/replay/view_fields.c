@@ -162,7 +162,8 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(enum upgrade_finding, finding)                                                           \
     FIELD(bool, superseded)                                                                        \
     FIELD(bool, unfinished)                                                                        \
-    FIELD(bool, own_slots)
+    FIELD(bool, own_slots)                                                                         \
+    TEXT(detail, UPGRADE_DETAIL_MAX)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \

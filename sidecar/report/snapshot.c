@@ -196,6 +196,7 @@ static void fill_postgres(struct snapshot *shot)
         .walsenders = shot->walsenders,
     };
     fill_storage(shot);
+    shot->state.warnings = postgres_warnings(shot->spec.postgres);
     shot->state.alarms = *shot->spec.alarms;
 }
 

@@ -7,6 +7,7 @@
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/sync/sync.h"
+#include "sidecar/core/upgrade/upgrade.h"
 
 enum { DEBOUNCE_MS = 3000 };
 
@@ -14,6 +15,10 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
     const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
+    /* From an upgrade's pause until its clone, a standby has nothing to stream from. */
+    if ((upgrade_holds_primary(view) || upgrade_data_is_superseded(view)) &&
+        text_starts_with(alarms->message[ALARM_OPERATION_FAILED], ALARM_NOT_STREAMING))
+        alarm_clear(alarms, ALARM_OPERATION_FAILED);
     promotion_raise_alarm(alarms, view);
     damage_raise_alarm(alarms, view, decision);
     stall_raise_alarm(alarms, view);

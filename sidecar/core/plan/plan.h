@@ -140,6 +140,8 @@ struct step {
     /* STOP_FAST: wait for no WAL consumer except the standbys in `names`. CHECKPOINT: repeat the
      * checkpoint, because clients will wait for the stop that follows. */
     bool urgent;
+    /* STOP_FAST: WAL consumers that are not in `names` get a few seconds. The archiver finishes. */
+    bool ends_consumers;
     /* STOP_FAST, KILL_TREE: the step may end as soon as no process can commit
      * (view_cannot_commit). */
     bool until_no_commits;

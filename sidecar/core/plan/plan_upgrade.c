@@ -7,8 +7,19 @@ enum {
     STATISTICS_MS = 1000,
 };
 
-/* The stop is not urgent: logical WAL senders and the archiver must finish (U3). The poolers hold
- * their clients until the plan ends. */
+/* The stop is not urgent: the standbys and the archiver must finish (U3). But a consumer that never
+ * confirms the end of WAL would delay the shutdown checkpoint until the kill, and crash recovery
+ * empties unlogged tables. */
+static void add_clean_stop(struct plan_builder *plan)
+{
+    struct step *stop = add_optional_step(plan, STEP_STOP_FAST, STOP_MS);
+    stop->ends_consumers = true;
+    for (size_t i = 0; i < plan->view->dcs.n_peers; i++)
+        names_add(&stop->names, plan->view->dcs.peers[i].member.name);
+    add_step(plan, STEP_KILL_TREE, KILL_MS);
+}
+
+/* The poolers hold their clients until the plan ends. */
 void plan_upgrade(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -16,7 +27,7 @@ void plan_upgrade(struct plan_builder *plan)
     add_before_stop_script(plan);
     add_pause_poolers(plan);
     add_step(plan, STEP_BEGIN_UPGRADE, QUICK_MS);
-    add_stop_and_kill(plan, STOP_MS);
+    add_clean_stop(plan);
     add_step(plan, STEP_PG_UPGRADE, view->dcs.upgrade.max_pause_ms + GRACE_MS);
     add_step(plan, STEP_COMMIT_UPGRADE, QUICK_MS);
     add_step(plan, STEP_INSTALL_UPGRADE, KILL_MS);

@@ -13,6 +13,12 @@ static const struct {
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
+    [UPGRADE_FOUND_NO_FILE] = { UPGRADE_REFUSED,
+                                "lacks a file for the new version; install its package there, or stop using it" },
+    [UPGRADE_FOUND_UNCHECKED] = { UPGRADE_NOT_YET,
+                                  "could not check the extensions of its databases" },
+    [UPGRADE_FOUND_BAD_SSL] = { UPGRADE_REFUSED,
+                                "would not start again; correct its SSL configuration" },
     [UPGRADE_FOUND_BIN_DIR] = { UPGRADE_REFUSED,
                                 "is tied to one version by postgresql.bin_dir or bin_name; remove that setting, put both versions in PATH or the usual directories, and restart its sidecar" },
     [UPGRADE_FOUND_LAYOUT] = { UPGRADE_REFUSED,
@@ -36,10 +42,11 @@ static enum upgrade_verdict judge_member(const struct view *view, const char *na
                                          char why[LIMIT_REASON])
 {
     if (report.survey != view->dcs.survey_revision)
-        report.finding = UPGRADE_FOUND_UNKNOWN;
+        report = (struct upgrade_report){ .finding = UPGRADE_FOUND_UNKNOWN };
     if (report.finding == UPGRADE_FOUND_NO_SPACE && !needs_space)
         return UPGRADE_POSSIBLE;
-    (void)snprintf(why, LIMIT_REASON, "%s %s", name, findings[report.finding].text);
+    (void)snprintf(why, LIMIT_REASON, "%s %s%s%s", name, findings[report.finding].text,
+                   report.detail[0] != '\0' ? ": " : "", report.detail);
     return findings[report.finding].verdict;
 }
 
@@ -63,7 +70,8 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
     unsigned lost = view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM ? view->upgrade.logical_slots
                                                                    : view->upgrade.idle_slots;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        lost += view->dcs.peers[i].member.upgrade.own_slots;
+        if (view->dcs.peers[i].member.upgrade.own_slots && !request->accepts_slots)
+            return "a standby has replication slots of its own, which its clone would lack; see pg_replication_slots there and drop them, or accept \"slots\" to lose them";
     if (lost > 0 && !request->accepts_slots)
         return "logical slots survive only an upgrade from version 17 or later, on the primary and with a running consumer; drop them, or accept \"slots\" to lose them";
     return NULL;
@@ -92,7 +100,8 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
         (void)text_copy(ret_why, LIMIT_REASON, why);
         return refused != NULL ? UPGRADE_REFUSED : UPGRADE_NOT_YET;
     }
-    const struct upgrade_report own = { view->upgrade.survey, view->upgrade.finding };
+    struct upgrade_report own = { view->upgrade.survey, view->upgrade.finding };
+    (void)text_copy(own.detail, sizeof(own.detail), view->upgrade.detail);
     enum upgrade_verdict verdict = judge_member(view, view->self, own, false, ret_why);
     for (size_t i = 0; i < view->dcs.n_peers && verdict == UPGRADE_POSSIBLE; i++) {
         const struct member *member = &view->dcs.peers[i].member;

@@ -87,10 +87,11 @@ static bool is_complete(const struct view *view, char progress[LIMIT_REASON])
     if (step != NULL)
         (void)text_copy(progress, LIMIT_REASON, step);
     else
-        (void)snprintf(progress, LIMIT_REASON, "the cluster runs PostgreSQL %d%s", dcs->upgrade.to,
-                       view->upgrade.analyze_failed
-                           ? "; ANALYZE failed in a database, see the leader's log"
-                           : "");
+        (void)snprintf(
+            progress, LIMIT_REASON, "the cluster runs PostgreSQL %d%s%s", dcs->upgrade.to,
+            view->upgrade.analyze_failed ? "; ANALYZE failed in a database" : "",
+            view->upgrade.has_warnings ? "; there are warnings, which \"pgvigilctl doctor\" lists"
+                                       : "");
     return step == NULL;
 }
 
@@ -146,6 +147,7 @@ void upgrade_fill_member(const struct view *view, struct member *member)
         (struct upgrade_report){ view->upgrade.survey, view->upgrade.finding,
                                  upgrade_data_is_superseded(view),
                                  view->upgrade.files.stage != STAGE_NONE, view->upgrade.own_slots };
+    (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
     if (!member->upgrade.superseded)
         return;
     tags_forbid_failover(&member->tags);

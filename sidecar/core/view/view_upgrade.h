@@ -38,13 +38,15 @@ struct upgrade_files {
     FIELD(int, major)      /* of the running server */                                             \
     FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                       \
     FIELD(enum upgrade_finding, finding)                                                           \
+    TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
     FIELD(bool, own_slots)                                                                         \
     FIELD(bool, subscribes) /* a subscription has a running worker */                              \
     FIELD(unsigned, logical_slots)                                                                 \
     FIELD(unsigned, idle_slots) /* those of them without a consumer */                             \
     FIELD(bool, has_statistics) /* the new primary has at least rough ones */                      \
     FIELD(bool, analyzed)       /* ANALYZE has run in every database */                            \
-    FIELD(bool, analyze_failed)
+    FIELD(bool, analyze_failed)                                                                    \
+    FIELD(bool, has_warnings) /* known once `analyzed` is set */
 struct upgrade_view {
     VIEW_MEMBERS(UPGRADE_VIEW_FIELDS)
 };

@@ -19,6 +19,8 @@
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
+#include "sidecar/postgres/upgrade/files.h"
+#include "sidecar/postgres/upgrade/own_files.h"
 
 /* A cluster that has written less WAL than this is small: its checkpoint need not be spread. */
 static const lsn_t small_cluster = (lsn_t)1 << 30;
@@ -147,9 +149,13 @@ static enum err_code install_clone(const struct pg_paths *paths, void *arg, stru
     if (code == ERR_OK && job->hba != NULL)
         code = inherited_remove_source_config(populate_result_path(paths), job->hba, err);
     if (code == ERR_OK)
+        code = own_files_restore(paths, populate_result_path(paths), err);
+    if (code == ERR_OK)
         code = manual_restore_reset_to_standby(populate_result_path(paths), err);
     if (code == ERR_OK)
         code = populate_finish_clone(paths, err);
+    if (code == ERR_OK)
+        code = own_files_forget(paths, err);
     return code == ERR_OK ? rewind_obstacles_restore(paths, err) : code;
 }
 
@@ -491,7 +497,7 @@ void pg_base_backup(struct pg_op *op, bool *clear_orphans)
 struct remove_job {
     enum populate_mode by; /* how the data directory will be populated */
     char *waldir;          /* may be NULL */
-    uint64_t system_id;
+    uint64_t system_id, predecessor;
 };
 
 static void drop_remove_job(void *arg)
@@ -505,6 +511,9 @@ static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct
 {
     const struct remove_job *job = arg;
     bool kept = false;
+    if (job->predecessor != 0 && upgrade_read_system_id(paths->data) == job->predecessor &&
+        !paths->fixed && own_files_save(paths, err) != ERR_OK)
+        return err->code;
     enum err_code code = populate_discard_data(paths, job->by == POPULATE_BY_DELTA, &kept, err);
     if (code == ERR_OK && kept)
         log_info("keeping the files in %s for a replica method with keep_data", paths->data);
@@ -542,6 +551,7 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans)
              op->server->paths.data);
     job->waldir = configured_waldir(op);
     job->system_id = op->system_id;
+    job->predecessor = op->predecessor;
     *clear_orphans = op->found->dir.dir != DATA_DIR_VALID;
     op_work_with_job(op, job, drop_remove_job, remove_data, op_finish_and_rescan);
 }

@@ -29,8 +29,9 @@ struct stop {
  * files. */
 
 enum {
-    SENDERS_MS = 400,  /* delay before WAL senders are terminated; healthy ones finish sooner */
-    ARCHIVER_MS = 800, /* delay before the archiver is killed; a healthy one finishes sooner */
+    SENDERS_MS = 400,    /* delay before WAL senders are terminated; healthy ones finish sooner */
+    ARCHIVER_MS = 800,   /* delay before the archiver is killed; a healthy one finishes sooner */
+    CONSUMERS_MS = 5000, /* replaces SENDERS_MS with step.ends_consumers */
     ROUND_MS = 100,
     ARCHIVER_ROUNDS = 3, /* rounds that the archiver still gets after a long checkpoint */
 };
@@ -59,7 +60,7 @@ static void after_senders_terminated(struct pg_op *op, const struct tool_result 
 {
     const char *const args[] = { op->server->paths.data, NULL };
     bool standbys_done = result->exit_code == 0 && result->output[0] == '\0';
-    if (standbys_done)
+    if (standbys_done && op->step.urgent)
         op_run_tool(op, "pg_controldata", args, NULL, NULL, stop_archiver_if_due);
 }
 
@@ -160,7 +161,7 @@ static void wait_until_stopped(struct pg_op *op)
         op_done(op);
         return;
     }
-    if (op->step.urgent)
+    if (op->step.urgent || (op->step.ends_consumers && op_elapsed_ms(op) >= CONSUMERS_MS))
         expedite_stop(op);
     if (op->step.until_no_commits && op->step.kind == STEP_STOP_FAST)
         watch_shutdown(op);

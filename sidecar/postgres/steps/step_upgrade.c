@@ -1,8 +1,6 @@
 /* The steps of a major upgrade that run pgvigil-upgrade or move directories. */
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/steps/options.h"
@@ -24,7 +22,6 @@ struct upgrading {
 struct job {
     bool archives;
     char wal[LIMIT_PATH];
-    char slots[]; /* to remove, one per line */
 };
 
 void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey, const struct view *view)
@@ -79,6 +76,10 @@ static void run_program(struct pg_op *op, enum err_code code, const struct err *
         int64_t left_ms = state->record.max_pause_ms - RESTART_MS -
                           mono_diff(loop_now(server->loop), op->memory->upgrade_began);
         arguments_add(&arguments, "--timeout=%d", left_ms > 1000 ? (int)(left_ms / 1000) : 1);
+        arguments_add(&arguments, "--member-slots=%s", text_str(&state->survey->member_slots));
+        if (state->record.accepts_slots)
+            arguments_add(&arguments, "--lost-slots=%s",
+                          upgrade_path(path, server->paths.data, "slots"));
     }
     op_run_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL, on_line,
                    after_program);
@@ -108,23 +109,6 @@ void pg_prepare_upgrade(struct pg_op *op)
         pg_ensure_version_known(op, start_preparing);
 }
 
-/* pg_upgrade refuses a logical slot with unconsumed changes. */
-static enum err_code remove_slots(const struct pg_paths *paths, char *names, struct err *err)
-{
-    char slots[LIMIT_PATH], removed[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    path_join(slots, paths->data, "pg_replslot");
-    for (const char *name; code == ERR_OK && (name = strsep(&names, "\n")) != NULL;) {
-        if (name[0] == '\0' || !file_exists(path_join(from, slots, name)))
-            continue;
-        log_warn("upgrade: dropping the logical slot %s, which has no consumer", name);
-        code = dir_make(upgrade_path(removed, paths->data, "slots"), 0700, err);
-        if (code == ERR_OK)
-            code = dir_rename(from, path_join(to, removed, name), err);
-    }
-    return code;
-}
-
 static enum err_code begin_linking(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct job *job = arg;
@@ -134,8 +118,6 @@ static enum err_code begin_linking(const struct pg_paths *paths, void *arg, stru
         return err_set(err, ERR_REFUSED,
                        "WAL from before the stop is not archived; repair archiving");
     enum err_code code = upgrade_files_begin(paths, err);
-    if (code == ERR_OK)
-        code = remove_slots(paths, job->slots, err);
     return code == ERR_OK ? upgrade_wal_directory(paths, job->wal, err) : code;
 }
 
@@ -150,13 +132,11 @@ void pg_run_upgrade(struct pg_op *op)
         op->found->control.state != CONTROL_SHUT_DOWN) {
         op_fail(
             op, ERR_REFUSED,
-            "the primary did not shut down cleanly in time; check its log, and that logical consumers confirm their changes");
+            "the primary did not shut down cleanly in time; check its log, its archiving and its standbys");
         return;
     }
-    const char *slots = state->record.accepts_slots ? text_str(&state->survey->idle_slots) : "";
-    struct job *job = mem_new(sizeof(*job) + strlen(slots) + 1);
+    struct job *job = mem_struct(struct job);
     job->archives = state->archives;
-    memcpy(job->slots, slots, strlen(slots) + 1);
     op->cleanup = op_rescan;
     op_work_with_job(op, job, free, begin_linking, run_program);
 }

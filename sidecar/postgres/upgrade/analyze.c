@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/log.h"
+#include "base/clean.h"
 
 enum {
     FIRST_THAT_KEEPS_STATISTICS = 18,
@@ -15,36 +15,60 @@ enum {
 
 static void find_next_database(struct upgrade_analyze *analyze);
 
-/* A plain ANALYZE ends at the first table that fails. */
+/* A plain ANALYZE ends at the first table that fails. This one leaves its failures in a setting,
+ * without the values that they quote. */
 static const char each_table_sql[] =
-    "DO $$DECLARE name text; failure text; BEGIN"
+    "DO $$DECLARE name text; failures text[] := '{}'; BEGIN"
     " FOR name IN SELECT oid::regclass FROM pg_class"
     "  WHERE relkind IN ('r', 'm', 'p') AND relpersistence <> 't' LOOP"
-    "  BEGIN EXECUTE 'ANALYZE ' || name;"
-    "  EXCEPTION WHEN OTHERS THEN failure := concat_ws('; ', failure, name || ': ' || sqlerrm); END;"
+    "  BEGIN EXECUTE 'ANALYZE ' || name; EXCEPTION WHEN OTHERS THEN"
+    "   IF to_regclass(name) IS NOT NULL THEN"
+    "    failures := failures || (name || ': ' || split_part(sqlerrm, ': \"', 1)); END IF; END;"
     "  COMMIT;"
     " END LOOP;"
-    " IF failure IS NOT NULL THEN RAISE '%', failure; END IF; END$$";
+    " PERFORM set_config('pgvigil.failures', failures::text, false); END$$";
+static const char failures_sql[] = "SELECT unnest(current_setting('pgvigil.failures')::text[])";
 
 static struct session *session_of_pass(const struct upgrade_analyze *analyze)
 {
     return analyze->pass == ANALYZE_ROUGHLY ? analyze->rough : analyze->full;
 }
 
+static void note_failure(struct upgrade_analyze *analyze, const char *cause)
+{
+    if (analyze->pass != ANALYZE_FULLY)
+        return;
+    auto_text struct text line =
+        text_newf(LIMIT_FILE,
+                  "ANALYZE failed in database \"%s\": %s. Correct that (an index's function "
+                  "may need ALTER FUNCTION ... SET search_path), and run ANALYZE there",
+                  analyze->database, cause);
+    text_make_printable(line.data);
+    text_add(&line, "\n");
+    upgrade_warnings_add(analyze->warnings, text_str(&line));
+    analyze->failed = true;
+}
+
+/* Each row is a failure. */
 static void on_analyzed(void *arg, const struct session_answer *answer)
 {
     struct upgrade_analyze *analyze = arg;
-    if (answer->code != ERR_OK) {
-        log_warn(
-            "upgrade: ANALYZE failed in database \"%s\": %s. Correct that (an index's function "
-            "may need ALTER FUNCTION ... SET search_path), and run ANALYZE there",
-            analyze->database, answer->err->text);
-        analyze->failed |= analyze->pass == ANALYZE_FULLY;
-    }
+    if (answer->code != ERR_OK)
+        note_failure(analyze, answer->err->text);
+    for (int row = 0; answer->code == ERR_OK && row < PQntuples(answer->result); row++)
+        note_failure(analyze, PQgetvalue(answer->result, row, 0));
     analyze->done_oid = analyze->oid;
     session_close(analyze->rough);
     session_close(analyze->full);
     find_next_database(analyze);
+}
+
+static void on_each_table(void *arg, const struct session_answer *answer)
+{
+    if (answer->code != ERR_OK)
+        on_analyzed(arg, answer);
+    else
+        session_run(session_of_pass(arg), failures_sql, LIST_MS, on_analyzed, arg);
 }
 
 static void on_first_attempt(void *arg, const struct session_answer *answer)
@@ -52,7 +76,7 @@ static void on_first_attempt(void *arg, const struct session_answer *answer)
     if (answer->code == ERR_OK)
         on_analyzed(arg, answer);
     else
-        session_run(session_of_pass(arg), each_table_sql, ANALYZE_MS, on_analyzed, arg);
+        session_run(session_of_pass(arg), each_table_sql, ANALYZE_MS, on_each_table, arg);
 }
 
 static void on_next_database(void *arg, const struct session_answer *answer)
@@ -108,9 +132,11 @@ void upgrade_analyze_update(struct upgrade_analyze *analyze, struct view *view)
 }
 
 /* ANALYZE releases each table's lock only if it is a query's one statement, so SET cannot be used. */
-void upgrade_analyze_init(struct upgrade_analyze *analyze, const struct pg_server *server)
+void upgrade_analyze_init(struct upgrade_analyze *analyze, const struct pg_server *server,
+                          struct upgrade_warnings *warnings)
 {
     struct session_options options = { .database = analyze->database };
+    analyze->warnings = warnings;
     analyze->upkeep =
         (struct upkeep){ .server = server, .session = pg_server_session(server, NULL) };
     analyze->full = pg_server_session_with_options(server, options);

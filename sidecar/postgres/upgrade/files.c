@@ -13,6 +13,7 @@
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
+#include "sidecar/postgres/upgrade/own_files.h"
 
 #define STAGE_NAME(name, text) [STAGE_##name] = (text),
 static const char *const markers[] = { UPGRADE_STAGES(STAGE_NAME) };
@@ -245,6 +246,8 @@ enum err_code upgrade_files_keep(const struct pg_paths *paths, struct err *err)
     static const enum upgrade_stage stages[] = { STAGE_PREPARED, STAGE_KEEPING, STAGE_KEPT };
     bool begun = upgrade_files_read(paths).stage == STAGE_KEEPING;
     enum err_code code = begun ? ERR_OK : upgrade_files_prepare(paths, err);
+    if (code == ERR_OK && !begun)
+        code = own_files_save(paths, err);
     return code == ERR_OK ? move_directories(paths, move_out, stages, err) : code;
 }
 
@@ -258,6 +261,8 @@ static enum err_code clear_clone_away(const struct pg_paths *paths, struct err *
         code = move_data_dir_aside(paths, err);
     if (code == ERR_OK)
         code = populate_remove_leftovers(paths, err);
+    if (code == ERR_OK)
+        code = own_files_forget(paths, err);
     return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
 }
 

@@ -1,13 +1,17 @@
 #include "sidecar/postgres/upgrade/survey.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/log.h"
 #include "base/mem.h"
+#include "settings/slots.h"
 #include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/upgrade/files.h"
+#include "sidecar/postgres/upgrade/used_files.h"
 
 enum { LOOKUP_MS = 10000 };
 
@@ -16,6 +20,17 @@ static void answer(struct upgrade_survey *survey, enum upgrade_finding finding)
     survey->finding = finding;
     survey->answered = survey->asked;
     pg_server_changed(survey->server);
+}
+
+static void answer_with_detail(struct upgrade_survey *survey, enum upgrade_finding finding,
+                               const char *detail)
+{
+    int len = (int)strcspn(detail, "\n"), room = UPGRADE_DETAIL_MAX - (int)sizeof("...");
+    log_warn("upgrade: this member is not ready because of: %s", detail);
+    (void)snprintf(survey->detail, sizeof(survey->detail), "%.*s%s", len < room ? len : room,
+                   detail, len > room ? "..." : "");
+    text_make_printable(survey->detail);
+    answer(survey, finding);
 }
 
 struct job {
@@ -42,6 +57,51 @@ static void on_inspected(void *arg)
     answer(job->survey, job->finding);
 }
 
+static void inspect_directories(struct upgrade_survey *survey)
+{
+    struct job *job = mem_struct(struct job);
+    *job = (struct job){ survey, survey->server->paths };
+    survey->work = loop_work(survey->server->loop, inspect, on_inspected, free, job);
+}
+
+static void on_files_checked(void *arg, const struct tool_result *result)
+{
+    struct upgrade_survey *survey = arg;
+    struct err err;
+    if (tool_check_result(result, "pgvigil-upgrade", &err) == ERR_OK)
+        inspect_directories(survey);
+    else if (result->exit_code == 1 && text_starts_with(result->output, "error: /"))
+        answer_with_detail(survey, UPGRADE_FOUND_NO_FILE, result->output + strlen("error: "));
+    else
+        answer_with_detail(survey, UPGRADE_FOUND_UNCHECKED, err.text);
+    survey->tool = tool_call_free(survey->tool);
+}
+
+static void on_files_listed(void *arg, const char *lines, const char *error)
+{
+    struct upgrade_survey *survey = arg;
+    const struct pg_server *server = survey->server;
+    const char *program = server->config->upgrade_program;
+    auto_text struct text files = text_newf(LIMIT_FRAME, "USED_FILES=%s", lines);
+    const char *const args[] = { text_str(&files),
+                                 program != NULL ? program : "pgvigil-upgrade",
+                                 "files",
+                                 "--old-bin",
+                                 tools_bin_dir(server->tools),
+                                 "--new-bin",
+                                 survey->programs.bin_dir,
+                                 NULL };
+    const struct tool_spec spec = {
+        "/usr/bin/env",           args,
+        .inherits = true,         .deadline = mono_add(loop_now(server->loop), LOOKUP_MS),
+        .done = on_files_checked, .arg = survey
+    };
+    if (error != NULL)
+        answer_with_detail(survey, UPGRADE_FOUND_UNCHECKED, error);
+    else
+        survey->tool = tools_run(server->tools, &spec);
+}
+
 static void on_programs_listed(void *arg, const struct tool_result *result)
 {
     struct upgrade_survey *survey = arg;
@@ -53,9 +113,11 @@ static void on_programs_listed(void *arg, const struct tool_result *result)
         answer(survey, listed ? UPGRADE_FOUND_NO_PROGRAMS : UPGRADE_FOUND_UNKNOWN);
         return;
     }
-    struct job *job = mem_struct(struct job);
-    *job = (struct job){ survey, survey->server->paths };
-    survey->work = loop_work(survey->server->loop, inspect, on_inspected, free, job);
+    /* A member that is down does not hold up the upgrade, like one that is absent. */
+    if (survey->major != 0 && survey->server->state == PG_UP)
+        survey->files = used_files_list(survey->server, on_files_listed, survey);
+    else
+        inspect_directories(survey);
 }
 
 /* pgBackRest does that by itself, and a command without a placeholder stores nothing. */
@@ -78,15 +140,24 @@ static bool shares_archive(const struct upgrade_survey *survey, const struct vie
            (restore != NULL && !keeps_versions_apart(restore));
 }
 
+static void cancel_survey(struct upgrade_survey *survey)
+{
+    survey->tool = tool_call_free(survey->tool);
+    survey->work = source_free(survey->work);
+    survey->files = used_files_free(survey->files);
+}
+
 static void start_survey(struct upgrade_survey *survey, const struct view *view)
 {
     const struct pg_server *server = survey->server;
     const struct tool_spec lookup = programs_lookup_command(server);
-    survey->tool = tool_call_free(survey->tool);
-    survey->work = source_free(survey->work);
+    survey->due_since = (struct mono){ 0 };
+    survey->detail[0] = '\0';
     survey->major = view->dcs.survey_major;
     if (tools_is_configured(server->tools))
         answer(survey, UPGRADE_FOUND_BIN_DIR);
+    else if (ssl_check_error(survey->ssl)[0] != '\0')
+        answer_with_detail(survey, UPGRADE_FOUND_BAD_SSL, ssl_check_error(survey->ssl));
     else if (shares_archive(survey, view))
         answer(survey, UPGRADE_FOUND_SHARED_ARCHIVE);
     else if (server->settings->archive_ignore_before != NULL)
@@ -98,24 +169,36 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
                                              on_programs_listed, survey);
 }
 
+static bool is_slot_of_pgvigil(const struct upgrade_survey *survey, const struct view *view,
+                               const char *slot)
+{
+    char name[LIMIT_NAME];
+    for (size_t i = 0; i <= view->dcs.n_peers; i++) {
+        member_slot_name(i < view->dcs.n_peers ? view->dcs.peers[i].member.name : view->self, name);
+        if (text_equal(name, slot))
+            return true;
+    }
+    return slots_is_managed(survey->slots, slot) || text_starts_with(slot, SLOT_RESERVED_PREFIX);
+}
+
 static void count_slots(struct upgrade_survey *survey, struct view *view)
 {
     const struct pg_facts *facts = &probe_state(survey->server->probe)->facts;
     bool lists = view->dcs.upgrade.phase == UPGRADE_PREPARING;
     if (lists) {
-        text_done(&survey->idle_slots);
-        survey->idle_slots = text_new(LIMIT_FILE);
+        text_done(&survey->member_slots);
+        survey->member_slots = text_new(LIMIT_FILE);
     }
     for (size_t i = 0; i < facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &facts->slots[i];
-        bool idle = !slot->physical && !slot->active;
+        bool returns = slot->physical && is_slot_of_pgvigil(survey, view, slot->name);
         view->upgrade.logical_slots += !slot->physical;
-        view->upgrade.idle_slots += idle;
+        view->upgrade.idle_slots += !slot->physical && !slot->active;
         view->upgrade.own_slots |=
-            facts->in_recovery && !slot->physical && !slot->synced && !slot->stale &&
+            facts->in_recovery && !returns && !slot->synced && !slot->stale &&
             json_object_get(survey->server->settings->slots, slot->name) == NULL;
-        if (idle && lists && view->upgrade.major >= UPGRADE_KEEPS_SLOTS_FROM)
-            text_addf(&survey->idle_slots, "%s\n", slot->name);
+        if (returns && lists)
+            text_addf(&survey->member_slots, "%s,", slot->name);
     }
 }
 
@@ -124,10 +207,15 @@ void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)
     bool begins = survey->watching && view->dcs.survey_revision != survey->asked;
     survey->watching = view->dcs.loaded;
     survey->asked = view->dcs.survey_revision;
-    if (begins)
+    if (begins) {
+        cancel_survey(survey);
+        survey->due_since = view->now;
+    }
+    if (survey->due_since.ms != 0 && ssl_check_refresh(survey->ssl, survey->due_since))
         start_survey(survey, view);
     view->upgrade.survey = survey->answered;
     view->upgrade.finding = survey->finding;
+    memcpy(view->upgrade.detail, survey->detail, sizeof(survey->detail));
     view->upgrade.major = version_major(pg_server_version(survey->server));
     if (view->pg.state != PG_UP)
         return;
@@ -137,7 +225,6 @@ void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)
 
 void upgrade_survey_done(struct upgrade_survey *survey)
 {
-    tool_call_free(survey->tool);
-    source_free(survey->work);
-    text_done(&survey->idle_slots);
+    cancel_survey(survey);
+    text_done(&survey->member_slots);
 }

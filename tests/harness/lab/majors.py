@@ -14,6 +14,10 @@ from .cluster import IMAGE
 from .docker import CommandFailed, docker, run
 
 SETUP = Path(__file__).resolve().parents[3] / "scripts/setup"
+ADD_DEBIAN_17 = """FROM pgvigil/node-base:pg15
+USER root
+RUN apt-get update && apt-get install -y postgresql-17 && rm -rf /var/lib/apt/lists/*
+USER postgres"""
 Edit = Callable[[Any, dict[str, Any]], None]
 
 
@@ -29,6 +33,10 @@ class Pair(NamedTuple):
     def _base(self) -> str:
         """The large layers, which do not change with our programs."""
         base = "pgvigil/node-base"
+        if self.old == 15:
+            run("env", "PG=15", "ETCD=", str(SETUP / "images.sh"), "node-base", timeout=900)
+            base = "pgvigil/node-base:pg15-with-17"
+            docker("build", "-q", "-t", base, "-", stdin=ADD_DEBIAN_17, timeout=600)
         for count, version in enumerate(self.packages, 1):
             try:
                 run(str(SETUP / "conda.sh"), f"postgresql={version}", timeout=600)
@@ -41,7 +49,7 @@ class Pair(NamedTuple):
 
     def image(self) -> str:
         """The node image with both versions. The old one is in PATH, so a new cluster gets it."""
-        image = f"{IMAGE}{'-' if ':' in IMAGE else ':'}with-{'-'.join(self.packages)}"
+        image = f"{IMAGE}{'-' if ':' in IMAGE else ':'}with-{'-'.join(self.packages) or self.old}"
         with open(Path(tempfile.gettempdir()) / "pgvigil-majors.lock", "w", encoding="ascii") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             recipe = (f"FROM {self._base()}\nCOPY --from={IMAGE} /usr/local/bin/pgvigil* /usr/local/bin/\n"
@@ -58,6 +66,7 @@ class Pair(NamedTuple):
         return {"image": self.image(), "edit": without_bin_dir}
 
 
+DEBIAN_15_TO_17 = Pair(15, 17, ())
 V16_TO_17 = Pair(16, 17, ("16.14",))
 V17_TO_18 = Pair(17, 18, ("18.6", "17.10"))
 # 17.12 gives columns an option that 18.6 does not know. "pg_upgrade --check" does not notice.

@@ -37,6 +37,21 @@ def request(cluster: Cluster, to: int, **more: object) -> None:
     assert status == 202, (status, text)
 
 
+def wait_refusal(cluster: Cluster, to: int, words: str) -> str:
+    def look() -> Any:
+        status, text = ask(cluster, to=to, check=True)
+        if status != 409 or words not in text:
+            raise ValueError(status, text)
+        return text
+    return str(wait_for(f"a refusal with {words}", look, 30, 0.5))
+
+
+def warnings(node: Node) -> list[str]:
+    """What doctor lists as left behind by an upgrade or import."""
+    checks = json.loads(node.ctl("doctor", "-f", "json", ok=None))["checks"]
+    return [found["message"] for check in checks for found in check["findings"] if found["code"] == "left-behind"]
+
+
 def wait_end(cluster: Cluster, phase: str, timeout: float = 240) -> str:
     """Returns the reason."""
     def ended() -> Any:
@@ -56,7 +71,7 @@ def major(node: Node) -> int:
 def wait_whole(cluster: Cluster, version: int) -> None:
     """Every member runs this version, and has no other directories."""
     def is_whole(node: Node) -> bool:
-        return major(node) == version and not node.exec("sh", "-c", f"ls -d {WORK} {WAL}.upgrade 2>&-; true")
+        return major(node) == version and not node.exec("sh", "-c", f"ls -d {WORK}* {WAL}.upgrade 2>&-; true")
     wait_for(f"only version {version}", lambda: all(map(is_whole, cluster.data)), 180, 0.5)
 
 

@@ -61,7 +61,8 @@ def under_load(context, pair, **options):
     primary = cluster.wait_healthy()
     primary.sql(TABLES, timeout=30)
     with no_failed_transaction(context) as pooler:
-        primary.ctl("upgrade", "--to", str(pair.new), "--hold", str(HOLD), "--force", timeout=400)
+        said = primary.ctl("upgrade", "--to", str(pair.new), "--hold", str(HOLD), "--force", timeout=400)
+    assert "Success" in said and "Afterwards" not in said, said
     assert cluster.sync_standbys() and upgrade.major(primary) == pair.new
     assert primary.sql("table u") == [(1,)]
     assert primary.sql("select cardinality(histogram_bounds) from pg_stats where tablename = 't'") == [(101,)] * 2
@@ -119,12 +120,7 @@ def obstacles(context):
     postmaster = primary.postmaster()
 
     def refused(words, to=18):
-        def look():
-            status, text = upgrade.ask(cluster, to=to, check=True)
-            if status != 409 or words not in text:
-                raise ValueError(status, text)
-            return True
-        wait_for(f"a refusal with {words}", look, 30, 0.5)
+        upgrade.wait_refusal(cluster, to, words)
 
     assert upgrade.ask(cluster, to=18, check="true")[0] == 400
     refused("synchronous_mode_strict")

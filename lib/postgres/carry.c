@@ -1,4 +1,4 @@
-#include "upgrade/carry.h"
+#include "postgres/carry.h"
 
 #include <errno.h>
 #include <fnmatch.h>
@@ -79,7 +79,7 @@ static enum err_code carry_entry(const FTSENT *entry, const char *to, struct err
         return dir_make(to, MODE_OF_PGDATA, err);
     if (entry->fts_info != FTS_F && entry->fts_info != FTS_SL)
         return err_errno(err, entry->fts_errno, "could not read %s", entry->fts_path);
-    if (unlink(to) != 0 && errno != ENOENT)
+    if (unlink(to) != 0 && errno != ENOENT && (errno != EISDIR || dir_remove(to, NULL) != ERR_OK))
         return err_errno(err, errno, "could not replace %s", to);
     return link(entry->fts_path, to) == 0 ? ERR_OK : copy_entry(entry, to, err);
 }

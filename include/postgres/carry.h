@@ -1,0 +1,7 @@
+#pragma once
+/* Adds to a new data directory what the old one holds besides the database, such as configuration
+ * files, certificates and logs, as hard links where possible. They replace their namesakes. It does
+ * not sync. */
+#include "base/err.h"
+
+enum err_code carry_other_files(const char *old_data, const char *new_data, struct err *err);
