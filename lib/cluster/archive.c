@@ -65,9 +65,6 @@ void ledger_advance_timeline(struct archive_ledger *ledger, const struct timelin
         if (end > ledger->next || tli >= ledger->tli)
             ledger->next = end;
     }
-    if (!ledger->history_pending &&
-        timeline_next_skipped(timeline, ledger->histories) == ledger->tli)
-        ledger->histories = ledger->tli;
     ledger->tli = timeline->tli;
     ledger->history_pending = true;
 }

@@ -211,7 +211,7 @@ static void record_resumption_result(struct view *view, const struct ended *end)
 {
     struct memory *memory = &view->memory;
     if (end->kind == STEP_CHECK_ARCHIVE && end->plan != OUTCOME_INTERRUPTED)
-        memory->may_resume = fact_of(gate_continues_timeline(view, end->failure.code));
+        memory->may_resume = fact_of(end->failure.code != ERR_CONFLICT);
     if (end->kind == STEP_START_PRIMARY && end->plan == OUTCOME_FAILED)
         memory->may_resume = FACT_FALSE;
 }

@@ -22,6 +22,7 @@ struct announcer {
     char former_leader[LIMIT_NAME];
     bool handed_over; /* it released the leader key after a clean shutdown */
     bool lost_key;    /* the key disappeared before it was released */
+    bool recovered;   /* the server was in recovery since it last was the primary */
     unsigned crashes_logged;
     struct alarm_history alarm_history;
 };
@@ -71,11 +72,33 @@ static void note_former_leader(struct announcer *announcer, const struct view *v
     }
 }
 
+/* Recovery stops at the first number without a history file. Those files reach only the archive
+ * that archive_command writes (V3). */
+static void announce_skipped_timelines(struct announcer *announcer, const struct timeline *timeline)
+{
+    if (!timeline_was_skipped(timeline, timeline->tli - 1))
+        return;
+    auto_text struct text text = text_newf(
+        LIMIT_LOG_LINE,
+        "the timeline went from %u to %u, because the numbers between were taken. Take a new base "
+        "backup in every archive that archive_command does not write, such as one fed by "
+        "pg_receivewal; its restores end at this promotion until then",
+        timeline->entries[timeline->n - 1].tli, timeline->tli);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "timeline-skipped" }, "%s",
+             text_str(&text));
+    publish_event(announcer->publish, "timeline-skipped", text_str(&text));
+}
+
 /* Logs when this member becomes, or ceases to be, the primary. */
 static void announce_role(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
     note_former_leader(announcer, view);
+    announcer->recovered |= view->pg.in_recovery;
+    if (leads && announcer->recovered && view->pg.timeline.tli != 0) {
+        announcer->recovered = false;
+        announce_skipped_timelines(announcer, &view->pg.timeline);
+    }
     if (leads == announcer->primary_logged)
         return;
     announcer->primary_logged = leads;

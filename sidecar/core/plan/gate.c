@@ -9,9 +9,6 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
 
-/* Numbers that are left out if the archive cannot tell which are in use. The amount varies, so that
- * two returns to one snapshot are unlikely to choose the same. */
-enum { SKIP_MIN = 16, SKIP_RANGE = 16 };
 enum { ANNOUNCE_MS = 5000 };
 
 static const struct gate open_gate = { GATE_OPEN, NULL };
@@ -136,11 +133,6 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
 
 /* --- timelines --- */
 
-bool gate_continues_timeline(const struct view *view, enum err_code code)
-{
-    return code == ERR_OK || (code != ERR_CONFLICT && !view->pg.has_archived);
-}
-
 /* A standby cluster's restore_command reads the archive of its remote. */
 bool gate_asks_archive(const struct view *view)
 {
@@ -159,9 +151,6 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
         return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
-    used = later(used, memory->fetched_timeline);
-    if (gate_asks_archive(view) && view->pg.has_archived && memory->archived_timeline == 0)
-        used += SKIP_MIN + (uint32_t)(view->now.ms % SKIP_RANGE);
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
     bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);

@@ -35,8 +35,6 @@ static inline bool gate_skips_rewind(const struct view *view, lsn_t fork)
            (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
 }
 
-/* May a timeline be continued after STEP_CHECK_ARCHIVE has ended with `code` (V2)? */
-bool gate_continues_timeline(const struct view *view, enum err_code code);
 /* Must a promotion ask the archive for its timelines, because etcd may have been set back (V3)? */
 bool gate_asks_archive(const struct view *view);
 /* Returns the highest timeline that a promotion must not use (V3). */

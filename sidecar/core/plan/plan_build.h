@@ -23,8 +23,7 @@ enum {
     REACH_MS = 8000,
     SYNC_MS = 3000,              /* commits wait while a synchronous standby is added */
     FETCH_MS = 10000,            /* one run of restore_command, while the cluster has no primary */
-    LIST_MS = 3000,              /* listing the archive, while the cluster has no primary */
-    FETCH_HISTORIES_MS = 120000, /* the same by restore_command, while it delivers files */
+    FETCH_HISTORIES_MS = 120000, /* further runs, while they deliver history files */
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
     MEASURE_MS = 300000,

@@ -263,19 +263,14 @@ START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
     gate_update_memory(&view);
     gate_update_memory(&view);
     uint32_t own = view.pg.timeline.tli;
-    ck_assert(gate_used_timeline(&view, &nothing) == own &&
-              gate_continues_timeline(&view, ERR_TIMEOUT));
     view.pg.has_archived = true;
-    ck_assert(gate_used_timeline(&view, &nothing) >= own + 16 &&
-              !gate_continues_timeline(&view, ERR_TIMEOUT));
+    ck_assert_uint_eq(gate_used_timeline(&view, &nothing), own);
     ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .archived_timeline = 9 }),
                       9);
     const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_PROMOTE });
     ck_assert(plan.steps[0].kind == STEP_LIST_TIMELINES && plan.steps[0].optional);
     view.pg.repository = false;
-    ck_assert_uint_ge(gate_used_timeline(&view, &nothing), own + 16);
-    ck_assert_uint_ge(gate_used_timeline(&view, &(struct plan_memory){ .fetched_timeline = 90 }),
-                      90 + 16);
+    ck_assert(gate_asks_archive(&view));
     view.dcs.renewed_mod_revision++;
     gate_update_memory(&view);
     ck_assert(!gate_asks_archive(&view) && gate_used_timeline(&view, &nothing) == own);

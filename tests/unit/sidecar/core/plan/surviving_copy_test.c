@@ -61,7 +61,6 @@ START_TEST(a_damaged_primary_yields_only_to_standbys_that_can_elect_one)
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_CLOSED);
     view.dcs.sync.quorum = 1;
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_OPEN);
-    ck_assert(!gate_continues_timeline(&view, ERR_CONFLICT));
 }
 END_TEST
 
