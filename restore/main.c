@@ -33,8 +33,10 @@ int main(int argc, char **argv)
         return 2;
     }
     json_setup();
-    prepare_environment();
     subprocess_catch_signals();
+    if (options.command != COMMAND_RESTORE && options.command != COMMAND_VERIFY)
+        return command_archive(&options);
+    prepare_environment();
     enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
                                                            : command_restore(&options, &err);
     if (code != ERR_OK)

@@ -12,7 +12,8 @@ const char options_usage[] =
     "\n"
     "verify restores the latest pgBackRest backup below --scratch, checks it with pg_amcheck and\n"
     "stores the result in the repository. restore makes a recovered, cleanly shut down data\n"
-    "directory; the sidecar runs it for bootstrap.method: restore.\n"
+    "directory; the sidecar runs it for bootstrap.method: restore. With backup.enabled,\n"
+    "PostgreSQL and the sidecar also run archive-push, archive-get and archive-list.\n"
     "\n"
     "  --config-path=DIR     pgBackRest's configuration directory\n"
     "  --repo=N              the repository in that configuration (1)\n"
@@ -33,6 +34,14 @@ const char options_usage[] =
     "                        where the new cluster will archive; it must not be in use\n";
 
 enum { RESTORE = 1 << COMMAND_RESTORE, VERIFY = 1 << COMMAND_VERIFY, BOTH = RESTORE | VERIFY };
+enum {
+    GET = 1 << COMMAND_GET,
+    TRANSFER = GET | 1 << COMMAND_PUSH,
+    ARCHIVE = TRANSFER | 1 << COMMAND_LIST
+};
+
+static const char *const command_names[] = { "restore",     "verify",       "archive-push",
+                                             "archive-get", "archive-list", NULL };
 
 struct raw_options {
     struct options options;
@@ -46,16 +55,16 @@ static const struct row {
     int commands;
     bool path;
 } rows[] = {
-    { "stanza", AT(options.source.stanza), BOTH },
-    { "config-path", AT(options.source.config_path), BOTH, true },
+    { "stanza", AT(options.source.stanza), BOTH | ARCHIVE },
+    { "config-path", AT(options.source.config_path), BOTH | ARCHIVE, true },
     { "repo", AT(options.source.number), BOTH },
-    { "bin", AT(options.source.program), BOTH },
+    { "bin", AT(options.source.program), BOTH | ARCHIVE },
     { "bin-dir", AT(options.bin_dir), BOTH, true },
     { "user", AT(options.user), BOTH },
     { "preload", AT(options.preload), BOTH },
     { "scratch", AT(options.scratch), VERIFY, true },
     { "jobs", AT(options.jobs), VERIFY },
-    { "datadir", AT(options.datadir), RESTORE, true },
+    { "datadir", AT(options.datadir), RESTORE | ARCHIVE, true },
     { "waldir", AT(options.waldir), RESTORE, true },
     { "password-file", AT(options.password_file), RESTORE, true },
     { "own-stanza", AT(options.own.stanza), RESTORE },
@@ -67,6 +76,10 @@ static const struct row {
     { "exclusive", AT(target.exclusive), RESTORE },
     { "timeline", AT(target.timeline), RESTORE },
     { "backup", AT(target.backup), RESTORE },
+    { "file", AT(options.file), TRANSFER },
+    { "path", AT(options.path), TRANSFER },
+    { "newest-timeline", AT(options.newest_timeline), GET },
+    { "no-recovery", AT(options.no_recovery), GET },
 };
 
 static enum err_code parse_option(const char *argument, struct raw_options *raw_options,
@@ -78,7 +91,8 @@ static enum err_code parse_option(const char *argument, struct raw_options *raw_
         if (strlen(row->name) != len || strncmp(row->name, name, len) != 0 ||
             (row->commands & (1 << raw_options->options.command)) == 0)
             continue;
-        bool flag = row->offset == AT(target.latest) || row->offset == AT(target.exclusive);
+        bool flag = row->offset == AT(target.latest) || row->offset == AT(target.exclusive) ||
+                    row->offset == AT(options.no_recovery);
         const char *value = name[len] == '=' ? name + len + 1 : flag ? "true" : "";
         if (value[0] == '\0')
             return err_set(err, ERR_INVALID, "--%s needs a value: --%s=VALUE", row->name,
@@ -107,6 +121,12 @@ static enum err_code validate_options(struct raw_options *raw_options, struct er
         return err_set(err, ERR_INVALID, "--stanza is required");
     if ((verify ? options->scratch : options->datadir) == NULL)
         return err_set(err, ERR_INVALID, "--%s is required", verify ? "scratch" : "datadir");
+    if ((TRANSFER & 1 << options->command) != 0 && (options->file == NULL || options->path == NULL))
+        return err_set(err, ERR_INVALID, "--file and --path are required");
+    if ((ARCHIVE & 1 << options->command) != 0) {
+        options->source.number = NULL;
+        return ERR_OK;
+    }
     if (!is_from_1_to_999(options->jobs) || !is_from_1_to_999(options->source.number))
         return err_set(err, ERR_INVALID, "--jobs and --repo must be numbers from 1 to 999");
     if (!verify)
@@ -123,9 +143,12 @@ enum err_code options_parse(int argc, const char *const *argv, struct options *r
                                            .user = "postgres",
                                            .preload = "",
                                            .jobs = "2" } };
-    if (argc < 1 || (strcmp(argv[0], "restore") != 0 && strcmp(argv[0], "verify") != 0))
+    const char *const *name = command_names;
+    while (*name != NULL && (argc < 1 || strcmp(argv[0], *name) != 0))
+        name++;
+    if (*name == NULL)
         return err_set(err, ERR_INVALID, "expected restore or verify; see pgvigil-restore --help");
-    raw_options.options.command = strcmp(argv[0], "verify") == 0 ? COMMAND_VERIFY : COMMAND_RESTORE;
+    raw_options.options.command = (enum command)(name - command_names);
     enum err_code code = ERR_OK;
     for (int i = 1; i < argc && code == ERR_OK; i++)
         code = parse_option(argv[i], &raw_options, err);

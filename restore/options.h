@@ -7,7 +7,7 @@
 #include "pgbackrest/command.h"
 #include "restore/target.h"
 
-enum command { COMMAND_RESTORE, COMMAND_VERIFY };
+enum command { COMMAND_RESTORE, COMMAND_VERIFY, COMMAND_PUSH, COMMAND_GET, COMMAND_LIST };
 
 struct options {
     enum command command;
@@ -16,6 +16,7 @@ struct options {
     struct target target;
     const char *datadir, *waldir, *scratch;
     const char *bin_dir, *user, *password_file, *preload, *jobs;
+    const char *file, *path, *newest_timeline, *no_recovery; /* of the archive commands */
 };
 
 extern const char options_usage[];
@@ -27,3 +28,5 @@ enum err_code options_parse(int argc, const char *const *argv, struct options *r
 /* The subcommands. `err` must not be NULL. */
 enum err_code command_restore(const struct options *options, struct err *err);
 enum err_code command_verify(const struct options *options, struct err *err);
+/* The archive commands. Returns the exit status, unless pgBackRest has replaced the process. */
+int command_archive(const struct options *options);

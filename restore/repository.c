@@ -70,8 +70,8 @@ enum err_code repository_read_catalog(const struct repository *repository,
     return code == ERR_OK ? catalog_parse(text_str(&output), wish, ret_catalog, err) : code;
 }
 
-static enum err_code list_path(const struct repository *repository, const char *path,
-                               const char *filter, json_t **ret_files, struct err *err)
+enum err_code repository_list(const struct repository *repository, const char *path,
+                              const char *filter, json_t **ret_files, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);
@@ -93,14 +93,14 @@ enum err_code repository_list_archive(const struct repository *repository,
         text_newf(LIMIT_PATH, "archive/%s/%s", repository->stanza, catalog->archive_id);
     if (directory != NULL)
         text_addf(&path, "/%s", directory);
-    return list_path(repository, text_str(&path), filter, ret_files, err);
+    return repository_list(repository, text_str(&path), filter, ret_files, err);
 }
 
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
                                       struct err *err)
 {
     auto_text struct text path = text_newf(LIMIT_PATH, "backup/%s", repository->stanza);
-    return list_path(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
+    return repository_list(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
 }
 
 enum err_code repository_read_history(const struct repository *repository,

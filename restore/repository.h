@@ -9,8 +9,11 @@
 enum err_code repository_read_catalog(const struct repository *repository,
                                       const struct generation_wish *wish,
                                       struct catalog *ret_catalog, struct err *err);
-/* Lists the names in the WAL archive, or in one of its directories, that match a regular expression
- * (NULL for all). The result is an object keyed by name, in which each file has a "time". */
+/* Lists the names below a path that match a regular expression (NULL for all). The result is an
+ * object keyed by name, in ascending order, in which each file has a "time". */
+enum err_code repository_list(const struct repository *repository, const char *path,
+                              const char *filter, json_t **ret_files, struct err *err);
+/* The same for the WAL archive, or one of its directories. */
 enum err_code repository_list_archive(const struct repository *repository,
                                       const struct catalog *catalog, const char *directory,
                                       const char *filter, json_t **ret_files, struct err *err);

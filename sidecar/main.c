@@ -12,6 +12,7 @@
 #include "settings/settings.h"
 #include "sidecar/api/server.h"
 #include "sidecar/arguments.h"
+#include "sidecar/backup/wrapper.h"
 #include "sidecar/config/live_settings.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/relocation/hold.h"
@@ -148,6 +149,8 @@ static int run(const struct arguments *args)
         config_free(config);
         return code == ERR_CANCELLED ? EXIT_SUCCESS : EXIT_FAILURE;
     }
+    if (!args->witness)
+        backup_provide_wrapper(config);
     char guard[LIMIT_PATH];
     const struct sidecar_options options = { .config_path = args->file,
                                              .guard_path = guard_path(guard, sizeof(guard)),

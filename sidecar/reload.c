@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/tags_json.h"
+#include "sidecar/backup/wrapper.h"
 #include "sidecar/sidecar_internal.h"
 #include "sidecar/state/state_dir.h"
 
@@ -106,6 +107,8 @@ void sidecar_reload(struct sidecar *sidecar)
         return;
     }
     state_dir_keep_on_reload(sidecar->config, config);
+    if (!sidecar->options.witness)
+        backup_provide_wrapper(config);
     const char *other = config_changed_identity_key(sidecar->config, config);
     if (other != NULL) {
         log_error("reload: %s cannot be changed while the sidecar is running; keeping the "

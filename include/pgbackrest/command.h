@@ -14,5 +14,8 @@ struct repository {
 
 void pgbackrest_begin_command(const struct repository *repository, const char *subcommand,
                               struct command_line *command);
+/* The same with timestamps, for output that goes to a log and is not parsed. */
+void pgbackrest_begin_logged_command(const struct repository *repository, const char *subcommand,
+                                     struct command_line *command);
 /* Sends the log to standard output or, if a result goes there, only errors to standard error. */
 void pgbackrest_add_logging(bool has_result, struct command_line *command);

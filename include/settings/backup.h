@@ -3,6 +3,8 @@
  * pgBackRest. */
 #include "settings/config.h"
 
+#define BACKUP_WRAPPER "pgvigil-restore" /* runs pgBackRest for these commands */
+
 /* Sets the defaults of the stanza and the state directory. Errors: ERR_INVALID. */
 enum err_code config_complete_backup(struct config *config, struct err *err);
 
@@ -13,6 +15,5 @@ char *backup_archive_command(const struct config *config);
  * streaming and promotion. For recovery, it hides the history files of timelines above `newest` (0
  * if unknown), which belong to another server. */
 char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest);
-/* Returns shell code for PGDATA that lists the history files and WAL directories in the archive
- * and, with `segments`, the files of the newest archive ID's last directory. */
-char *backup_list_archive_command(const struct config *config, bool segments);
+/* Returns a command of the same form that lists the end of the archive (restore/archive.c). */
+char *backup_list_archive_command(const struct config *config);

@@ -168,6 +168,7 @@ struct config_backup {
     char *config_path;                       /* NULL: pgBackRest's default */
     char *state_dir;                         /* default "<data_dir>.backup" */
     char *full, *differential, *incremental; /* cron schedules; "": never */
+    char wrapper[LIMIT_PATH]; /* pgvigil-restore where PostgreSQL runs; "": search PATH */
 };
 
 struct config {

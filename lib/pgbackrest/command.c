@@ -1,7 +1,7 @@
 #include "pgbackrest/command.h"
 
-void pgbackrest_begin_command(const struct repository *repository, const char *subcommand,
-                              struct command_line *command)
+void pgbackrest_begin_logged_command(const struct repository *repository, const char *subcommand,
+                                     struct command_line *command)
 {
     command_add(command, "%s", repository->program);
     if (repository->config_path != NULL)
@@ -9,8 +9,14 @@ void pgbackrest_begin_command(const struct repository *repository, const char *s
     if (repository->number != NULL)
         command_add(command, "--repo=%s", repository->number);
     command_add(command, "--stanza=%s", repository->stanza);
-    command_add(command, "--no-log-timestamp");
     command_add(command, "%s", subcommand);
+}
+
+void pgbackrest_begin_command(const struct repository *repository, const char *subcommand,
+                              struct command_line *command)
+{
+    pgbackrest_begin_logged_command(repository, subcommand, command);
+    command_add(command, "--no-log-timestamp");
 }
 
 void pgbackrest_add_logging(bool has_result, struct command_line *command)

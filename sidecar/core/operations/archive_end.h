@@ -11,21 +11,8 @@
 #include "cluster/archive.h"
 #include "cluster/lsn.h"
 #include "cluster/timeline.h"
+#include "sidecar/core/operations/fetch.h"
 #include "sidecar/core/view/view_drain.h"
-
-enum fetch_outcome {
-    FETCH_BROKEN,  /* the command timed out, was killed or could not be executed */
-    FETCH_NOTHING, /* the command delivered no file */
-    FETCH_SAME,    /* the file equals the one in pg_wal */
-    FETCH_NEW,
-    FETCH_SKIPPED, /* the empty history file of a skipped timeline (V3) */
-};
-
-struct fetch {
-    enum fetch_outcome outcome;
-    int status;                 /* FETCH_NOTHING: the command's exit status */
-    struct timeline_entry fork; /* the last entry of a fetched history file; tli 0: not parsed */
-};
 
 enum archive_stage {
     STAGE_CURRENT,

@@ -26,7 +26,6 @@ struct plan_memory {
     int64_t pause;              /* ID of this plan's request to pause the poolers; 0: none */
     struct mono upgrade_began;  /* when the pause of an upgrade began */
     uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
-    uint32_t fetched_timeline;  /* the highest so far, which stays if that step fails */
     uint32_t reserved_timeline; /* the one that this plan recorded for its promotion; 0: none */
     bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
 };

@@ -11,7 +11,7 @@
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/steps/options.h"
-#include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/archive_fetch.h"
 
 enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 70000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
 
@@ -19,6 +19,8 @@ struct drain {
     const struct pg_server *server;
     const struct scan_result *found;
     struct tool_call *tool;
+    struct archive_fetch *fetch;
+    struct mono fetch_deadline;
     struct drain_view seen;
     struct mono not_before;
     uint64_t system_id;
@@ -34,6 +36,7 @@ static void finish_check(struct drain *drain, bool advanced, int64_t pause_ms)
 {
     struct mono now = loop_now(drain->server->loop);
     drain->tool = tool_call_free(drain->tool);
+    drain->fetch = archive_fetch_free(drain->fetch);
     drain->not_before = mono_add(now, pause_ms);
     if (advanced)
         drain->advanced_at = now;
@@ -141,64 +144,24 @@ static void query_remote_hosts(struct drain *drain)
                               QUERY_TIMEOUT_MS, on_remote_answers, drain);
 }
 
-/* Where a test fetch is stored. PostgreSQL empties pgsql_tmp at each start, and backups omit it. */
-#define FETCHED "base/pgsql_tmp/pgsql_tmp.pgvigil"
-
-/* Runs restore_command ($PGVIGIL_FETCH) for file $1 in PGDATA $0, hiding its output, which may have
- * secrets. As in recovery, a status above 125 is a failure; a short segment is still being
- * archived. */
-static const char fetch_script[] =
-    "cd \"$0\" && mkdir -p base/pgsql_tmp && rm -f " FETCHED " || exit 1;"
-    " (eval \"$PGVIGIL_FETCH\") >/dev/null 2>&1 </dev/null; status=$?;"
-    " [ $status -le 125 ] || exit 1;"
-    " if [ $status != 0 ] || [ ! -f " FETCHED " ]; then echo nothing $status;"
-    " elif [ \"${1%.history}\" != \"$1\" ]; then"
-    " echo new $(grep -e '^[0-9]' -e '^# Reserved' " FETCHED " | tail -n 1 | cut -f 1,2);"
-    " elif cmp -s " FETCHED " \"pg_wal/$1\"; then echo same; else echo new; fi; rm -f " FETCHED;
-
-static struct fetch parse_fetch_result(const struct tool_result *result)
-{
-    struct fetch fetch = { .outcome = FETCH_BROKEN };
-    const char *output = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
-    char *rest, position[LSN_TEXT_MAX];
-    if (text_starts_with(output, "nothing "))
-        return (struct fetch){ .outcome = FETCH_NOTHING,
-                               .status = (int)strtol(output + strlen("nothing "), NULL, 10) };
-    if (text_starts_with(output, "same"))
-        fetch.outcome = FETCH_SAME;
-    if (!text_starts_with(output, "new"))
-        return fetch;
-    fetch.outcome = text_starts_with(output, "new #") ? FETCH_SKIPPED : FETCH_NEW;
-    uint32_t tli = (uint32_t)strtoul(output + strlen("new"), &rest, 10);
-    (void)text_copy(position, sizeof(position), rest + strspn(rest, " "));
-    position[strcspn(position, " \n")] = '\0';
-    if (lsn_parse(position, &fetch.fork.switch_at))
-        fetch.fork.tli = tli;
-    return fetch;
-}
-
 /* Advances the search for the archive's end. A repeated search keeps the last result until it
  * ends. */
-static void on_fetched(void *arg, const struct tool_result *result)
+static void on_fetched(void *arg, const struct fetch *fetch)
 {
     struct drain *drain = arg;
-    const struct fetch fetch = parse_fetch_result(result);
-    char name[WAL_NAME_MAX];
-    log_debug("promotion: fetching %s: %s", archive_end_next_file(&drain->search, name),
-              result->output);
-    if (result->code == ERR_TIMEOUT && drain->timeouts < DOUBLINGS_MAX)
+    if (!mono_before(loop_now(drain->server->loop), drain->fetch_deadline) &&
+        drain->timeouts < DOUBLINGS_MAX)
         drain->timeouts++;
-    enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, &fetch);
+    enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching)
         drain->seen.archive = verdict;
-    finish_check(drain, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
+    finish_check(drain, first && fetch->outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
 static void fetch_next_archive_file(struct drain *drain, const struct view *view)
 {
-    auto_text struct text command = text_new(LIMIT_FILE);
     char name[WAL_NAME_MAX];
     if (!drain->searching)
         drain->search = (struct archive_end){
@@ -209,26 +172,22 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
             .streams = view->pg.standby.streaming,
         };
     drain->searching = true;
-    text_add(&command, "PGVIGIL_FETCH=");
-    archive_expand_command(drain->server->settings->standby.restore_command, FETCHED,
-                           archive_end_next_file(&drain->search, name), &command);
-    const char *const args[] = { "-c", fetch_script, drain->server->paths.data, name, NULL };
-    const char *const env[] = { text_str(&command), NULL };
-    const struct tool_spec spec = {
-        .program = "/bin/sh",
-        .args = args,
-        .env = env,
-        .inherits = true,
-        .deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts),
+    drain->fetch_deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts);
+    drain->fetch = archive_fetch_start(&(struct archive_fetch_spec){
+        .server = drain->server,
+        .purpose = "drain",
+        .command = drain->server->settings->standby.restore_command,
+        .name = archive_end_next_file(&drain->search, name),
+        .deadline = drain->fetch_deadline,
         .done = on_fetched,
         .arg = drain,
-    };
-    drain->tool = tools_run(drain->server->tools, &spec);
+    });
 }
 
 static void cancel_check(struct drain *drain)
 {
     drain->tool = tool_call_free(drain->tool);
+    drain->fetch = archive_fetch_free(drain->fetch);
     drain->searching = false;
 }
 
@@ -282,8 +241,8 @@ void drain_update(struct drain *drain, struct view *view)
     view->drain = drain->seen;
     view->drain.idle_ms = mono_diff(view->now, drain->moved_at);
     view->drain.stalled_ms = mono_diff(view->now, drain->advanced_at);
-    if (drain->tool == NULL && !view->pg.pending_reload && !tools_busy(drain->server->tools) &&
-        !mono_before(view->now, drain->not_before))
+    if (drain->tool == NULL && drain->fetch == NULL && !view->pg.pending_reload &&
+        !tools_busy(drain->server->tools) && !mono_before(view->now, drain->not_before))
         continue_checks(drain, view);
 }
 
@@ -296,6 +255,6 @@ struct drain *drain_new(const struct pg_server *server, const struct scan_result
 
 void drain_free(struct drain *drain)
 {
-    tool_call_free(drain->tool);
+    cancel_check(drain);
     free(drain);
 }

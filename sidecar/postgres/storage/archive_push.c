@@ -5,16 +5,16 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
 #include "sidecar/postgres/storage/wal_padding.h"
-
-enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */
 
 struct archive_push {
     const struct pg_server *server;
     struct session *session;
     struct source *work;
+    struct archive_fetch *fetch;
     push_done_fn *done;
     void *arg;
     char name[WAL_NAME_MAX];
@@ -35,20 +35,54 @@ struct locate_job {
 
 static void finish_push(struct archive_push *push, enum push_result result)
 {
+    push->fetch = archive_fetch_free(push->fetch);
     session_close(push->session);
     free(take(push->archive_command));
     free(take(push->restore_command));
     push->done(push->arg, result);
 }
 
-static void query(struct archive_push *push, const char *sql, int columns, session_done_fn *done)
+static void fail_push(struct archive_push *push)
 {
-    session_query(push->session, &(struct session_query){
-                                     .sql = sql,
-                                     .columns = columns,
-                                     .deadline = mono_add(loop_now(push->server->loop), QUERY_MS),
-                                     .done = done,
-                                     .arg = push });
+    if (push->server->state != PG_UP)
+        finish_push(push, PUSH_INTERRUPTED);
+    else
+        finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
+}
+
+static void fetch_file(struct archive_push *push, const char *name,
+                       void (*done)(void *arg, const struct fetch *fetch))
+{
+    archive_fetch_free(push->fetch);
+    push->fetch = archive_fetch_start(&(struct archive_fetch_spec){
+        .server = push->server,
+        .session = push->session,
+        .purpose = "push",
+        .command = push->restore_command,
+        .name = name,
+        .spooled = push->source == PUSH_FROM_SPOOL,
+        .done = done,
+        .arg = push,
+    });
+}
+
+static void on_archived_copy(void *arg, const struct fetch *fetch)
+{
+    struct archive_push *push = arg;
+    bool compares = push->present && push->source != PUSH_RESERVATION;
+    if (compares ? fetch->outcome == FETCH_SAME : fetch_has_data(fetch))
+        finish_push(push, PUSH_DONE);
+    else
+        fail_push(push);
+}
+
+/* The previous primary may have archived the file after its last report. */
+static void look_for_archived_copy(struct archive_push *push)
+{
+    if (push->restore_command[0] != '\0')
+        fetch_file(push, push->name, on_archived_copy);
+    else
+        fail_push(push);
 }
 
 /* Reports the command's result, without the server's error text, which may quote a secret. */
@@ -60,37 +94,7 @@ static void on_command_done(void *arg, const struct session_answer *answer)
     else if (answer->code == ERR_UNREACHABLE || text_starts_with(answer->sqlstate, "57P"))
         finish_push(push, PUSH_INTERRUPTED);
     else
-        finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
-}
-
-/* Appends shell code that checks with restore_command whether the file is already archived. The
- * previous primary may have archived it after its last report. */
-static void add_archive_check(const struct archive_push *push, const char *name, const char *path,
-                              struct text *script)
-{
-    static const char copy[] = "pg_wal/pgvigil_check";
-    text_addf(script, "rm -f %s\n", copy);
-    archive_shell_command(push->restore_command, copy, name, script);
-    if (push->present && push->source != PUSH_RESERVATION)
-        text_addf(script, " && cmp -s %s %s", copy, path);
-    else
-        text_addf(script, " && test -s %s", copy);
-    text_addf(script, " && status=0\nrm -f %s\n", copy);
-}
-
-/* Appends shell code that goes on only if the archive lacks the file, because archive_command may
- * overwrite it. A failed fetch shows that only if the current history file can be fetched. */
-static void add_absence_check(const struct archive_push *push, struct text *script)
-{
-    char current[WAL_NAME_MAX];
-    const struct wal_file file = { probe_state(push->server->probe)->view.timeline.tli,
-                                   WAL_HISTORY };
-    add_archive_check(push, wal_file_name(file, push->segment_size, current), "", script);
-    text_add(script, "[ $status = 0 ] || exit 1\nstatus=1\n");
-    add_archive_check(push, push->name, "", script);
-    text_add(script, "[ $status = 1 ] || exit 0\n");
-    if (push->library && push->present) /* a later attempt finds it in the archive */
-        text_addf(script, ": >pg_wal/archive_status/%s.ready\n", push->name);
+        look_for_archived_copy(push);
 }
 
 static void run_archive_command(struct archive_push *push)
@@ -101,24 +105,12 @@ static void run_archive_command(struct archive_push *push)
         spool_shell_path(&push->server->paths, push->name, &script, &path);
     else
         text_addf(&path, "pg_wal/%s", push->name);
-    if (push->source == PUSH_RESERVATION && push->restore_command[0] != '\0')
-        add_absence_check(push, &script);
-    if (push->present && push->archive_command[0] != '\0') {
-        archive_shell_command(push->archive_command, text_str(&path), push->name, &script);
-        text_add(&script, " && exit 0\n");
-    }
-    if (push->restore_command[0] != '\0')
-        add_archive_check(push, push->name, text_str(&path), &script);
-    if (script.len == 0 || script.overflow) {
-        finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
-        return;
-    }
-    auto_text struct text sql =
-        text_newf(LIMIT_HTTP_BODY, "status=1\n%sexit $status", text_str(&script));
-    auto_free char *literal = session_quote_literal(text_str(&sql));
-    text_clear(&sql);
-    text_addf(&sql, "COPY (SELECT WHERE false) TO PROGRAM %s", literal);
-    query(push, text_str(&sql), 0, on_command_done);
+    archive_shell_command(push->archive_command, text_str(&path), push->name, &script);
+    text_add(&script, " || exit 1");
+    if (push->present && push->archive_command[0] != '\0' && !script.overflow)
+        archive_session_run(push->session, text_str(&script), on_command_done, push);
+    else
+        look_for_archived_copy(push);
 }
 
 static void check_file_in_pg_wal(void *arg)
@@ -131,10 +123,11 @@ static void check_file_in_pg_wal(void *arg)
     if (wal_clear_padding(job->wal, job->name, job->segment_size, NULL) != ERR_OK)
         return;
     job->present = file_exists(path_join(path, job->wal, job->name));
-    job->queued = job->present && !(job->reservation && job->library) &&
-                  ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
-                   wal_is_ready(job->wal, job->name) ||
-                   (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
+    job->queued =
+        job->present && ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
+                         wal_is_ready(job->wal, job->name) ||
+                         (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
+    job->queued &= !(job->reservation && job->library); /* a later attempt finds it archived */
 }
 
 static void on_pg_wal_checked(void *arg)
@@ -149,22 +142,11 @@ static void on_pg_wal_checked(void *arg)
         run_archive_command(push);
 }
 
-static void on_settings_queried(void *arg, const struct session_answer *answer)
+static void locate_file(struct archive_push *push)
 {
-    struct archive_push *push = arg;
-    if (answer->code != ERR_OK) {
-        finish_push(push, PUSH_INTERRUPTED);
-        return;
-    }
-    push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
-    push->restore_command = mem_strdup(PQgetvalue(answer->result, 0, 1));
-    if (push->source == PUSH_FROM_SPOOL) {
-        run_archive_command(push);
-        return;
-    }
     struct locate_job *job = mem_struct(struct locate_job);
     job->push = push;
-    push->library = job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
+    job->library = push->library;
     job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
     job->reservation = push->source == PUSH_RESERVATION;
     job->segment_size = push->segment_size;
@@ -174,29 +156,86 @@ static void on_settings_queried(void *arg, const struct session_answer *answer)
     push->work = loop_work(push->server->loop, check_file_in_pg_wal, on_pg_wal_checked, free, job);
 }
 
+static void on_skipped_history(void *arg, const struct fetch *fetch)
+{
+    if (fetch_has_data(fetch))
+        finish_push(arg, PUSH_DONE);
+    else if (fetch->outcome == FETCH_BROKEN)
+        fail_push(arg);
+    else
+        locate_file(arg);
+}
+
+/* archive_command may overwrite a real history file. A failed fetch shows that there is none only
+ * if the current one can be fetched. */
+static void on_current_history(void *arg, const struct fetch *fetch)
+{
+    struct archive_push *push = arg;
+    if (fetch_has_data(fetch))
+        fetch_file(push, push->name, on_skipped_history);
+    else
+        fail_push(push);
+}
+
+static void begin_reservation(struct archive_push *push)
+{
+    char current[WAL_NAME_MAX];
+    const struct wal_file file = { probe_state(push->server->probe)->view.timeline.tli,
+                                   WAL_HISTORY };
+    bool reported = push->source == PUSH_REPORTED;
+    push->source = PUSH_RESERVATION;
+    if (push->restore_command[0] != '\0')
+        fetch_file(push, wal_file_name(file, push->segment_size, current), on_current_history);
+    else if (reported)
+        finish_push(push, PUSH_DONE);
+    else if (push->library)
+        fail_push(push);
+    else
+        locate_file(push);
+}
+
+static void on_settings_queried(void *arg, const struct session_answer *answer)
+{
+    struct archive_push *push = arg;
+    if (answer->code != ERR_OK) {
+        finish_push(push, PUSH_INTERRUPTED);
+        return;
+    }
+    push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
+    push->restore_command = mem_strdup(PQgetvalue(answer->result, 0, 1));
+    push->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
+    if (push->source == PUSH_FROM_SPOOL)
+        run_archive_command(push);
+    else if (push->source == PUSH_FROM_PG_WAL)
+        locate_file(push);
+    else
+        begin_reservation(push);
+}
+
 void archive_push(struct archive_push *push, const char *name, enum push_source source,
                   uint64_t segment_size)
 {
     (void)text_copy(push->name, sizeof(push->name), name);
     push->source = source;
     push->segment_size = segment_size;
-    push->present = source == PUSH_FROM_SPOOL;
-    query(push,
-          "SELECT nullif(current_setting('archive_command'), '(disabled)'),"
-          " current_setting('restore_command'), current_setting('archive_library', true)",
-          3, on_settings_queried);
+    push->present = source != PUSH_FROM_PG_WAL;
+    session_run(push->session,
+                "SELECT nullif(current_setting('archive_command'), '(disabled)'),"
+                " current_setting('restore_command'), current_setting('archive_library', true)",
+                ARCHIVE_QUERY_MS, on_settings_queried, push);
 }
 
 struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done, void *arg)
 {
     struct archive_push *push = mem_struct(struct archive_push);
     *push = (struct archive_push){ .server = server, .done = done, .arg = arg };
-    push->session = pg_server_session(server, "-c statement_timeout=60000 -c log_min_messages=log");
+    push->session = archive_session_new(server);
     return push;
 }
 
 void archive_push_free(struct archive_push *push)
 {
+    archive_fetch_free(push->fetch);
     session_free(push->session);
     source_free(push->work);
     free(push->archive_command);

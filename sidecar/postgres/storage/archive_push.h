@@ -15,6 +15,7 @@ enum push_source {
     PUSH_FROM_PG_WAL,
     PUSH_FROM_SPOOL,
     PUSH_RESERVATION, /* the history file of a skipped timeline, unless the archive has one */
+    PUSH_REPORTED, /* the same, where its leader has reported one; believed without restore_command */
 };
 
 enum push_result {
@@ -28,7 +29,6 @@ typedef void push_done_fn(void *arg, enum push_result result);
 struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done,
                                       void *arg);
 void archive_push_free(struct archive_push *push);
-/* Starts archiving a file from <data>.unarchived if `spooled`, else from pg_wal. Only one push may
- * run at a time. */
+/* Starts archiving a file. Only one push may run at a time. */
 void archive_push(struct archive_push *push, const char *name, enum push_source source,
                   uint64_t segment_size);

@@ -45,8 +45,8 @@ void spool_shell_path(const struct pg_paths *paths, const char *name, struct tex
     text_add(script, "'\n");
 }
 
-void archive_expand_command(const char *command, const char *path, const char *name,
-                            struct text *to)
+static void archive_expand_command(const char *command, const char *path, const char *name,
+                                   struct text *to)
 {
     for (const char *c = command; *c != '\0'; c++) {
         if (c[0] != '%' || c[1] == '\0' || strchr("pfr%", c[1]) == NULL) {
@@ -70,7 +70,7 @@ void archive_shell_command(const char *command, const char *path, const char *na
     text_add(to, "\n)");
 }
 
-static const char *spool_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
+const char *spool_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     char name[LIMIT_PATH];
     return path_join(buffer, pg_paths_outside_data(paths), spool_name(paths, name));

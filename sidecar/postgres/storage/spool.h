@@ -1,22 +1,21 @@
 #pragma once
 /* WAL files that are not archived yet: those marked .ready in pg_wal, and those in the spool,
  * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone
- * replaces pg_wal, so a former primary saves them in the spool. All functions except spool_name()
- * and those that build shell text block: thread pool only. */
+ * replaces pg_wal, so a former primary saves them in the spool. All functions except those that
+ * build a name or shell text block: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
 const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH]);
+const char *spool_path(char buffer[LIMIT_PATH], const struct pg_paths *paths);
 /* Appends the path of a spooled file, for %p, to `path`. Appends the shell commands that must run
  * before it is used to `script`. */
 void spool_shell_path(const struct pg_paths *paths, const char *name, struct text *script,
                       struct text *path);
-/* Appends archive_command or restore_command with its placeholders substituted. */
-void archive_expand_command(const char *command, const char *path, const char *name,
-                            struct text *to);
-/* Like archive_expand_command, but as a subshell command for a script that runs in PGDATA. */
+/* Appends archive_command or restore_command with its placeholders substituted, as a subshell
+ * command for a script that runs in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
                            struct text *to);
 

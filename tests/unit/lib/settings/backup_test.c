@@ -10,10 +10,12 @@
 static char echo[] = "/bin/echo", missing[] = "/nonexistent", stanza[] = "demo";
 static char data_dir[] = "/it's 100%p $(full)/";
 
-static struct config config_with(char *bin)
+static struct config config_with(const char *wrapper)
 {
-    return (struct config){ .backup = { .enabled = true, .bin = bin, .stanza = stanza },
-                            .postgresql = { .data_dir = data_dir } };
+    struct config config = { .backup = { .enabled = true, .bin = echo, .stanza = stanza },
+                             .postgresql = { .data_dir = data_dir } };
+    (void)text_copy(config.backup.wrapper, LIMIT_PATH, wrapper);
+    return config;
 }
 
 struct expected {
@@ -52,20 +54,14 @@ static void expect(char *command, const char *path, int status, const char *outp
 START_TEST(paths_stay_text)
 {
     const struct config config = config_with(echo);
-    expect(backup_archive_command(&config), "pg_wal/F", 0,
-           "--stanza=demo --pg1-path=/it's 100%p $(full) archive-push pg_wal/F\n");
-}
-END_TEST
-
-START_TEST(recovery_is_served_only_on_demand)
-{
-    const struct config config = config_with(echo);
-#define GETS "--stanza=demo --pg1-path=/it's 100%p $(full) --no-archive-async archive-get F "
-    expect(backup_restore_command(&config, false, 0), "pg_wal/RECOVERYXLOG", 1, "");
-    expect(backup_restore_command(&config, false, 0), "pg_wal/RECOVERYHISTORY", 1, "");
-    expect(backup_restore_command(&config, false, 0), "/d/pg_wal/F", 0, GETS "/d/pg_wal/F\n");
-    expect(backup_restore_command(&config, true, 0), "pg_wal/RECOVERYXLOG", 0,
-           GETS "pg_wal/RECOVERYXLOG\n");
+#define COMMON " --bin=/bin/echo --stanza=demo --datadir=/it's 100%p $(full)"
+#define FILES " --file=F --path=pg_wal/F\n"
+    expect(backup_archive_command(&config), "pg_wal/F", 0, "archive-push" COMMON FILES);
+    expect(backup_list_archive_command(&config), "", 0, "archive-list" COMMON "\n");
+    expect(backup_restore_command(&config, false, 0), "pg_wal/F", 0,
+           "archive-get" COMMON " --no-recovery" FILES);
+    expect(backup_restore_command(&config, true, 3), "pg_wal/F", 0,
+           "archive-get" COMMON " --newest-timeline=3" FILES);
 }
 END_TEST
 
@@ -74,21 +70,6 @@ START_TEST(a_missing_program_does_not_crash_the_server)
     const struct config config = config_with(missing);
     expect(backup_archive_command(&config), "pg_wal/F", 1, "");
     expect(backup_restore_command(&config, true, 0), "pg_wal/RECOVERYXLOG", 1, "");
-}
-END_TEST
-
-START_TEST(only_the_newest_archive_id_has_its_segments_listed)
-{
-    static char function[] = "repository";
-    const struct config config = config_with(function);
-    auto_free char *list = backup_list_archive_command(&config, true);
-    struct text script = text_newf(LIMIT_FILE,
-                                   "cat() { echo 17; }; repository() { case $5 in "
-                                   "*/demo) echo 16-9 17-10 17-8 17-8.old archive.info;; "
-                                   "*/17-10) echo 0A 0B 0C.history;; */17-8*) echo 0D;; "
-                                   "*) echo \"$5\";; esac; }; %s",
-                                   list);
-    expect(text_take(&script), "", 0, "0A\n0B\n0C.history\n0D\n0D\narchive/demo/17-10/0B\n");
 }
 END_TEST
 
@@ -134,9 +115,7 @@ int main(void)
     Suite *suite = suite_create("settings/backup");
     TCase *tests = tcase_create("commands");
     tcase_add_test(tests, paths_stay_text);
-    tcase_add_test(tests, recovery_is_served_only_on_demand);
     tcase_add_test(tests, a_missing_program_does_not_crash_the_server);
-    tcase_add_test(tests, only_the_newest_archive_id_has_its_segments_listed);
     tcase_add_loop_test(tests, an_invalid_section_names_the_setting, 0,
                         (int)(sizeof(sections) / sizeof(sections[0])));
     suite_add_tcase(suite, tests);

@@ -118,7 +118,7 @@ START_TEST(backups_set_archive_command_unless_a_library_archives)
     check(&parameters, "archive_mode", "on");
     ck_assert_ptr_nonnull(
         strstr(parameters_get(&parameters, "archive_command"),
-               "--config-path='/etc/backup' --stanza=demo --pg1-path='/data' archive-push"));
+               "--config-path='/etc/backup' --stanza=demo --datadir='/data' --file=%f"));
     parameters_done(&parameters);
     parameters = with("{\"archive_library\":\"basic_archive\"}", &primary);
     check(&parameters, "archive_command", NULL);
