@@ -158,6 +158,8 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
     *ret_catalog = build_catalog(&stanza, archived_since, history);
     json_object_set_new(*ret_catalog, "archive_id",
                         truncated_string(json_string_or_empty(first.archive, "id"), LIMIT_NAME));
+    json_object_set_new(*ret_catalog, "last_wal",
+                        truncated_string(json_string_or_empty(first.archive, "max"), WAL_NAME_MAX));
     return ERR_OK;
 }
 

@@ -12,6 +12,7 @@
 #include "sidecar/backup/mailbox.h"
 #include "sidecar/core/upkeep/archive_clock.h"
 #include "sidecar/postgres/access/damage_check.h"
+#include "sidecar/postgres/storage/archive_conflict.h"
 #include "json/json.h"
 
 enum { STUCK_S = 10 }; /* at this archive lag, pgvigil-backup checks the repository more often */
@@ -31,6 +32,7 @@ struct backups {
     json_t *request;           /* the pending backup request; NULL: none */
     const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
     struct archive_clock clock;
+    char unwritten[WAL_NAME_MAX]; /* an archived segment that this primary has yet to complete */
 
     json_t *report;
     char announced[LIMIT_NAME]; /* label of the last backup for which an event was published */
@@ -163,7 +165,9 @@ static void add_timeline_alarm(const struct backups *backups, struct alarms *ala
                     "cluster's WAL cannot be archived. Stop that server, and point the cluster at "
                     "an unused repository path (the chart's backup.path, or repo1-path)",
                     own);
-    else if (foreign != 0)
+    else if (backups->unwritten[0] != '\0')
+        archive_conflict_raise(alarms, backups->unwritten);
+    else if (foreign != 0 && !alarm_active(alarms, ALARM_FOREIGN_TIMELINE))
         alarm_raise(alarms, ALARM_FOREIGN_TIMELINE,
                     "the archive has timeline %" PRId64 " of another server, probably a restored "
                     "copy, and the cluster is on timeline %" PRId64 ". Stop that server's "
@@ -318,6 +322,7 @@ static void set_role(struct backups *backups, bool primary)
     json_decref(backups->role);
     backups->role = take(role);
     backups->role_since_s = now_s();
+    backups->unwritten[0] = '\0';
     backups->clock = (struct archive_clock){ .archived_until_s = 0 };
     send_instructions(backups);
     make_report(backups);
@@ -340,6 +345,22 @@ static lsn_t ignored_wal_end(const struct backups *backups, uint64_t segment_siz
     return end;
 }
 
+/* After a return to snapshots, the segments that would collide first may have expired. Only a
+ * position from after the listing can show that the archive is ahead. */
+static void compare_end_of_archive(struct backups *backups, uint64_t size, int64_t probed_s)
+{
+    const struct pg_view *pg = &backups->view->pg;
+    const json_t *catalog = json_object_get(mailbox_status(backups->mailbox), "catalog");
+    const char *name = json_string_or_empty(catalog, "last_wal");
+    int64_t listed_s = json_int_at(catalog, "time");
+    struct wal_file last;
+    if (!is_primary(backups) || listed_s < backups->role_since_s || probed_s <= listed_s + 1)
+        return;
+    bool ahead = wal_file_parse(name, size, &last) && last.tli == pg->timeline.tli &&
+                 last.segment > pg->position / size;
+    (void)text_copy(backups->unwritten, WAL_NAME_MAX, ahead ? name : "");
+}
+
 static void update_archive_progress(struct backups *backups, const struct archive_ledger *ledger)
 {
     const struct view *view = backups->view;
@@ -351,6 +372,7 @@ static void update_archive_progress(struct backups *backups, const struct archiv
     lsn_t began = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
     lsn_t gap_end = ignored_wal_end(backups, size);
     backups->archived_since = gap_end > began ? gap_end : began;
+    compare_end_of_archive(backups, size, (clock_wall().ms - age_ms) / 1000);
     archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
 }
 
@@ -365,6 +387,7 @@ void backups_update(struct backups *backups)
         backups->mailbox = mailbox_free(backups->mailbox);
         json_decref(take(backups->report));
         json_decref(take(backups->role));
+        backups->unwritten[0] = '\0';
         return;
     }
     if (backups->mailbox == NULL) {

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "settings/parameters.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/postgres/storage/archive_conflict.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_padding.h"
@@ -45,6 +46,7 @@ struct archiver {
     struct upkeep upkeep; /* schedules the scans for unarchived WAL */
     const struct scan_result *found;
     struct archive_push *push;
+    struct archive_conflict *conflict;
     struct spool_scan scan;
     struct mono retry_at, progress_at, spool_failing_since;
     uint64_t segment_size;
@@ -67,6 +69,7 @@ struct archiver {
     char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
     struct wal_file inherited;
     uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
+    uint32_t reported;  /* the last leader has reported this timeline's history file as archived */
     bool spool_fails, spooled_done;
     enum push_result inherited_failure;
     struct err disk_error;
@@ -297,9 +300,11 @@ static void archive_next_file(struct archiver *archiver)
     archiver->reserving = reserves ? next_skipped(archiver) : 0;
     if (archiver->reserving == 0)
         archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
-    archive_push(
-        archiver->push, wal_file_name(inherited_file(archiver), archiver->segment_size, name),
-        archiver->reserving != 0 ? PUSH_RESERVATION : PUSH_FROM_PG_WAL, archiver->segment_size);
+    enum push_source skipped =
+        archiver->reserving == archiver->reported ? PUSH_REPORTED : PUSH_RESERVATION;
+    archive_push(archiver->push,
+                 wal_file_name(inherited_file(archiver), archiver->segment_size, name),
+                 archiver->reserving != 0 ? skipped : PUSH_FROM_PG_WAL, archiver->segment_size);
 }
 
 /* ---- scanning ---- */
@@ -441,6 +446,7 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
     if (last_probe(archiver)->facts.archive_mode == ARCHIVE_OFF)
         *ledger = (struct archive_ledger){ .tli = 0 };
     if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
+        archiver->reported = ledger->history_pending ? 0 : ledger->tli;
         ledger_advance_timeline(ledger, &view->pg.timeline, archiver->segment_size);
         archiver->retry_at = mono_add(view->now, REPORT_WAIT_MS);
     }
@@ -495,6 +501,9 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         archiver->report.busy = false;
     update_gap_alarm(archiver);
     update_backlog_alarm(archiver);
+    archive_conflict_update(archiver->conflict, view,
+                            acts_as_leader(archiver) ? &archiver->ledger : NULL,
+                            is_archiver_behind(archiver));
     if (!up)
         archiver->upkeep.due = mono_min(archiver->upkeep.due, mono_add(view->now, SCAN_MS));
     if (view->pg.standby.streaming && !archiver->received_marked &&
@@ -574,12 +583,14 @@ struct archiver *archiver_new(const struct pg_server *server, const struct scan_
     archiver->upkeep.server = server;
     archiver->found = found;
     archiver->push = archive_push_new(server, on_archive_result, archiver);
+    archiver->conflict = archive_conflict_new(server, found);
     return archiver;
 }
 
 void archiver_free(struct archiver *archiver)
 {
     archive_push_free(archiver->push);
+    archive_conflict_free(archiver->conflict);
     upkeep_done(&archiver->upkeep);
     free(archiver);
 }

@@ -3,7 +3,8 @@ import json
 import time
 from typing import Any
 
-from lab.cluster import Cluster, Node, wait_for
+from lab.cluster import DATA, Cluster, Node, wait_for
+from lab.docker import docker
 from scenarios import Config, Context, evidence
 from scenarios.members import roles
 from suite.speed import within
@@ -96,3 +97,15 @@ def wait_first_checkpoint(primary: Node) -> None:
     query = ("select timeline_id = ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int"
              " from pg_control_checkpoint()")
     wait_for("the first checkpoint", lambda: primary.sql(query) == [(True,)] and evidence.rule(primary) == "idle", 60)
+
+
+def while_stopped(cluster: Cluster, script: str) -> None:
+    for node in (*reversed(roles(cluster)), cluster.witness):
+        node.stop()
+        node.on_volume(f"cd {DATA}; mkdir -p pg snapshot; {script}")
+
+
+def hold_shared_volume(cluster: Cluster) -> str:
+    """It is a tmpfs, which lasts only while a container has it."""
+    return docker("run", "-d", "--label", f"pgvigil={cluster.name}", "--network", "none", "-v",
+                  f"{cluster.name}-shared:/shared", "--entrypoint", "sleep", cluster.image, "3600").strip()

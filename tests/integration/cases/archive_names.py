@@ -1,8 +1,17 @@
 """V2, V3: no name in the archive gets two contents, and any restore reaches the latest timeline."""
 from lab import backup
-from lab.cluster import DATA, wait_for
+from lab.cluster import wait_for
 from lab.docker import docker, in_network_of
-from scenarios.archive import current_segment, ledger, small_wal, wait_archived, wait_quiet, write_segments
+from scenarios.archive import (
+    current_segment,
+    hold_shared_volume,
+    ledger,
+    small_wal,
+    wait_archived,
+    wait_quiet,
+    while_stopped,
+    write_segments,
+)
 from scenarios.members import roles, wait_alarm
 from scenarios.rejoin import PGDATA, catch_up, timeline
 from scenarios.restore import Program, archive_all, step, switch_over, with_backups
@@ -25,16 +34,20 @@ def plain_restore(node):
     return wait_for("the end of recovery", lambda: node.exec("psql", "-h", "/tmp", "-Atc", sql), 90, 0.5)
 
 
-def while_stopped(cluster, script):
-    for node in (*reversed(roles(cluster)), cluster.witness):
-        node.stop()
-        node.on_volume(f"cd {DATA}; mkdir -p pg snapshot; {script}")
+def finish_segment(primary):
+    (name,) = write_segments(primary, 1)
+    query = "select coalesce(last_archived_wal, '') from pg_stat_archiver"
+    wait_for(f"{name} is archived", lambda: primary.sql(query)[0][0] >= name, 90, 0.5)
 
 
-def hold_shared_volume(cluster):
-    """It is a tmpfs, which lasts only while a container has it."""
-    return docker("run", "-d", "--label", f"pgvigil={cluster.name}", "--network", "none", "-v",
-                  f"{cluster.name}-shared:/shared", "--entrypoint", "sleep", cluster.image, "3600").strip()
+def move_to_unused_repository(cluster):
+    """The procedure of the alarm."""
+    primary = cluster.wait_leader()
+    wait_alarm(primary, "foreign-timeline", "repo1-path")
+    for node in cluster.nodes:
+        backup.configure(node, {"repo1-path": "/shared/unused"})
+    wait_for("a backup there", lambda: primary.exec("ls", "/shared/unused/backup/demo/latest"), 150, 1)
+    wait_quiet(*cluster.data)
 
 
 def return_to_snapshots(context, archive_down):
@@ -55,13 +68,15 @@ def return_to_snapshots(context, archive_down):
         docker("exec", holder, "chmod", "0", "/shared/source")
     cluster.start()
     chosen = timeline(cluster.wait_healthy())
-    assert chosen > 3 if archive_down else chosen == 3, chosen
+    assert chosen == (1 if archive_down else 3), chosen
     docker("exec", holder, "chmod", "750", "/shared/source")
     backup.start(*cluster.data)
     step(cluster, "b")
+    if archive_down:
+        move_to_unused_repository(cluster)
     primary = switch_over(cluster)
     step(cluster, "c")
-    archive_all(primary)
+    finish_segment(primary)
     wait_quiet(*cluster.data)
     assert before <= archive_sums(primary) and not context.writer.missing(primary)
     assert Program(cluster.witness).steps("--latest") == plain_restore(cluster.witness) == "abc"
@@ -75,15 +90,13 @@ def snapshots(context):
 
 @case("snapshots-with-archive-down")
 def snapshots_with_archive_down(context):
-    """The same while the repository cannot be read. The cluster starts, on a timeline that is far ahead."""
+    """The same while the repository cannot be read. The timeline continues, and the conflict is reported later."""
     return_to_snapshots(context, archive_down=True)
 
 
-@case("snapshots-older-than-backups")
-def older_than_backups(context):
-    """The timeline went on after the snapshots, and the segment of their shutdown has expired."""
+def return_to_expired_snapshots(context, archive_down):
     cluster = with_backups(context, ttl=5)
-    hold_shared_volume(cluster)
+    holder = hold_shared_volume(cluster)
     step(cluster, "a")
     context.writer.stop()
     last = current_segment(cluster.wait_leader())
@@ -98,20 +111,37 @@ def older_than_backups(context):
     backup.pgbackrest(primary, "--repo1-retention-full=1", "expire", timeout=60)
     assert not primary.exec("find", "/shared/source/archive", "-name", f"{last}*")
     while_stopped(cluster, "rm -r pg etcd; mv snapshot/* .")
+    docker("exec", holder, "chmod", "0" if archive_down else "750", "/shared/source")
     cluster.start()
     primary = cluster.wait_healthy()
-    assert timeline(primary) == 2
+    assert timeline(primary) == (1 if archive_down else 2)
+    docker("exec", holder, "chmod", "750", "/shared/source")
     backup.start(*cluster.data)
-    backup.wait_backups(primary, ["full", "incr"])
+    if archive_down:
+        move_to_unused_repository(cluster)
+    else:
+        backup.wait_backups(primary, ["full", "incr"])
     step(cluster, "b")
-    archive_all(primary)
+    finish_segment(primary)
     assert not context.writer.missing(primary)
     assert Program(cluster.witness).steps("--latest") == plain_restore(cluster.witness) == "ab"
 
 
+@case("snapshots-older-than-backups")
+def older_than_backups(context):
+    """The timeline went on after the snapshots, and the segment of their shutdown has expired."""
+    return_to_expired_snapshots(context, archive_down=False)
+
+
+@case("snapshots-older-with-archive-down")
+def older_with_archive_down(context):
+    """The same while the repository cannot be read. The alarm does not wait for two segments to collide."""
+    return_to_expired_snapshots(context, archive_down=True)
+
+
 @case("snapshots-with-own-archive")
 def snapshots_with_own_archive(context):
-    """The same with commands that overwrite. Numbers are skipped only while they fail, and leave no gap."""
+    """The same with commands that overwrite. If they fail at the start, the conflict is reported later."""
     cluster = context.up(shared=True, ttl=5, dcs={"postgresql": {
         "parameters": {"archive_mode": "on", "archive_command": "test ! -e /shared/down && cp %p /shared/%f"},
         "recovery_conf": {"restore_command": "test ! -e /shared/down && cp /shared/%f %p"}}})
@@ -132,11 +162,16 @@ def snapshots_with_own_archive(context):
         cluster.start()
         primary = cluster.wait_healthy()
         chosen = timeline(primary)
-        assert chosen > 16 if down else chosen == 3, chosen
+        assert chosen == (1 if down else 3), chosen
         primary.exec("rm", "-f", "/shared/down")
         wait_archived(cluster, write_segments(primary, 1) | {f"{n:08X}.history" for n in range(2, chosen + 1)})
         primary.exec("md5sum", "-c", "/shared/sums")
         assert not context.writer.missing(primary)
+    wait_alarm(primary, "foreign-timeline", "archive_command")
+    primary.exec("mkdir", "/shared/unused")
+    primary.ctl("edit-config", "--force", "-p", "archive_command=cp %p /shared/unused/%f",
+                "-s", "postgresql.recovery_conf.restore_command=cp /shared/unused/%f %p")
+    wait_quiet(*cluster.data)
 
 
 @case("snapshots-with-slow-archive")
@@ -161,19 +196,19 @@ def snapshots_with_slow_archive(context):
     assert not context.writer.missing(primary)
 
 
-@case("skipped-timeline-restored")
-def skipped_timeline(context):
-    """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""
+def lose_second_timeline(context, path, end_first):
     cluster = with_backups(context, ttl=5)
     first, second = roles(cluster)
     step(cluster, "a")
     context.writer.stop()
-    backup.configure(second, {"repo1-path": "/nowhere"})
-    first.kill()
+    backup.configure(second, {"repo1-path": path})
+    end_first(first)
     cluster.wait_leader(other_than=first)
     wait_for("timeline 2 in etcd", lambda: ledger(cluster)["timeline"] == 2 and cluster.key("history"), 30)
     step(cluster, "x")
     write_segments(second, 1)
+    if path != "/nowhere":
+        wait_for("archiving to the wrong place", lambda: not ledger(cluster)["history_pending"], 90, 0.5)
     second.kill()
     first.start()
     backup.start(first)
@@ -184,6 +219,7 @@ def skipped_timeline(context):
     archive_all(first)
     wait_for("the skipped timeline", lambda: ledger(cluster).get("histories") == 2, 30)
     assert plain_restore(cluster.witness) == "ab"
+    assert "new base backup" in first.logs()
     before = archive_sums(first)
     backup.configure(second, {"repo1-path": "/shared/source"})
     second.start()
@@ -191,6 +227,18 @@ def skipped_timeline(context):
     wait_quiet(first, second)
     assert before <= archive_sums(first) and not context.writer.missing(second)
     assert Program(cluster.witness).steps("--latest") == "ab"
+
+
+@case("skipped-timeline-restored")
+def skipped_timeline(context):
+    """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""
+    lose_second_timeline(context, "/nowhere", lambda node: node.kill())
+
+
+@case("skipped-timeline-archived-elsewhere")
+def skipped_archived_elsewhere(context):
+    """The leader of timeline 2 had an empty directory in place of the repository, and reported success."""
+    lose_second_timeline(context, "/tmp/unmounted", lambda node: node.stop())
 
 
 @case("skipped-timeline-archive-library")
