@@ -26,7 +26,7 @@ NODES = {
 
 def render(release, values, chart=CHART):
     text = release.helm("template", "shop", str(chart), "-f", "-", stdin=json.dumps(values))
-    return [o for o in yaml.safe_load_all(text) if o]
+    return [o for o in yaml.load_all(text, yaml.CSafeLoader) if o]
 
 
 def refused(release, values, word, chart=CHART):

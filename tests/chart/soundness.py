@@ -38,7 +38,7 @@ SELECTS = {"": MEMBERS, "-primary": {"data"}, "-replicas": {"data"}, "-witness":
            "-jobs": {"test", "rollout", "verify", "ready"}}
 
 
-class Strict(yaml.SafeLoader):
+class Strict(yaml.CSafeLoader):
     def construct_mapping(self, node, deep=False):
         unique([key.value for key, _ in node.value], "keys")
         return super().construct_mapping(node, deep)

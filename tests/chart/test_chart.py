@@ -25,7 +25,8 @@ def test_generated_files():
 
 def test_variants(release):
     for values in chart.VARIANTS:
-        names = [(o["kind"], o["metadata"]["name"]) for o in yaml.safe_load_all(release.render(values)) if o]
+        objects = yaml.load_all(release.render(values), yaml.CSafeLoader)
+        names = [(o["kind"], o["metadata"]["name"]) for o in objects if o]
         assert ("StatefulSet", "variant") in names, f"{values}: no StatefulSet in {names}"
         assert len(set(names)) == len(names), f"{values}: duplicate objects in {names}"
 

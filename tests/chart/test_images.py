@@ -13,7 +13,7 @@ def policies(release, values):
 
 @pytest.mark.parametrize("more", [{}, {"upgrade": {"from": "postgres:16.14-trixie"}}])
 def test_only_local_images_are_never_pulled(release, more):
-    found = policies(release, {**ALL, **more, "localImages": True})
+    found = policies(release, {**ALL, **more, "global": {}, "localImages": True})
     assert {(image.startswith("pgvigil/"), policy) for image, policy in found} == {
         (True, "Never"), (False, "IfNotPresent")}, found
 
