@@ -35,8 +35,10 @@ static bool is_older(int64_t time_s, int64_t age_s)
  * been read again. */
 static void apply_role_change(struct agent *agent)
 {
-    static const char *const stale[] = { "read", "repository_error", "failure",       "interrupted",
-                                         "next", "foreign_timeline", "timeline_clash" };
+    static const char *const stale[] = { "read",           "repository_error",
+                                         "failure",        "interrupted",
+                                         "next",           "foreign_timeline",
+                                         "timeline_clash", "expiry_held" };
     json_t *role = json_at_path(agent->instructions, "role");
     json_object_del(agent->status, "running");
     if (json_equal(role, json_at_path(agent->status, "role")))
@@ -210,6 +212,11 @@ static enum err_code do_due_work(struct agent *agent, struct err *err)
     if (code == ERR_CANCELLED)
         return code;
     struct due due = update_next_backup(agent);
+    if (may_start_backup(agent, due)) { /* the configuration may name other repositories by now */
+        if ((code = refresh_catalog(agent, err)) != ERR_OK)
+            return code;
+        due = update_next_backup(agent);
+    }
     return may_start_backup(agent, due) ? run_backup(agent, due.type, due.reason, err) : code;
 }
 
@@ -239,7 +246,8 @@ enum err_code agent_run_pass(struct agent *agent, struct err *err)
      * does not wait for it. */
     if (code != ERR_CANCELLED && json_at_path(agent->status, "repository_error") == NULL &&
         json_at_path(agent->status, "catalog") != before) {
-        agent_read_verification(agent, json_at_path(agent->status, "catalog"));
+        if (agent_read_verification(agent, json_at_path(agent->status, "catalog")))
+            agent_resume_expiry(agent);
         agent_publish_status(agent);
     }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;

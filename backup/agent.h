@@ -32,7 +32,10 @@ void agent_publish_status(struct agent *agent);
 /* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
 enum err_code agent_read_repository(struct agent *agent, struct err *err);
 /* Updates the result of the last backup verification in the status. If it cannot be read, the
- * previous result is kept. */
-void agent_read_verification(struct agent *agent, const json_t *catalog);
-/* Also applies the retention, unless output_must_keep_backups() or the verification objects. */
+ * previous result is kept, and false is returned. */
+bool agent_read_verification(struct agent *agent, const json_t *catalog);
+/* Also applies the retention. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);
+/* Applies the retention that "expiry_held" in the status has put off, once the verification's
+ * result has changed. */
+void agent_resume_expiry(struct agent *agent);

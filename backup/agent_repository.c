@@ -16,7 +16,7 @@
 #include "cluster/timeline.h"
 #include "pgbackrest/command.h"
 #include "pgbackrest/messages.h"
-#include "pgbackrest/stanza.h"
+#include "pgbackrest/source.h"
 #include "json/json.h"
 
 enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
@@ -132,14 +132,25 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
     return may_continue(agent) ? code : ERR_CANCELLED;
 }
 
-/* `owner` is the path of a system identifier in the instructions. */
+static enum err_code read_source(const struct agent *agent, struct restore_source *ret_source,
+                                 struct err *err)
+{
+    char marker[LIMIT_PATH];
+    path_join(marker, json_text_at_path(agent->instructions, "data_dir"), RESTORED_FILE);
+    return restore_source_read(marker, ret_source, err);
+}
+
+/* Every write to a repository follows this check of their owners. `owner` is the path of a system identifier in the instructions. */
 static enum err_code read_catalog_of(struct agent *agent, const char *owner, json_t **ret_catalog,
                                      struct err *err)
 {
     static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &info, err);
-    if (code != ERR_OK)
+    const struct stanza stanza = stanza_from_info(info);
+    struct restore_source source;
+    if (code != ERR_OK || (code = read_source(agent, &source, err)) != ERR_OK ||
+        (code = restore_source_check(&source, &stanza, err)) != ERR_OK)
         return code;
     return output_parse_catalog(info,
                                 strtoull(json_text_at_path(agent->instructions, owner), NULL, 10),
@@ -156,18 +167,17 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
 static enum err_code check_own_repository(struct agent *agent, const json_t *catalog,
                                           struct err *err)
 {
-    char marker[LIMIT_PATH];
-    auto_text struct text manifest =
-        text_newf(LIMIT_PATH, "backup/%s/", agent->config->backup.stanza);
+    struct restore_source source;
     auto_text struct text found = text_new(LIMIT_FILE);
-    path_join(marker, json_text_at_path(agent->instructions, "data_dir"), RESTORED_FILE);
-    if (!file_is_absent(marker)) {
-        enum err_code code = file_read(marker, &manifest, err);
-        manifest.data[strcspn(manifest.data, "\n")] = '\0';
-        const char *const args[] = { "repo-ls", IO_TIMEOUT, manifest.data, NULL };
-        if (code != ERR_OK || (code = pgbackrest_query_text(agent, args, &found, err)) != ERR_OK)
-            return code;
+    enum err_code code = read_source(agent, &source, err);
+    if (code == ERR_OK && source.manifest[0] != '\0') {
+        auto_text struct text manifest = text_newf(2 * LIMIT_PATH, "backup/%s/%s",
+                                                   agent->config->backup.stanza, source.manifest);
+        const char *const args[] = { "repo-ls", IO_TIMEOUT, text_str(&manifest), NULL };
+        code = pgbackrest_query_text(agent, args, &found, err);
     }
+    if (code != ERR_OK)
+        return code;
     if (found.len == 0 &&
         !output_is_of_other_cluster(catalog, json_string_at(agent->instructions, "cluster")))
         return ERR_OK;
@@ -231,9 +241,70 @@ static enum err_code add_retention(struct agent *agent, int repo, struct command
     return ERR_OK;
 }
 
-/* Applies the backup command's retention. A new backup replaces none in another repository. */
-static enum err_code expire_backups(struct agent *agent, int repo, struct err *err)
+/* After a major upgrade, it can be that of the old version. NULL: there is none. */
+static json_t *last_verification(const struct agent *agent, const json_t *catalog)
 {
+    json_t *result = json_object_get(agent->status, "verification");
+    return result != NULL ? result : json_object_get(catalog, "earlier_verification");
+}
+
+struct dry_run {
+    struct agent *agent;
+    const char *verified;
+    bool removes_verified;
+    int full_backups; /* that would be removed */
+};
+
+static void on_dry_run_line(void *arg, const char *line)
+{
+    struct dry_run *run = arg;
+    run->removes_verified |= retention_line_removes(line, run->verified);
+    run->full_backups +=
+        strstr(line, "remove expired backup ") != NULL && strchr(line, '_') == NULL;
+}
+
+static bool dry_run_may_continue(void *arg)
+{
+    return may_continue(((struct dry_run *)arg)->agent);
+}
+
+/* Sets "expiry_held" in the status if `expire` would remove the newest backup that has passed. */
+static enum err_code hold_verified_backup(struct agent *agent, const json_t *catalog,
+                                          const struct command_line *expire, struct err *err)
+{
+    json_t *verification = last_verification(agent, catalog);
+    struct dry_run run = { agent, json_string_or_empty(verification, "backup") };
+    auto_command struct command_line command = { .n = 0 };
+    if (run.verified[0] == '\0')
+        return ERR_OK;
+    for (size_t i = 0; i < expire->n; i++)
+        command_add(&command, "%s", expire->args[i]);
+    command_add(&command, "--dry-run");
+    const struct pgbackrest_call call = { .loop = agent->loop,
+                                          .config = &agent->config->backup,
+                                          .args = (const char *const *)command.args,
+                                          .line = on_dry_run_line,
+                                          .proceed = dry_run_may_continue,
+                                          .arg = &run };
+    enum err_code code = pgbackrest_run(&call, err);
+    if (run.removes_verified) {
+        log_info("backup: none expires until a later one than %s passes verification",
+                 run.verified);
+        json_object_set_new(
+            agent->status, "expiry_held",
+            json_pack("{s:O,s:i}", "verification", verification, "full_backups", run.full_backups));
+    }
+    return code;
+}
+
+/* Applies the backup command's retention. A new backup replaces none in another repository. */
+static enum err_code expire_backups(struct agent *agent, const json_t *catalog, struct err *err)
+{
+    int repo = (int)json_int_at(catalog, "repo");
+    json_object_del(agent->status, "expiry_held");
+    if (output_must_keep_backups(catalog) ||
+        json_is_false(json_at_path(agent->status, "verification.ok")))
+        return ERR_OK;
     auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
     auto_command struct command_line expire = { .n = 0 };
     command_add(&expire, "expire");
@@ -243,6 +314,9 @@ static enum err_code expire_backups(struct agent *agent, int repo, struct err *e
         return code;
     if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
         (code = add_retention(agent, repo, &expire, err)) != ERR_OK)
+        return code;
+    code = hold_verified_backup(agent, catalog, &expire, err);
+    if (code != ERR_OK || json_object_get(agent->status, "expiry_held") != NULL)
         return code;
     const char *const *args = (const char *const *)expire.args;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
@@ -285,11 +359,25 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
         return code;
     if (primary_is_damaged(agent))
         return annotate_latest_backup(agent, catalog, MARK_DAMAGED, err);
-    agent_read_verification(agent, catalog);
-    if (output_must_keep_backups(catalog) ||
-        json_is_false(json_at_path(agent->status, "verification.ok")))
-        return ERR_OK;
-    return expire_backups(agent, (int)json_int_at(catalog, "repo"), err);
+    if (agent_read_verification(agent, catalog))
+        return expire_backups(agent, catalog, err);
+    return err_set(
+        err, ERR_REFUSED,
+        "it is stored, but none has expired, because %s.verify.json in the repository could not be read",
+        agent->config->backup.stanza);
+}
+
+void agent_resume_expiry(struct agent *agent)
+{
+    const json_t *catalog = json_object_get(agent->status, "catalog");
+    const json_t *held = json_at_path(agent->status, "expiry_held.verification");
+    struct err err;
+    if (held == NULL || json_equal(held, last_verification(agent, catalog)) ||
+        primary_is_damaged(agent))
+        return;
+    if (expire_backups(agent, catalog, &err) != ERR_OK)
+        log_warn("backup: could not expire backups: %s; the next backup tries again", err.text);
+    json_object_del(agent->status, "read");
 }
 
 /* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
@@ -317,7 +405,7 @@ static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalo
     return ERR_OK;
 }
 
-void agent_read_verification(struct agent *agent, const json_t *catalog)
+bool agent_read_verification(struct agent *agent, const json_t *catalog)
 {
     char name[2 * LIMIT_NAME];
     struct err err;
@@ -340,6 +428,7 @@ void agent_read_verification(struct agent *agent, const json_t *catalog)
         json_object_set(agent->status, "verification", result);
     else if (catalog != NULL)
         json_object_del(agent->status, "verification");
+    return result != NULL || code == ERR_OK || code == ERR_NOT_FOUND || code == ERR_PROTOCOL;
 }
 
 /* Detects timelines that another server, such as a restored copy, has archived: one above the

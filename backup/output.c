@@ -129,8 +129,10 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
     }
     if (json_true_at_path(catalog, "verification.ok") &&
-        json_int_at_path(catalog, "verification.time") == verified_earlier)
+        json_int_at_path(catalog, "verification.time") == verified_earlier) {
+        json_object_set(catalog, "earlier_verification", json_object_get(catalog, "verification"));
         json_object_del(catalog, "verification");
+    }
     json_object_set_new(catalog, "count", json_integer((json_int_t)count));
     json_object_set_new(catalog, "just_upgraded", json_boolean(earlier > 0 && full <= 1));
     return catalog;
@@ -148,7 +150,7 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
     /* The first repository may be a generation ahead, if stanza-upgrade was interrupted. */
     struct generation first = stanza_generation_in_first(&stanza, system_id);
     if (theirs == system_id)
-        theirs = first.system_id;
+        theirs = stanza_other_owner(&stanza, system_id);
     if (theirs != system_id)
         return err_set(err, ERR_CONFLICT,
                        "it belongs to another cluster (system identifier %" PRIu64 ", not %" PRIu64

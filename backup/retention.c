@@ -65,3 +65,12 @@ void retention_add_argument(struct command_line *expire, const char *option, int
     else
         command_add(expire, "--reset-repo%d-%s", repo, option);
 }
+
+/* Backups that stay are named only at the level DETAIL. A label is a prefix of its dependents'. */
+bool retention_line_removes(const char *line, const char *label)
+{
+    for (const char *at = strstr(line, "INFO: "); at != NULL && *at != '\0'; at++)
+        if (text_starts_with(at, label) && at[strlen(label)] != '_')
+            return true;
+    return false;
+}

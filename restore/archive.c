@@ -9,6 +9,8 @@
 #include "base/file.h"
 #include "cluster/restored.h"
 #include "cluster/timeline.h"
+#include "pgbackrest/messages.h"
+#include "pgbackrest/source.h"
 #include "program/progress.h"
 #include "restore/repository.h"
 #include "json/json.h"
@@ -70,22 +72,41 @@ static enum err_code get_file(const struct options *options, struct err *err)
 
 /* ---- archive-push ---- */
 
-/* A restored cluster has its source's system identifier, so pgBackRest would accept its WAL. */
+/* "info" reads much, so it runs only if the help shows that several repositories are configured. */
+static enum err_code check_all_repositories(const struct repository *repository,
+                                            const struct restore_source *source, struct err *err)
+{
+    auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);
+    auto_json json_t *info = NULL;
+    enum err_code code = repository_query(repository, "help", "archive-push", &output, err);
+    if (code != ERR_OK || strstr(text_str(&output), "<multi>") == NULL)
+        return code;
+    text_clear(&output);
+    code = repository_query(repository, "info", "--output=json", &output, err);
+    if (code != ERR_OK ||
+        (code = json_parse(text_str(&output), output.len, "info", &info, err)) != ERR_OK)
+        return code;
+    const struct stanza stanza = stanza_from_info(info);
+    return stanza.unreadable != NULL ? pgbackrest_parse_error(stanza.unreadable, err)
+                                     : restore_source_check(source, &stanza, err);
+}
+
 static enum err_code check_owner(const struct options *options, struct err *err)
 {
     char marker[LIMIT_PATH];
-    auto_text struct text manifest = text_newf(LIMIT_PATH, "backup/%s/", options->source.stanza);
+    struct restore_source source;
     auto_json json_t *found = NULL;
     enum err_code code =
-        file_read(path_join(marker, options->datadir, RESTORED_FILE), &manifest, err);
-    if (code != ERR_OK)
-        return code == ERR_NOT_FOUND ? ERR_OK : code;
-    manifest.data[strcspn(manifest.data, "\n")] = '\0';
-    code = repository_list(&options->source, manifest.data, NULL, &found, err);
-    if (code == ERR_OK && text_equal(json_string_at(json_object_get(found, "."), "type"), "file"))
+        restore_source_read(path_join(marker, options->datadir, RESTORED_FILE), &source, err);
+    if (code != ERR_OK || source.manifest[0] == '\0')
+        return code;
+    auto_text struct text manifest =
+        text_newf(2 * LIMIT_PATH, "backup/%s/%s", options->source.stanza, source.manifest);
+    code = repository_list(&options->source, text_str(&manifest), NULL, &found, err);
+    if (text_equal(json_string_at(json_object_get(found, "."), "type"), "file"))
         return err_set(err, ERR_CONFLICT,
                        "this cluster was restored from this repository; archive to another path");
-    return code;
+    return code == ERR_OK ? check_all_repositories(&options->source, &source, err) : code;
 }
 
 /* pgBackRest would overwrite a history file. One that begins with a comment only reserves a number,

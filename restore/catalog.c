@@ -143,7 +143,9 @@ enum err_code catalog_parse(const char *json, const struct generation_wish *wish
     if (stanza.unreadable != NULL)
         return report_unreadable_repo(stanza.unreadable, err);
     *ret_catalog = (struct catalog){ .exists = stanza.missing < stanza.repositories };
-    read_generation(&stanza, choose_generation(&stanza, wish), ret_catalog);
+    const struct generation generation = choose_generation(&stanza, wish);
+    ret_catalog->system_id = generation.system_id;
+    read_generation(&stanza, generation, ret_catalog);
     return ERR_OK;
 }
 

@@ -25,6 +25,7 @@ struct catalog {
     /* The newest backup of an earlier generation, and its version; "": none. */
     char earlier_label[LIMIT_NAME], earlier_version[16];
     char archive_id[32];
+    uint64_t system_id;
     char last_segment
         /* The last archived WAL file of the timeline to follow, initially the highest timeline; ""
          * if there is no WAL. */

@@ -58,15 +58,21 @@ static enum err_code run_pgbackrest(struct command_line *command, struct text *o
     return run_tolerating(0, command, output, err);
 }
 
+enum err_code repository_query(const struct repository *repository, const char *subcommand,
+                               const char *argument, struct text *output, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    pgbackrest_begin_command(repository, subcommand, &command);
+    command_add(&command, "%s", argument);
+    return run_pgbackrest(&command, output, err);
+}
+
 enum err_code repository_read_catalog(const struct repository *repository,
                                       const struct generation_wish *wish,
                                       struct catalog *ret_catalog, struct err *err)
 {
-    auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);
-    pgbackrest_begin_command(repository, "info", &command);
-    command_add(&command, "--output=json");
-    enum err_code code = run_pgbackrest(&command, &output, err);
+    enum err_code code = repository_query(repository, "info", "--output=json", &output, err);
     return code == ERR_OK ? catalog_parse(text_str(&output), wish, ret_catalog, err) : code;
 }
 

@@ -6,6 +6,9 @@
 #include "restore/catalog.h"
 #include "restore/options.h"
 
+/* Appends the output of a pgBackRest command with one argument. */
+enum err_code repository_query(const struct repository *repository, const char *subcommand,
+                               const char *argument, struct text *output, struct err *err);
 enum err_code repository_read_catalog(const struct repository *repository,
                                       const struct generation_wish *wish,
                                       struct catalog *ret_catalog, struct err *err);

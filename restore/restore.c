@@ -195,7 +195,8 @@ static enum err_code finalize_data_dir(const struct recovery *recovery, struct e
     const char *label = recovery->catalog.backups[recovery->chosen].label;
     const struct server_log *log = &recovery->server.log;
     auto_text struct text manifest =
-        text_newf(LIMIT_PATH, "backup.history/%.4s/%s.manifest.gz\n", label, label);
+        text_newf(LIMIT_PATH, "backup.history/%.4s/%s.manifest.gz\n%llu %u\n", label, label,
+                  (unsigned long long)recovery->catalog.system_id, log->new_timeline);
     enum err_code code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
         code = fix_history_file(data, log->new_timeline, err);

@@ -40,6 +40,7 @@
     X(BACKUP_FAILING, "backup-failing")                                                            \
     X(BACKUP_DAMAGED, "backup-damaged")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
+    X(BACKUP_UNVERIFIED, "backup-unverified")                                                      \
     X(FOREIGN_TIMELINE, "foreign-timeline")                                                        \
     X(MANUAL_RESTORE, "manual-restore")                                                            \
     X(ARCHIVE_FAILING, "archive-failing")                                                          \

@@ -33,6 +33,8 @@ struct stanza stanza_from_info(const json_t *info);
 struct generation stanza_current_generation(const struct stanza *stanza);
 /* The first repository's newest generation with this system identifier, or else with any. */
 struct generation stanza_generation_in_first(const struct stanza *stanza, uint64_t system_id);
+/* The system identifier in a repository that has never had this one; else `system_id`. */
+uint64_t stanza_other_owner(const struct stanza *stanza, uint64_t system_id);
 struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup);
 /* A backup's annotation, or "". */
 const char *stanza_annotation(const json_t *backup, const char *key);

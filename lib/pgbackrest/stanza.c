@@ -55,18 +55,36 @@ struct generation stanza_current_generation(const struct stanza *stanza)
     return find_generation(stanza, json_array_get(all, json_array_size(all) - 1));
 }
 
-struct generation stanza_generation_in_first(const struct stanza *stanza, uint64_t system_id)
+static struct generation generation_in(const struct stanza *stanza, json_int_t repo,
+                                       uint64_t system_id)
 {
     const json_t *item, *newest = NULL, *matching = NULL;
     size_t i;
     json_array_foreach (json_object_get(stanza->json, "db"), i, item) {
-        if (json_int_at(item, "repo-key") != stanza->first_repo)
+        if (json_int_at(item, "repo-key") != repo)
             continue;
         newest = item;
         if ((uint64_t)json_int_at(item, "system-id") == system_id)
             matching = item;
     }
     return find_generation(stanza, matching != NULL ? matching : newest);
+}
+
+struct generation stanza_generation_in_first(const struct stanza *stanza, uint64_t system_id)
+{
+    return generation_in(stanza, stanza->first_repo, system_id);
+}
+
+uint64_t stanza_other_owner(const struct stanza *stanza, uint64_t system_id)
+{
+    const json_t *item;
+    size_t i;
+    json_array_foreach (json_object_get(stanza->json, "db"), i, item) {
+        uint64_t owner = generation_in(stanza, json_int_at(item, "repo-key"), system_id).system_id;
+        if (owner != system_id)
+            return owner;
+    }
+    return system_id;
 }
 
 struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup)

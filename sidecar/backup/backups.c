@@ -121,6 +121,7 @@ static void make_report(struct backups *backups)
     copy_field(report, "last_sound", status, "catalog.last_sound");
     copy_field(report, "verification", status, "verification");
     copy_field(report, "request", status, "request");
+    copy_field(report, "expiry_held", current, "expiry_held");
     copy_field(report, "next", current, "next");
     copy_field(report, "foreign_timeline", current, "foreign_timeline");
     copy_field(report, "timeline_clash", current, "timeline_clash");
@@ -191,6 +192,23 @@ static void add_damage_alarm(const struct backups *backups, struct alarms *alarm
         sound != NULL ? sound : "");
 }
 
+/* A weekly verification of weekly full backups ends the hold before either limit. */
+static void add_expiry_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    enum { VERIFIED_WITHIN_S = 8 * 86400, SURPLUS_MAX = 2 };
+    const json_t *held = json_object_get(backups->report, "expiry_held");
+    if (held != NULL &&
+        (now_s() - json_int_at_path(held, "verification.time") > VERIFIED_WITHIN_S ||
+         json_int_at(held, "full_backups") > SURPLUS_MAX))
+        alarm_raise(
+            alarms, ALARM_BACKUP_UNVERIFIED,
+            "no backup expires and the repository grows, because %s is the newest one that "
+            "has passed verification. Verify the latest: run \"kubectl create job verify-now "
+            "--from=cronjob/%s-verify\" or \"systemctl start pgvigil-verify\". If you no "
+            "longer verify, see docs/runbook.md#backup-unverified",
+            json_text_at_path(held, "verification.backup"), backups->server->config->scope);
+}
+
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
 {
     json_t *verification = json_object_get(backups->report, "verification");
@@ -198,6 +216,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
     add_timeline_alarm(backups, alarms);
     add_damage_alarm(backups, alarms);
+    add_expiry_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
     add_isolated_copy_alarm(backups, alarms);

@@ -10,7 +10,7 @@ from lab.docker import CommandFailed
 from scenarios.backups import VOLUME, begin, damage_index_page, restores_every_row
 from scenarios.members import wait_alarm, wait_no_alarms
 from scenarios.rejoin import PGDATA
-from scenarios.restore import switch_over
+from scenarios.restore import Program, switch_over
 from scenarios.stall import holds
 
 from . import case
@@ -90,8 +90,30 @@ def failure_in_a_file(context):
     wait_alarm(primary, "backup-verify-failed")
     cluster.witness.exec("pgvigil-restore", "verify", "--stanza=demo", f"--config-path={backup.CONFIG_PATH}",
                          "--scratch=/tmp", timeout=120)
+    backup.take(cluster, "incr")
+    backup.wait_backups(primary, ["full", "incr"])
+    wait_no_alarms(primary)
+    context.settle()
+
+
+@case("backup-verified-is-kept")
+def verified_is_kept(context):
+    """The newest verified backup outlasts the retention until a later one passes. Only a long hold is an alarm."""
+    cluster = context.make(shared=True)
+    backup.enable(cluster, {**VOLUME, "repo1-retention-full": "1"})
+    cluster.start()
+    primary = cluster.wait_healthy()
+    backup.start(primary)
+    context.load(lanes=1, pause=0.05)
+    verified = backup.wait_backups(primary, ["full"])["last"]["label"]
+    Program(cluster.witness).run("verify", "--scratch=/tmp")
     backup.take(cluster, "full")
-    backup.wait_backups(primary, ["full"])
+    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == verified
+    assert "backup-unverified" not in primary.alarms()
+    latest = [backup.take(cluster, "full") for _ in range(2)][-1]
+    wait_alarm(primary, "backup-unverified", verified)
+    Program(cluster.witness).run("verify", "--scratch=/tmp")
+    assert backup.wait_backups(primary, ["full"], 120)["last"]["label"] == latest
     wait_no_alarms(primary)
     context.settle()
 

@@ -1,0 +1,20 @@
+#pragma once
+/* Recognizes the repositories of the cluster that this one was restored from. Both have one system
+ * identifier, so pgBackRest would let either write there. */
+#include "base/err.h"
+#include "base/limits.h"
+#include "pgbackrest/stanza.h"
+
+struct restore_source {
+    char manifest[LIMIT_PATH]; /* below backup/<stanza>; "": the cluster was not restored */
+    uint64_t system_id;        /* 0: an earlier release has not recorded it */
+    uint32_t first_timeline;   /* this cluster has archived no earlier one */
+};
+
+/* Reads the file of cluster/restored.h, which may be absent. */
+enum err_code restore_source_read(const char *path, struct restore_source *ret_source,
+                                  struct err *err);
+/* Fails with ERR_CONFLICT if a repository has the restored backup, or if one of several has WAL from
+ * before the restore. */
+enum err_code restore_source_check(const struct restore_source *source, const struct stanza *stanza,
+                                   struct err *err);
