@@ -157,6 +157,8 @@ bool promotion_update_memory(struct view *view)
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);
     memory->loss_accepted &= !view->lease.owns_key || promotion_is_pending(view);
+    if (view->policy.promoting && mono_diff(view->now, memory->raced_at) >= CONSENT_MS)
+        memory->loss_accepted = false;
     memory->last_primary =
         strcmp(view->dcs.holder.name, view->self) == 0 && !view_other_leads(view) &&
         (memory->last_primary || (view->pg.down.was_primary && history_is_latest(view)));
@@ -165,6 +167,7 @@ bool promotion_update_memory(struct view *view)
         const struct lease_holder *holder = &view->dcs.holder;
         memory->outside_sync = !sync_guarantees_commits(view);
         memory->loss_accepted = view_failover_accepts_loss(view);
+        memory->raced_at = view->now;
         memory->no_handover =
             !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
     }

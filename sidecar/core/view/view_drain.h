@@ -47,6 +47,7 @@ struct drain_view {
     FIELD(bool, last_primary)                                                                      \
     /* At the last leader race, /failover accepted a loss for the promotion that is pending. */    \
     FIELD(bool, loss_accepted)                                                                     \
+    FIELD(struct mono, raced_at)                                                                   \
     /* At the last leader race, /failover had not been written together with a release. */         \
     FIELD(bool, no_handover)
 struct promotion_memory {
