@@ -12,7 +12,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "cluster/backup.h"
-#include "cluster/restored.h"
 #include "cluster/timeline.h"
 #include "pgbackrest/command.h"
 #include "pgbackrest/messages.h"
@@ -135,9 +134,7 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
 static enum err_code read_source(const struct agent *agent, struct restore_source *ret_source,
                                  struct err *err)
 {
-    char marker[LIMIT_PATH];
-    path_join(marker, json_text_at_path(agent->instructions, "data_dir"), RESTORED_FILE);
-    return restore_source_read(marker, ret_source, err);
+    return restore_source_read(json_text_at_path(agent->instructions, "data_dir"), ret_source, err);
 }
 
 /* Every write to a repository follows this check of their owners. `owner` is the path of a system identifier in the instructions. */

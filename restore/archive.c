@@ -7,9 +7,7 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "cluster/restored.h"
 #include "cluster/timeline.h"
-#include "pgbackrest/messages.h"
 #include "pgbackrest/source.h"
 #include "program/progress.h"
 #include "restore/repository.h"
@@ -87,17 +85,14 @@ static enum err_code check_all_repositories(const struct repository *repository,
         (code = json_parse(text_str(&output), output.len, "info", &info, err)) != ERR_OK)
         return code;
     const struct stanza stanza = stanza_from_info(info);
-    return stanza.unreadable != NULL ? pgbackrest_parse_error(stanza.unreadable, err)
-                                     : restore_source_check(source, &stanza, err);
+    return restore_source_check(source, &stanza, err); /* an unreadable one takes no WAL either */
 }
 
 static enum err_code check_owner(const struct options *options, struct err *err)
 {
-    char marker[LIMIT_PATH];
     struct restore_source source;
     auto_json json_t *found = NULL;
-    enum err_code code =
-        restore_source_read(path_join(marker, options->datadir, RESTORED_FILE), &source, err);
+    enum err_code code = restore_source_read(options->datadir, &source, err);
     if (code != ERR_OK || source.manifest[0] == '\0')
         return code;
     auto_text struct text manifest =

@@ -195,14 +195,19 @@ static enum err_code finalize_data_dir(const struct recovery *recovery, struct e
     const char *label = recovery->catalog.backups[recovery->chosen].label;
     const struct server_log *log = &recovery->server.log;
     auto_text struct text manifest =
-        text_newf(LIMIT_PATH, "backup.history/%.4s/%s.manifest.gz\n%llu %u\n", label, label,
-                  (unsigned long long)recovery->catalog.system_id, log->new_timeline);
+        text_newf(LIMIT_PATH, "backup.history/%.4s/%s.manifest.gz\n", label, label);
+    auto_text struct text identity =
+        text_newf(LIMIT_NAME, "%llu %u\n", (unsigned long long)recovery->catalog.system_id,
+                  log->new_timeline);
     enum err_code code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
         code = fix_history_file(data, log->new_timeline, err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
                             MODE_OF_PGDATA, err);
+    if (code == ERR_OK)
+        code = file_replace(path_join(path, data, RESTORED_AS_FILE), text_str(&identity),
+                            identity.len, MODE_OF_PGDATA, err);
     if (code == ERR_OK)
         progress_print("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
                        log->committed[0] != '\0' ? "; the last transaction committed at " : "",

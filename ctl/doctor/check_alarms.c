@@ -64,7 +64,7 @@ static const struct known_alarm {
       "Start the former primary, or take a new base backup" },
     { "archive-failing", "archive", LEVEL_WARNING, "Repair archive_command or its destination" },
     { "foreign-timeline", "archive", LEVEL_WARNING,
-      "Stop the other server's archiving, then follow the alarm's advice" },
+      "Stop any other server's archiving, then follow the alarm's advice" },
     { "manual-restore", "alarms", LEVEL_CRITICAL,
       "Restore into a new cluster, or discard the directory with \"pgvigilctl reinit MEMBER\"" },
     { "backup-failing", "backup", LEVEL_WARNING,

@@ -38,6 +38,7 @@ struct archive_ledger {
     /* Files up to this timeline may be unarchived but did not fit in `pending`; 0: none. */
     uint32_t untracked;
     uint32_t histories; /* each skipped timeline up to this one has a history file in the archive */
+    uint32_t reported;  /* a skipped timeline whose leader had reported that file as archived */
     uint32_t foreign;   /* highest timeline that another server has archived above `tli`; 0: none */
 };
 

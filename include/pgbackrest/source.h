@@ -11,8 +11,8 @@ struct restore_source {
     uint32_t first_timeline;   /* this cluster has archived no earlier one */
 };
 
-/* Reads the file of cluster/restored.h, which may be absent. */
-enum err_code restore_source_read(const char *path, struct restore_source *ret_source,
+/* Reads the files of cluster/restored.h from a data directory, which may lack them. */
+enum err_code restore_source_read(const char *data, struct restore_source *ret_source,
                                   struct err *err);
 /* Fails with ERR_CONFLICT if a repository has the restored backup, or if one of several has WAL from
  * before the restore. */

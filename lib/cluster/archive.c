@@ -65,6 +65,8 @@ void ledger_advance_timeline(struct archive_ledger *ledger, const struct timelin
         if (end > ledger->next || tli >= ledger->tli)
             ledger->next = end;
     }
+    if (!ledger->history_pending && timeline_was_skipped(timeline, ledger->tli))
+        ledger->reported = ledger->tli;
     ledger->tli = timeline->tli;
     ledger->history_pending = true;
 }

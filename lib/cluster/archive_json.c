@@ -19,6 +19,7 @@ struct archive_ledger ledger_from_json(const char *text)
         .history_pending = json_object_get(json, "history_pending") == json_true(),
         .untracked = (uint32_t)json_to_uint64(json_object_get(json, "untracked")),
         .histories = (uint32_t)json_to_uint64(json_object_get(json, "histories")),
+        .reported = (uint32_t)json_to_uint64(json_object_get(json, "reported")),
         .foreign = (uint32_t)json_to_uint64(json_object_get(json, "foreign")),
     };
     for (size_t i = 0; i < ARCHIVE_RANGES_MAX; i++) {
@@ -46,6 +47,8 @@ void ledger_write(struct text *to, const struct archive_ledger *ledger)
         text_addf(to, ",\"untracked\":%u", ledger->untracked);
     if (ledger->histories != 0)
         text_addf(to, ",\"histories\":%u", ledger->histories);
+    if (ledger->reported != 0)
+        text_addf(to, ",\"reported\":%u", ledger->reported);
     if (ledger->foreign != 0)
         text_addf(to, ",\"foreign\":%u", ledger->foreign);
     text_add(to, "}");

@@ -5,19 +5,27 @@
 
 #include "base/clean.h"
 #include "base/file.h"
+#include "cluster/restored.h"
 #include "json/json.h"
 
-enum err_code restore_source_read(const char *path, struct restore_source *ret_source,
+static enum err_code read_optional(const char *data, const char *name, struct text *to,
+                                   struct err *err)
+{
+    char path[LIMIT_PATH];
+    return file_is_absent(path_join(path, data, name)) ? ERR_OK : file_read(path, to, err);
+}
+
+enum err_code restore_source_read(const char *data, struct restore_source *ret_source,
                                   struct err *err)
 {
-    auto_text struct text text = text_new(LIMIT_PATH - 1);
-    enum err_code code = file_is_absent(path) ? ERR_OK : file_read(path, &text, err);
-    if (code != ERR_OK)
-        return code;
-    size_t len = strcspn(text_str(&text), "\n");
+    auto_text struct text manifest = text_new(LIMIT_PATH - 1), identity = text_new(LIMIT_NAME);
     char *rest;
-    (void)text_copy(ret_source->manifest, len + 1, text_str(&text));
-    ret_source->system_id = strtoull(text_str(&text) + len, &rest, 10);
+    enum err_code code = read_optional(data, RESTORED_FILE, &manifest, err);
+    if (code != ERR_OK || (code = read_optional(data, RESTORED_AS_FILE, &identity, err)) != ERR_OK)
+        return code;
+    (void)text_copy(ret_source->manifest, strcspn(text_str(&manifest), "\n") + 1,
+                    text_str(&manifest));
+    ret_source->system_id = strtoull(text_str(&identity), &rest, 10);
     ret_source->first_timeline = (uint32_t)strtoul(rest, NULL, 10);
     return ERR_OK;
 }

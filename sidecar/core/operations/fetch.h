@@ -16,8 +16,9 @@ struct fetch {
     int status;                 /* FETCH_NOTHING: the command's exit status */
     struct timeline_entry fork; /* the last entry of a fetched history file; tli 0: not parsed */
     /* Some commands also deliver the partial segments of pg_receivewal, which end in zeros. */
-    uint64_t data_end; /* the offset after the last byte that is not zero */
-    bool contradicts;  /* this member has the file, and differs in such a byte */
+    uint64_t data_end;  /* the offset after the last byte that is not zero */
+    bool contradicts;   /* this member has the file, and differs in such a byte */
+    bool only_archived; /* this member has no file of that name */
 };
 
 static inline bool fetch_has_data(const struct fetch *fetch)

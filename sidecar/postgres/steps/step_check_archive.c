@@ -16,7 +16,8 @@ enum { TIMELINE_DIGITS = 8, SEGMENT_DIGITS = 24, PATIENCE_MS = 9000 };
 
 struct survey {
     struct archive_fetch *fetch;
-    bool continued; /* the archive has WAL of this timeline from after the shutdown */
+    uint64_t checkpoint_offset; /* of the shutdown, in its segment */
+    bool continued;             /* the archive has WAL of this timeline from after the shutdown */
 };
 
 /* `silence` says why the archive could not be read to its end, or is NULL. */
@@ -98,34 +99,41 @@ static void fetch_file(struct pg_op *op, struct wal_file file,
     });
 }
 
-static void on_history(void *arg, const struct fetch *fetch)
+static void finish_after(struct pg_op *op, const struct fetch *fetch)
 {
-    struct pg_op *op = arg;
-    op->memory->archived_timeline += fetch_has_data(fetch);
-    if (!fetch_has_data(fetch) || op->step.kind == STEP_CHECK_ARCHIVE) {
-        finish(op, fetch->outcome == FETCH_BROKEN ? "restore_command did not finish" : NULL);
-        return;
-    }
-    op->deadline = mono_add(loop_now(op->server->loop), PATIENCE_MS);
-    fetch_file(op, (struct wal_file){ op->memory->archived_timeline + 1, WAL_HISTORY }, on_history);
+    finish(op, fetch->outcome == FETCH_BROKEN ? "restore_command did not finish" : NULL);
 }
 
 static void on_last_segment(void *arg, const struct fetch *fetch)
 {
     struct pg_op *op = arg;
-    const struct controldata *control = &op->found->control;
     struct survey *survey = op_state(op, struct survey);
-    survey->continued = op->found->control_known &&
-                        fetch_passes_checkpoint(fetch, control->checkpoint % control->segment_size);
-    if (survey->continued)
-        finish(op, NULL);
-    else
-        fetch_file(op, (struct wal_file){ op->timeline + 1, WAL_HISTORY }, on_history);
+    survey->continued = fetch_passes_checkpoint(fetch, survey->checkpoint_offset);
+    finish_after(op, fetch);
+}
+
+static void on_history(void *arg, const struct fetch *fetch)
+{
+    struct pg_op *op = arg;
+    const struct controldata *control = &op->found->control;
+    bool found = fetch_has_data(fetch), promotes = op->step.kind == STEP_LIST_TIMELINES;
+    op->memory->archived_timeline += found;
+    if (found && promotes) {
+        op->deadline = mono_add(loop_now(op->server->loop), PATIENCE_MS);
+        fetch_file(op, (struct wal_file){ op->memory->archived_timeline + 1, WAL_HISTORY },
+                   on_history);
+    } else if (found || promotes || !op->found->control_known) {
+        finish_after(op, fetch);
+    } else {
+        op_state(op, struct survey)->checkpoint_offset =
+            control->checkpoint % control->segment_size;
+        fetch_file(op, (struct wal_file){ op->timeline, control->redo / control->segment_size },
+                   on_last_segment);
+    }
 }
 
 /* The cluster has no primary meanwhile, so a silent archive costs less than one ttl. */
-static void begin_survey(struct pg_op *op, struct wal_file first,
-                         void (*done)(void *arg, const struct fetch *fetch))
+void pg_check_archive(struct pg_op *op)
 {
     int64_t limit_ms = op->server->settings->ttl_s * 1000 * 3 / 4;
     op->deadline = mono_add(op->began, limit_ms < PATIENCE_MS ? limit_ms : PATIENCE_MS);
@@ -133,17 +141,10 @@ static void begin_survey(struct pg_op *op, struct wal_file first,
     if (op->repository)
         list_repository(op);
     else
-        fetch_file(op, first, done);
-}
-
-void pg_check_archive(struct pg_op *op)
-{
-    const struct controldata *control = &op->found->control;
-    begin_survey(op, (struct wal_file){ op->timeline, control->redo / control->segment_size },
-                 on_last_segment);
+        fetch_file(op, (struct wal_file){ op->timeline + 1, WAL_HISTORY }, on_history);
 }
 
 void pg_list_timelines(struct pg_op *op)
 {
-    begin_survey(op, (struct wal_file){ op->timeline + 1, WAL_HISTORY }, on_history);
+    pg_check_archive(op);
 }

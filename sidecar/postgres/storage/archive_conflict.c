@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
 
-enum { PAUSE_MS = 10000, PAUSE_MAX_MS = 3600000 };
+enum { PAUSE_MS = 10000, AFTER_HANG_MS = 60000, PAUSE_MAX_MS = 3600000 };
 
 struct archive_conflict {
     const struct pg_server *server;
@@ -12,8 +12,11 @@ struct archive_conflict {
     struct session *session;
     struct archive_fetch *fetch;
     char *command;
-    struct wal_file began; /* the archiver's position when it was first seen, or last stuck */
-    bool settled;          /* the last check began after the archiver had advanced from there */
+    struct wal_file next, began; /* the archiver's position now, and when the last check began */
+    bool settled;     /* the archiver had advanced before that check, so the archive was there */
+    bool hung;        /* that check did not finish */
+    char *raised_for; /* the command that has delivered a conflict; NULL: there is no alarm */
+    bool erasable;    /* archive_command may overwrite that file, which repairs nothing */
     struct mono checked_at;
     int64_t pause_ms;
     struct wal_file files[3]; /* the first `n` are still to be fetched, from the last one back */
@@ -41,16 +44,28 @@ static void end_check(struct archive_conflict *conflict)
     conflict->checked_at = loop_now(conflict->server->loop);
 }
 
+static void clear_alarm(struct archive_conflict *conflict)
+{
+    alarm_clear(conflict->server->alarms, ALARM_FOREIGN_TIMELINE);
+    free(take(conflict->raised_for));
+}
+
 static void fetch_next(struct archive_conflict *conflict);
 
 static void on_fetched(void *arg, const struct fetch *fetch)
 {
     struct archive_conflict *conflict = arg;
-    bool later = conflict->files[--conflict->n].tli > conflict->began.tli;
-    bool conflicts = later ? fetch_has_data(fetch) : fetch->contradicts;
-    if (conflicts)
+    const struct wal_file file = conflict->files[--conflict->n];
+    bool later = file.tli > conflict->next.tli;
+    bool unwritten = later || (fetch->only_archived && file.segment >= conflict->next.segment);
+    bool conflicts = unwritten ? fetch_has_data(fetch) : fetch->contradicts;
+    if (conflicts && conflict->raised_for == NULL) {
         archive_conflict_raise(conflict->server->alarms, conflict->name);
-    if (conflicts || fetch->outcome == FETCH_BROKEN) {
+        conflict->raised_for = mem_strdup(conflict->command);
+        conflict->erasable = !later;
+    }
+    conflict->hung = fetch->outcome == FETCH_BROKEN;
+    if (conflicts || conflict->hung) {
         conflict->settled = false;
         end_check(conflict);
     } else {
@@ -61,7 +76,8 @@ static void on_fetched(void *arg, const struct fetch *fetch)
 static void fetch_next(struct archive_conflict *conflict)
 {
     if (conflict->n == 0 || conflict->command[0] == '\0') {
-        alarm_clear(conflict->server->alarms, ALARM_FOREIGN_TIMELINE);
+        if (conflict->settled && !conflict->erasable)
+            clear_alarm(conflict);
         end_check(conflict);
         return;
     }
@@ -87,31 +103,15 @@ static void on_command(void *arg, const struct session_answer *answer)
         return;
     }
     conflict->command = mem_strdup(PQgetvalue(answer->result, 0, 0));
+    if (!text_equal(conflict->command, conflict->raised_for))
+        clear_alarm(conflict);
     fetch_next(conflict);
 }
 
-void archive_conflict_update(struct archive_conflict *conflict, const struct view *view,
-                             const struct archive_ledger *ledger, bool stuck)
+/* The timeout is short, because the session holds a snapshot while the command runs. */
+static void begin_check(struct archive_conflict *conflict, const struct view *view)
 {
-    struct wal_file next = { .tli = 0 };
-    if (ledger != NULL)
-        next = (struct wal_file){ ledger->tli, ledger->next };
-    bool changed = next.tli != conflict->began.tli;
-    if (changed) {
-        end_check(conflict);
-        alarm_clear(conflict->server->alarms, ALARM_FOREIGN_TIMELINE);
-    }
-    if (changed || stuck || alarm_active(conflict->server->alarms, ALARM_FOREIGN_TIMELINE)) {
-        conflict->began = next;
-        conflict->settled = false;
-        conflict->pause_ms = PAUSE_MS;
-    }
-    bool advanced = next.segment > conflict->began.segment;
-    if (next.tli == 0 || conflict->n > 0 || conflict->settled ||
-        mono_diff(view->now, conflict->checked_at) < (advanced ? PAUSE_MS : conflict->pause_ms))
-        return;
-    conflict->began = next;
-    conflict->settled = advanced;
+    const struct wal_file next = conflict->began = conflict->next;
     if (conflict->pause_ms < PAUSE_MAX_MS / 2)
         conflict->pause_ms *= 2;
     if (!view->pg.repository) /* pgvigil-backup lists the later timelines of that */
@@ -119,7 +119,39 @@ void archive_conflict_update(struct archive_conflict *conflict, const struct vie
     if (next.tli > 1)
         conflict->files[conflict->n++] = (struct wal_file){ next.tli, WAL_HISTORY };
     conflict->files[conflict->n++] = next;
-    session_run(conflict->session, "SHOW restore_command", ARCHIVE_QUERY_MS, on_command, conflict);
+    session_run(
+        conflict->session,
+        "SELECT current_setting('restore_command'), set_config('statement_timeout', '15s', false)",
+        ARCHIVE_QUERY_MS, on_command, conflict);
+}
+
+void archive_conflict_update(struct archive_conflict *conflict, const struct view *view,
+                             const struct archive_ledger *ledger, bool stuck)
+{
+    if (ledger == NULL && !view_other_leads(view))
+        return;
+    conflict->next = ledger != NULL ? (struct wal_file){ ledger->tli, ledger->next }
+                                    : (struct wal_file){ .tli = 0 };
+    bool changed = conflict->next.tli != conflict->began.tli;
+    if (changed) {
+        end_check(conflict);
+        clear_alarm(conflict);
+        conflict->began = conflict->next;
+    }
+    conflict->erasable &= !stuck && !view->pg.repository;
+    if (conflict->next.tli == 0 || conflict->n > 0)
+        return;
+    if (changed || stuck || conflict->raised_for != NULL) {
+        conflict->settled = false;
+        conflict->pause_ms = PAUSE_MS;
+    }
+    bool advanced = conflict->next.segment > conflict->began.segment;
+    int64_t waited_ms = mono_diff(view->now, conflict->checked_at);
+    if (conflict->settled || waited_ms < (advanced ? PAUSE_MS : conflict->pause_ms) ||
+        (conflict->hung && waited_ms < AFTER_HANG_MS))
+        return;
+    conflict->settled = advanced;
+    begin_check(conflict, view);
 }
 
 struct archive_conflict *archive_conflict_new(const struct pg_server *server,
@@ -133,6 +165,7 @@ struct archive_conflict *archive_conflict_new(const struct pg_server *server,
 void archive_conflict_free(struct archive_conflict *conflict)
 {
     end_check(conflict);
+    free(conflict->raised_for);
     session_free(conflict->session);
     free(conflict);
 }

@@ -48,7 +48,8 @@ void archive_session_run(struct session *session, const char *command, session_d
 
 static struct fetch compare_files(int delivered, int local)
 {
-    struct fetch fetch = { .outcome = local >= 0 ? FETCH_SAME : FETCH_NEW };
+    struct fetch fetch = { .outcome = local >= 0 ? FETCH_SAME : FETCH_NEW,
+                           .only_archived = local < 0 };
     char theirs[8192], ours[sizeof(theirs)];
     for (off_t at = 0, got = 1; got > 0; at += got) {
         ssize_t have = local >= 0 ? pread(local, ours, sizeof(ours), at) : 0;

@@ -69,7 +69,6 @@ struct archiver {
     char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
     struct wal_file inherited;
     uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
-    uint32_t reported;  /* the last leader has reported this timeline's history file as archived */
     bool spool_fails, spooled_done;
     enum push_result inherited_failure;
     struct err disk_error;
@@ -301,7 +300,7 @@ static void archive_next_file(struct archiver *archiver)
     if (archiver->reserving == 0)
         archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
     enum push_source skipped =
-        archiver->reserving == archiver->reported ? PUSH_REPORTED : PUSH_RESERVATION;
+        archiver->reserving == archiver->ledger.reported ? PUSH_REPORTED : PUSH_RESERVATION;
     archive_push(archiver->push,
                  wal_file_name(inherited_file(archiver), archiver->segment_size, name),
                  archiver->reserving != 0 ? skipped : PUSH_FROM_PG_WAL, archiver->segment_size);
@@ -446,7 +445,6 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
     if (last_probe(archiver)->facts.archive_mode == ARCHIVE_OFF)
         *ledger = (struct archive_ledger){ .tli = 0 };
     if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
-        archiver->reported = ledger->history_pending ? 0 : ledger->tli;
         ledger_advance_timeline(ledger, &view->pg.timeline, archiver->segment_size);
         archiver->retry_at = mono_add(view->now, REPORT_WAIT_MS);
     }

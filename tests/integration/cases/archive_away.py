@@ -1,8 +1,9 @@
 """V2, V3: an archive that does not respond at a start changes neither the timeline nor the data."""
+import signal
 import time
 
 from lab import backup
-from lab.cluster import wait_for
+from lab.cluster import SIDECAR, wait_for
 from lab.docker import docker
 from scenarios.archive import hold_shared_volume, ledger, wait_archived, wait_quiet, while_stopped, write_segments
 from scenarios.members import roles
@@ -12,7 +13,7 @@ from suite.speed import within
 
 from . import case
 
-TTL = 5
+TTL = 10
 AWAY = "if [ -e /shared/away ]; then sleep $(cat /shared/away); exit 1; fi; "
 
 
@@ -21,7 +22,7 @@ def with_own_archive(context):
         "parameters": {"archive_mode": "on", "archive_command": "test ! -e /shared/away && cp %p /shared/%f"},
         "recovery_conf": {"restore_command": AWAY + "cp /shared/%f %p"}}})
     hold_shared_volume(cluster)
-    context.load(pause=0.02)
+    context.load(lanes=1, pause=0.05)
     wait_archived(cluster, write_segments(cluster.wait_leader(), 1))
     wait_for("the archiver's progress in etcd", lambda: ledger(cluster), 30)
     return cluster
@@ -98,15 +99,14 @@ def slowly(context):
 
 @case("promotion-retried")
 def promotion_retried(context):
-    """After a power cut, with the archive away, pg_promote fails repeatedly. The next number is taken."""
+    """With a new sidecar and the archive away, pg_promote fails at first. The next number is still taken."""
     cluster = with_own_archive(context)
     primary, standby = roles(cluster)
     primary.exec("sh", "-c", "echo 0 >/shared/away")
-    standby.exec("mkdir", f"{PGDATA}/promote")
-    for node in (primary, standby):
-        node.kill()
-    standby.start()
-    wait_for("three attempts", lambda: standby.logs().count('ERROR:  could not create file "promote"') >= 3, 120, 0.5)
-    standby.exec("rmdir", f"{PGDATA}/promote")
+    standby.exec("ln", "-s", "/nowhere/promote", f"{PGDATA}/promote")
+    primary.kill()
+    assert standby.signal(SIDECAR, signal.SIGKILL)
+    wait_for("a failed attempt", lambda: 'could not create file "promote"' in standby.logs(), 90, 0.5)
+    standby.exec("rm", "-f", f"{PGDATA}/promote")
     assert timeline(cluster.wait_leader()) == 2
     assert not context.writer.stop().missing(standby)

@@ -51,7 +51,7 @@ def move_to_unused_repository(cluster):
 
 
 def return_to_snapshots(context, archive_down):
-    cluster = with_backups(context, ttl=5)
+    cluster = with_backups(context)
     holder = hold_shared_volume(cluster)
     step(cluster, "a")
     context.writer.stop()
@@ -95,7 +95,7 @@ def snapshots_with_archive_down(context):
 
 
 def return_to_expired_snapshots(context, archive_down):
-    cluster = with_backups(context, ttl=5)
+    cluster = with_backups(context)
     holder = hold_shared_volume(cluster)
     step(cluster, "a")
     context.writer.stop()
@@ -197,7 +197,7 @@ def snapshots_with_slow_archive(context):
 
 
 def lose_second_timeline(context, path, end_first):
-    cluster = with_backups(context, ttl=5)
+    cluster = with_backups(context)
     first, second = roles(cluster)
     step(cluster, "a")
     context.writer.stop()

@@ -65,6 +65,7 @@ START_TEST(skipped_timelines_are_archived_after_the_current_one)
     ledger_write(&text, &ledger);
     ledger = ledger_from_json(text.data);
     ck_assert_uint_eq(ledger_next_skipped(&ledger, &timeline), 2);
+    ck_assert_uint_eq(ledger.reported, 2);
 }
 END_TEST
 
