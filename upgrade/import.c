@@ -10,6 +10,7 @@
 #include "upgrade/cause.h"
 #include "upgrade/import_copy.h"
 #include "upgrade/import_sql.h"
+#include "upgrade/import_writes.h"
 #include "upgrade/servers.h"
 #include "upgrade/steps.h"
 #include "upgrade/tool.h"
@@ -34,18 +35,6 @@ static json_t *libpq_variables(void)
             json_object_set_new(variables, name, json_string_nocheck(getenv(name)));
     }
     return variables;
-}
-
-static enum err_code read_source(const struct job *job, const char *database, const char *sql,
-                                 json_t **ret_json, struct err *err)
-{
-    auto_text struct text value = text_new(CONF_FILE_MAX);
-    import_use_source(&job->import, database);
-    (void)setenv("PGCLIENTENCODING", "UTF8", 1);
-    if (tool_query(job->import.options->new_bin, sql, &value, err) != ERR_OK)
-        return err_wrap(err, "could not read the source");
-    return json_parse(text_str(&value), strlen(text_str(&value)), "the source's catalog", ret_json,
-                      err);
 }
 
 /* Policies do not apply to a table's owner unless they are forced, and the new owner is no member
@@ -82,7 +71,8 @@ static enum err_code check_standby(struct job *job, const json_t *database, stru
         return err_set(err, ERR_REFUSED,
                        "the source is a standby, which lacks the rows of unlogged tables; name "
                        "the primary in the URI");
-    progress_print("warning: the source is a standby, so commits that it has not replayed yet are "
+    inventory_warn(job->import.inventory,
+                   "the source is a standby, so commits that it has not replayed yet are "
                    "not imported");
     return ERR_OK;
 }
@@ -90,7 +80,8 @@ static enum err_code check_standby(struct job *job, const json_t *database, stru
 static enum err_code add_database(struct job *job, const char *from, json_t *to, struct err *err)
 {
     json_t *database = NULL;
-    enum err_code code = read_source(job, from, import_read_database_sql, &database, err);
+    enum err_code code =
+        import_read_source(&job->import, from, import_read_database_sql, &database, err);
     if (code != ERR_OK)
         return code;
     json_object_set(database, "target", to);
@@ -116,8 +107,25 @@ static enum err_code survey_source(struct job *job, struct err *err)
     json_array_foreach (names, i, name)
         if (add_database(job, json_string_value(name), name, err) != ERR_OK)
             return err->code;
-    return read_source(job, json_string_value(json_array_get(names, 0)), import_read_roles_sql,
-                       &job->roles, err);
+    return import_read_source(&job->import, json_string_value(json_array_get(names, 0)),
+                              import_read_roles_sql, &job->roles, err);
+}
+
+static enum err_code take_inventory(const struct job *job, struct err *err)
+{
+    struct inventory *inventory = job->import.inventory;
+    const char *bin = job->import.options->new_bin;
+    const json_t *database;
+    size_t i;
+    json_array_foreach (job->databases, i, database) {
+        inventory->scope.from = (int)json_int_at(database, "major");
+        import_use_source(&job->import, json_string_at(database, "datname"));
+        (void)setenv("PGCLIENTENCODING", "UTF8", 1);
+        if ((i == 0 && inventory_take(inventory, INVENTORY_SHARED, bin, err) != ERR_OK) ||
+            inventory_take(inventory, INVENTORY_DATABASE, bin, err) != ERR_OK)
+            return err_wrap(err, "could not read the source");
+    }
+    return ERR_OK;
 }
 
 /* ---- the new cluster ---- */
@@ -140,7 +148,7 @@ static enum err_code run_script(const struct job *job, const char *connect_to,
     import_use_target(&job->import, connect_to);
     enum err_code code = tool_query(job->import.options->new_bin, text_str(&sql), &warnings, err);
     for (const char *warning = NULL; (warning = tool_next_value(&warnings, warning)) != NULL;)
-        progress_print("warning: %s", warning);
+        inventory_warn(job->import.inventory, "%s", warning);
     return code;
 }
 
@@ -181,6 +189,7 @@ static enum err_code copy_databases(const struct job *job, struct err *err)
             import_copy_schema(&job->import, from, to, err) != ERR_OK)
             return err_wrap(err, "database %s", from);
     }
+    import_writes_peek(&job->import, job->databases);
     json_array_foreach (job->databases, i, database) {
         const char *from = json_string_or_empty(database, "datname"),
                    *to = json_string_or_empty(database, "target");
@@ -194,8 +203,19 @@ static enum err_code copy_databases(const struct job *job, struct err *err)
     }
     if (run_script(job, "template1", NULL, import_finish_roles_sql, err) != ERR_OK)
         return err_wrap(err, "could not copy the roles");
+    return import_writes_end(&job->import, job->databases, err);
+}
+
+static enum err_code apply_inventory(const struct import *import, struct err *err)
+{
+    const char *bin = import->options->new_bin;
+    import_use_target(import, "template1");
+    (void)setenv("PGCLIENTENCODING", "UTF8", 1);
+    enum err_code code = inventory_carry(import->inventory, bin, err);
+    if (code == ERR_OK)
+        code = inventory_store_warnings(import->inventory, bin, err);
     /* Leaves little for the shutdown, whose time is limited. */
-    return tool_query(job->import.options->new_bin, "CHECKPOINT", NULL, err);
+    return code == ERR_OK ? tool_query(bin, "CHECKPOINT", NULL, err) : code;
 }
 
 /* Crash recovery would empty the unlogged tables. */
@@ -256,9 +276,15 @@ static enum err_code run_job(struct job *job, struct err *err)
     if (code == ERR_OK)
         code = survey_source(job, err);
     if (code == ERR_OK)
+        code = import_writes_begin(&job->import, job->databases, err);
+    if (code == ERR_OK)
+        code = take_inventory(job, err);
+    if (code == ERR_OK)
         code = start_server(job, err);
     if (code == ERR_OK)
         code = copy_databases(job, err);
+    if (code == ERR_OK)
+        code = apply_inventory(&job->import, err);
     (void)servers_stop(options->new_data, options->new_data, NULL);
     if (code == ERR_OK)
         code = check_clean_stop(options, err);
@@ -266,7 +292,10 @@ static enum err_code run_job(struct job *job, struct err *err)
         code = steps_sync_cluster(options->new_data, err);
     if (code != ERR_OK)
         return add_remedy(job, err);
-    progress_print("the import is complete");
+    if (job->import.inventory->warnings.len > 0)
+        progress_print("the import has finished with warnings, which \"pgvigilctl doctor\" lists");
+    else
+        progress_print("the import is complete");
     return ERR_OK;
 }
 
@@ -279,8 +308,12 @@ enum err_code import_run(const struct upgrade_options *options, const char *priv
     if (plan == NULL)
         return err_set(err, ERR_INVALID,
                        "the sidecar runs this command; see docs/install/import.md");
-    struct job job = { { options, private_dir, .source = source,
-                         .owner = json_string_at(plan, "owner") },
+    const char *owner = json_string_at(plan, "owner");
+    auto_inventory struct inventory inventory = inventory_new(
+        (struct inventory_scope){ owner != NULL ? INVENTORY_IMPORT_ONE : INVENTORY_IMPORT_LIST,
+                                  .database = json_string_at(plan, "database"), .owner = owner });
+    struct job job = { { options, private_dir, .source = source, .owner = owner,
+                         .inventory = &inventory },
                        plan,
                        .databases = databases };
     enum err_code code = run_job(&job, err);

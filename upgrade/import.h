@@ -6,6 +6,7 @@
  * The variable IMPORT_PLAN has JSON with these keys:
  *   database, owner  the source's database becomes this one, and all of it belongs to this role
  *   databases        or: these keep their names, owners and privileges, and the roles are copied
+ *   application      with databases, optional: the database and role of the chart's Secret
  *   reserved         roles whose attributes the sidecar manages
  *   parameters       lines for the private server's configuration */
 #include "upgrade/options.h"

@@ -10,9 +10,11 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "postgres/files.h"
 #include "program/progress.h"
-#include "upgrade/import_sql.h"
+#include "upgrade/import_script.h"
 #include "upgrade/tool.h"
+#include "json/json.h"
 
 enum { SCHEMA_MAX = 1 << 30, PIPE_BYTES = 1 << 20, FIRST_USER_OID = 16384 };
 
@@ -34,6 +36,18 @@ void import_use_target(const struct import *import, const char *database)
 {
     tool_use_private_server(import->private_dir, import->options->user, import->major);
     (void)setenv("PGDATABASE", database, 1);
+}
+
+enum err_code import_read_source(const struct import *import, const char *database, const char *sql,
+                                 json_t **ret_json, struct err *err)
+{
+    auto_text struct text value = text_new(CONF_FILE_MAX);
+    import_use_source(import, database);
+    (void)setenv("PGCLIENTENCODING", "UTF8", 1);
+    if (tool_query(import->options->new_bin, sql, &value, err) != ERR_OK)
+        return err_wrap(err, "could not read the source");
+    return json_parse(text_str(&value), strlen(text_str(&value)), "the source's catalog", ret_json,
+                      err);
 }
 
 static void add_omissions(const struct import *import, struct command_line *command)
@@ -59,27 +73,7 @@ static void begin_dump(const struct import *import, const char *from, struct com
         command_add(command, "--exclude-schema=pgvigil|pgvigil_pooler");
 }
 
-enum err_code import_copy_schema(const struct import *import, const char *from, const char *to,
-                                 struct err *err)
-{
-    auto_command struct command_line dump = { .n = 0 };
-    auto_text struct text script = text_new(SCHEMA_MAX), sql = text_new(SCHEMA_MAX);
-    begin_dump(import, from, &dump);
-    command_add(&dump, "--section=pre-data");
-    enum err_code code = tool_run(&dump, NULL, &script, err);
-    if (code != ERR_OK)
-        return code;
-    text_add(&sql, "\\set VERBOSITY terse\n\\o /dev/null\n");
-    if (import->owner != NULL)
-        tool_set_variable(&sql, "owner", import->owner);
-    import_sql_adapt_schema(text_str(&script), import->owner != NULL, &sql);
-    if (sql.overflow)
-        return err_set(err, ERR_LIMIT, "the schema exceeds %d bytes", SCHEMA_MAX);
-    import_use_target(import, to);
-    return tool_query(import->options->new_bin, text_str(&sql), NULL, err);
-}
-
-/* ---- the data ---- */
+/* ---- progress and errors ---- */
 
 /* The size of the relations that initdb did not make. */
 static long imported_mb(const char *data)
@@ -118,16 +112,65 @@ static int keep_error(void *arg, const char *line)
     struct stage *stage = arg;
     const char *value = strstr(line, ": \"");
     const struct err before = stage->failure;
-    if (before.code == ERR_OK && strstr(line, ": error: ") != NULL)
+    static const char skipped[] = "WARNING:  " IMPORT_SCRIPT_SKIPPED;
+    if (text_starts_with(line, skipped))
+        inventory_warn(stage->import->inventory,
+                       "a privilege in database %s is not copied, because %s in this version",
+                       stage->database, line + strlen(skipped));
+    else if (before.code == ERR_OK &&
+             (strstr(line, ": error: ") != NULL || text_starts_with(line, "ERROR:  ") ||
+              text_starts_with(line, "FATAL:  ")))
         err_set(&stage->failure, ERR_REFUSED, "%.*s",
                 (int)(value != NULL ? (size_t)(value - line) : strlen(line)), line);
     else if (before.code != ERR_OK && strstr(line, "Error message from server: ") != NULL)
         err_set(&stage->failure, ERR_REFUSED, "%s %s", before.text, strstr(line, "Error message"));
     else if (before.code != ERR_OK &&
-             text_starts_with(line, "Command was: REFRESH MATERIALIZED VIEW "))
+             text_starts_with(line, "STATEMENT:  REFRESH MATERIALIZED VIEW "))
         err_set(&stage->failure, ERR_REFUSED, "%s %s", strstr(line, "REFRESH"), before.text);
     return 0;
 }
+
+/* ---- the schema ---- */
+
+/* Both sections can create relations: a view that relies on a primary key follows that key. */
+static enum err_code copy_section(const struct import *import, const char *section,
+                                  const char *from, const char *to, const char *date_style,
+                                  struct err *err)
+{
+    auto_command struct command_line dump = { .n = 0 }, psql = { .n = 0 };
+    auto_text struct text script = text_new(SCHEMA_MAX), sql = text_new(SCHEMA_MAX);
+    struct stage stage = { import, from, clock_mono() };
+    int status = 0;
+    begin_dump(import, from, &dump);
+    command_add(&dump, "--section=%s", section);
+    enum err_code code = tool_run(&dump, NULL, &script, err);
+    if (code != ERR_OK)
+        return code;
+    text_add(&sql, "\\set VERBOSITY terse\n\\set ECHO errors\n\\o /dev/null\n");
+    tool_set_variable(&sql, "owner", import->owner);
+    import_script_adapt(text_str(&script), import->owner != NULL, &sql);
+    if (sql.overflow)
+        return err_set(err, ERR_LIMIT, "the schema exceeds %d bytes", SCHEMA_MAX);
+    import_use_target(import, to);
+    (void)setenv("PGDATESTYLE", date_style, 1);
+    tool_begin_psql(import->options->new_bin, &psql);
+    const struct subprocess_spec spec = { &psql, text_str(&sql), .line = keep_error, .arg = &stage,
+                                          .tick = show_progress };
+    code = subprocess_run(&spec, &status, err);
+    if (code != ERR_OK || status == 0)
+        return code;
+    *err = stage.failure;
+    return err->code != ERR_OK ? err->code
+                               : err_set(err, ERR_REFUSED, "psql exited with status %d", status);
+}
+
+enum err_code import_copy_schema(const struct import *import, const char *from, const char *to,
+                                 struct err *err)
+{
+    return copy_section(import, "pre-data", from, to, "ISO", err);
+}
+
+/* ---- the data ---- */
 
 static void build_restore(const struct import *import, struct command_line *command)
 {
@@ -156,7 +199,6 @@ enum err_code import_copy_data(const struct import *import, const char *from, co
                                       .input_fd = reading, .tick = show_progress };
     begin_dump(import, from, &dump);
     command_add(&dump, "--section=data");
-    command_add(&dump, "--section=post-data");
     command_add(&dump, "--format=custom");
     command_add(&dump, "--compress=0");
     enum err_code code = subprocess_start(&writer, &reader.background_child, err);
@@ -174,7 +216,7 @@ enum err_code import_copy_data(const struct import *import, const char *from, co
     if (code != ERR_OK || ended != ERR_OK)
         return err->code;
     if (dumped == 0 && restored == 0)
-        return ERR_OK;
+        return copy_section(import, "post-data", from, to, date_style, err);
     *err = dumping.failure.code != ERR_OK ? dumping.failure : restoring.failure;
     return err->code != ERR_OK
                ? err->code

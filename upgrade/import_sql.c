@@ -1,9 +1,6 @@
 #include "upgrade/import_sql.h"
 
-#include <string.h>
-
-#include "base/clean.h"
-#include "base/mem.h"
+#include "postgres/warnings.h"
 #include "upgrade/tool.h"
 
 const char import_read_roles_sql[] = TOOL_READ_ONLY
@@ -13,7 +10,7 @@ const char import_read_roles_sql[] = TOOL_READ_ONLY
     " 'settings', (SELECT setconfig FROM pg_db_role_setting WHERE setrole = r.oid AND setdatabase = 0),"
     " 'groups', (SELECT coalesce(jsonb_agg(to_jsonb(m) || jsonb_build_object('name', pg_get_userbyid(roleid))), '[]')"
     "  FROM pg_auth_members m WHERE member = r.oid))), '[]')"
-    " FROM :catalog r WHERE rolname !~ '^pg_'";
+    " FROM :catalog r WHERE rolname !~ '^pg_' AND rolname <> '" WARNINGS_ROLE "'";
 
 const char import_read_database_sql[] = TOOL_READ_ONLY
     "SELECT to_jsonb(d) || jsonb_build_object('owner', pg_get_userbyid(datdba),"
@@ -24,6 +21,7 @@ const char import_read_database_sql[] = TOOL_READ_ONLY
     " 'settings', ARRAY(SELECT jsonb_build_object('role', pg_get_userbyid(nullif(setrole, 0)), 'list', setconfig)"
     "  FROM pg_db_role_setting WHERE setdatabase = d.oid),"
     " 'role_settings', (SELECT jsonb_object_agg(rolname, coalesce(rolconfig, '{}')) FROM pg_roles),"
+    " 'of_all', ARRAY(SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setdatabase = 0 AND setrole = 0),"
     " 'date_style', current_setting('DateStyle'), 'standby', pg_is_in_recovery(),"
     " 'unlogged', EXISTS (SELECT FROM pg_class WHERE relpersistence = 'u'),"
     " 'session', ARRAY(SELECT n || '=' || current_setting(n)"
@@ -57,7 +55,8 @@ const char import_create_roles_sql[] =
     " SET search_path = pg_catalog AS $$DECLARE name text; value text; command text; BEGIN"          \
     " FOR name, value IN SELECT split_part(s, '=', 1), substr(s, strpos(s, '=') + 1)"                \
     "  FROM jsonb_array_elements_text(nullif(list, 'null')) s WHERE s !~ '^pgvigil[.]' LOOP BEGIN"   \
-    "  IF name ~ '_libraries$|tablespace' OR (name ~ '_read_only$' AND object ~ '^DATABASE')"        \
+    "  CONTINUE WHEN name = 'default_transaction_read_only' AND object ~ '^DATABASE';"               \
+    "  IF name ~ '^[a-z_]*(_libraries|tablespaces?)$'"                                               \
     "   OR (name = 'role' AND to_regrole(quote_ident(value)) IS NULL) THEN"                          \
     "   RAISE 'it is specific to the source';"                                                       \
     "  ELSIF name = 'search_path' THEN"                                                              \
@@ -90,6 +89,7 @@ const char import_create_database_sql[] =
     " set that in postgresql.parameters too', :'db'::jsonb->>'target', s)"
     " FROM jsonb_array_elements_text(:'db'::jsonb->'session') s"
     " WHERE s !~ '=((Etc/)?(UTC|GMT)|pg_catalog.english|(C|en_US)([.].*)?)$'"
+    " AND NOT :'db'::jsonb->'of_all' ? s"
     " AND NOT :'db'::jsonb->'settings' @> jsonb_build_array(jsonb_build_object('role', NULL, 'list', ARRAY[s]));"
     /* Materialized views are computed again, and money is parsed, with the source's settings. */
     APPLY_SETTINGS
@@ -160,50 +160,14 @@ const char import_finish_roles_sql[] =
     "SELECT format('role %I is a superuser here, so its views and SECURITY DEFINER functions have more"
     " rights than on the source', session_user) FROM jsonb_array_elements(:'roles') r"
     " WHERE r->>'rolname' = session_user AND NOT (r->'rolsuper')::bool;"
-    "SELECT format('role %I needs a new password, because %s', r->>'rolname',"
+    "SELECT format('role %I needs a new password unless it is declared with one, because %s', r->>'rolname',"
     " CASE WHEN r->>'rolpassword' ~ '^md5' THEN 'SCRAM cannot use an MD5 hash'"
     " ELSE 'only a superuser can read the old one' END)"
-    " FROM " COPIED_ROLES " AND (r->'rolcanlogin')::bool AND r->>'rolpassword' !~ '^SCRAM'";
-
-/* Some minor releases keep an internal version among a column's options. A pg_dump that does not
- * know this prints it, and its server rejects it. Returns false if `line` has no such option. */
-static bool add_without_column_version(const char *line, struct text *sql)
-{
-    static const char option[] = "pg_attver=";
-    const char *list = strrchr(line, '(');
-    const char *begin = list != NULL ? strstr(list, option) : NULL;
-    if (begin == NULL || !text_starts_with(line, "ALTER ") ||
-        strstr(line, " ALTER COLUMN ") == NULL)
-        return false;
-    const char *end = begin + strcspn(begin, ",)");
-    if (*end == ',')
-        text_addf(sql, "%.*s%s\n", (int)(begin - line), line, end + 1);
-    else if (begin > list + 1)
-        text_addf(sql, "%.*s%s\n", (int)(begin - strlen(", ") - line), line, end);
-    return true;
-}
-
-void import_sql_adapt_schema(const char *script, bool as_owner, struct text *sql)
-{
-    bool in_extension = false, in_grants = false; /* as opposed to a function's body */
-    if (as_owner)
-        text_add(sql, "SET ROLE :\"owner\";\n");
-    for (size_t len; *script != '\0'; script += len + (script[len] == '\n')) {
-        len = strcspn(script, "\n");
-        auto_free char *line = mem_strndup(script, len);
-        if (text_starts_with(line, "-- Name: ")) {
-            in_extension = strstr(line, "; Type: EXTENSION; ") != NULL;
-            in_grants = strstr(line, "; Type: ACL; ") != NULL;
-        }
-        if (as_owner && in_extension && text_starts_with(line, "CREATE EXTENSION "))
-            text_addf(sql, "BEGIN; SET LOCAL ROLE NONE; %s COMMIT;\n", line);
-        else if (in_grants && text_starts_with(line, "GRANT ALL ON FUNCTION ") &&
-                 line[len - 1] == ';')
-            /* A newer version of an extension may have changed the function's arguments. */
-            text_addf(sql,
-                      "DO $pgvigil$BEGIN %s EXCEPTION WHEN undefined_function THEN END$pgvigil$;\n",
-                      line);
-        else if (!add_without_column_version(line, sql))
-            text_addf(sql, "%s\n", line);
-    }
-}
+    " FROM " COPIED_ROLES " AND (r->'rolcanlogin')::bool AND r->>'rolpassword' !~ '^SCRAM'"
+    " AND r->>'rolname' IS DISTINCT FROM :'plan'::jsonb->'application'->>'role';"
+    "SELECT format('the Secret <release>-app names database %I and role %I, and so does not lead to the"
+    " imported data. Log in as on the source, or declare the imported database with its owner in the"
+    " values databases and roles to get a Secret; see docs/install/import.md#several-databases',"
+    " a->>'database', a->>'role') FROM (SELECT :'plan'::jsonb->'application') s (a)"
+    " WHERE a IS NOT NULL AND NOT (:'plan'::jsonb->'databases' ? (a->>'database')"
+    "  AND a->>'role' IN (SELECT rolname FROM pg_roles))";

@@ -110,7 +110,31 @@ static const struct item shared_items[] = {
 #define THIS_DATABASE "(SELECT oid FROM pg_database WHERE datname = current_database())"
 #define NEW_NAME "coalesce(nullif(:'database', ''), current_database())"
 
+/* The schemas that "$user" finds on the source, but not for the new owner. Unless that has a
+ * namesake, it succeeds one of their roles: that of the URI, or else the database's owner. */
+#define USER_SCHEMAS                                                                                              \
+    "WITH found AS (SELECT rolname, r.oid = datdba AS owns, coalesce((SELECT substr(s, strpos(s, '=') + 1)"       \
+    "  FROM pg_db_role_setting, unnest(setconfig) s WHERE s ~ '^search_path='"                                    \
+    "  AND setrole IN (0, r.oid) AND setdatabase IN (0, d.oid) ORDER BY setrole DESC, setdatabase DESC LIMIT 1)," \
+    "  (SELECT reset_val FROM pg_settings WHERE name = 'search_path')) AS path"                                   \
+    " FROM pg_roles r JOIN pg_namespace ON nspname = rolname, pg_database d"                                      \
+    " WHERE datname = current_database() AND (rolcanlogin OR r.oid = datdba) AND rolname <> :'owner'),"           \
+    " lost AS (SELECT * FROM found WHERE path ~ '[$]user'),"                                                      \
+    " inherited AS (SELECT * FROM lost WHERE (rolname = session_user OR owns)"                                    \
+    "  AND :'owner' NOT IN (SELECT rolname FROM pg_roles) ORDER BY rolname <> session_user LIMIT 1)"
+
 static const struct item database_items[] = {
+    /* pg_authid */
+    { ONE, 0,
+      USER_SCHEMAS
+      " SELECT format('the search_path of role %I', rolname),"
+      " format('SELECT set_config(''search_path'', %L, false);"
+      "  ALTER ROLE %I IN DATABASE %I SET search_path FROM CURRENT',"
+      "  replace(path, '\"$user\"', quote_ident(rolname)), :'owner', :'database') FROM inherited"
+      " UNION ALL SELECT format('schema %1$I is named after a role of the source, so role %2$I does not"
+      " find its tables; add it to that role''s search_path, or import with postgresql.owner=%1$s',"
+      " rolname, :'owner'), NULL FROM (TABLE lost EXCEPT TABLE inherited) l" },
+
     /* pg_database. A limit of 0 is a way to stop the source's writes. */
     { IMPORT, 0,
       "SELECT format('the connection limit or template flag of database %I', datname),"

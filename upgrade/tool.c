@@ -32,13 +32,18 @@ enum err_code tool_run(const struct command_line *command, const char *input, st
     return err_set(err, ERR_REFUSED, "%s exited with status %d", command->args[0], status);
 }
 
+void tool_begin_psql(const char *bin, struct command_line *command)
+{
+    command_add(command, "%s/psql", bin);
+    command_add(command, "-XAtqwz0");
+    command_add(command, TOOL_CONNECTION);
+    command_add(command, "--set=ON_ERROR_STOP=1");
+}
+
 enum err_code tool_query(const char *bin, const char *sql, struct text *values, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    command_add(&command, "%s/psql", bin);
-    command_add(&command, "-XAtqwz0");
-    command_add(&command, TOOL_CONNECTION);
-    command_add(&command, "--set=ON_ERROR_STOP=1");
+    tool_begin_psql(bin, &command);
     return tool_run(&command, sql, values, err);
 }
 

@@ -17,6 +17,8 @@ enum err_code tool_run(const struct command_line *command, const char *input, st
 /* Runs SQL with psql where libpq's environment points, and appends each value of the results to
  * `values` with a terminating NUL. */
 enum err_code tool_query(const char *bin, const char *sql, struct text *values, struct err *err);
+/* The command line of tool_query(). */
+void tool_begin_psql(const char *bin, struct command_line *command);
 /* The value after `previous`, or the first if that is NULL. Returns NULL after the last. */
 const char *tool_next_value(const struct text *values, const char *previous);
 

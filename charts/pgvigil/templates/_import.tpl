@@ -12,6 +12,9 @@ import:
   done_file: /etc/pgvigil/roles/imported
   {{- with .Values.import.databases }}
   databases: {{ toJson . }}
+  {{- with $.Values.postgresql.database }}
+  application: {{ dict "database" . "role" (include "pgvigil.appRole" $) | toJson }}
+  {{- end }}
   {{- else }}
   database: {{ toJson .Values.postgresql.database }}
   owner: {{ include "pgvigil.appRole" . | toJson }}
@@ -48,5 +51,10 @@ import:
 An import never replaces data: it has no effect if the release's volumes already hold a database. To follow it:
 
   kubectl -n {{ .Release.Namespace }} logs -f --tail=-1 --prefix -c sidecar -l app.kubernetes.io/instance={{ include "pgvigil.fullname" . }},app.kubernetes.io/component=data | grep import
+{{- if and .Values.import.databases .Values.postgresql.database (not (has .Values.postgresql.database .Values.import.databases)) }}
+
+WARNING: the Secret {{ include "pgvigil.fullname" . }}-app names the empty database {{ .Values.postgresql.database }}, which is not in import.databases.
+To get a Secret for the imported data, see docs/install/import.md#several-databases.
+{{- end }}
 {{- end }}
 {{- end }}

@@ -229,7 +229,8 @@ static bool is_valid_section(const json_t *section)
         return false;
     size_t keys = json_object_size(section) - (json_string_at(section, "done_file") != NULL);
     if (json_array_size(list) > 0)
-        return keys == 2;
+        return keys == 2 || (keys == 3 && is_name(json_at_path(section, "application.database")) &&
+                             is_name(json_at_path(section, "application.role")));
     return keys == 3 && is_name(json_object_get(section, "database")) &&
            is_name(json_object_get(section, "owner"));
 }

@@ -4,7 +4,7 @@ import contextlib
 import psycopg2
 import pytest
 
-from lab import majors
+from lab import majors, upgrade
 from lab.cluster import DATA, IMAGE, PASSWORDS, wait_for
 from lab.docker import docker, run
 from lab.source import PASSWORD, Source, importing
@@ -47,6 +47,18 @@ def finish(context, source, database):
     return primary
 
 
+def assert_warnings(node, *subjects):
+    found = wait_for("the warnings", lambda: upgrade.warnings(node), 30, 1)
+    assert len(found) == len(subjects) and all(map(str.__contains__, found, subjects)), found
+
+
+def on_18(**section):
+    def edit(node, config):
+        importing(**section)(node, config)
+        config.get("postgresql", {})["bin_dir"] = majors.bin_dir(18)
+    return majors.DEBIAN_17_TO_18.options(edit)
+
+
 def wait_failure(cluster, cause):
     def look():
         alarms = [node.alarms().get("operation-failed", "") for node in cluster.data]
@@ -69,6 +81,7 @@ def one_database(context):
     assert value(primary, "app", "set role app; alter table orders add x int; select nextval('orders_id_seq')") == 5001
     assert value(primary, "app", "select bool_and(extowner = 10) from pg_extension")
     assert primary.sql("select rolconfig from pg_roles where rolname = 'app'") == [(["work_mem=5MB"],)]
+    assert "the import is complete" in primary.logs() and not upgrade.warnings(primary)
     source.kill()
     primary.stop()
     primary.start()
@@ -80,13 +93,18 @@ def list_from_15(context):
     """Debian 12's version, with roles, passwords and privileges."""
     run("env", "PG=15", "ETCD=", str(majors.SETUP / "images.sh"), "node-base", timeout=900)
     odd = "host=it's"
-    cluster = context.make(edit=importing(databases=["shop", odd, "postgres"]))
+    cluster = context.make(edit=importing(databases=["shop", odd, "postgres"],
+                                          application={"database": "app", "role": "app"}))
     source = Source(cluster, "pgvigil/node-base:pg15")
     source.psql(SCHEMA)
     source.psql(f"""
         create role readers; create role "Ann's" login password 'ann' in role readers; create role replicator;
         alter role "Ann's" set work_mem = '7MB'; grant select on orders to readers, replicator;
         create extension pg_stat_statements; grant all on function pg_stat_statements_reset to readers;
+        grant set on parameter log_statement to readers; comment on role readers is 'é';
+        alter database shop connection limit 40; comment on database shop is 'Ann''s';
+        alter role all set timezone = 'Asia/Tokyo';
+        create subscription feed connection 'host=/nonexistent' publication p with (connect = false);
         create role boss superuser; create database other; set role boss;
         create database "{odd}" encoding 'LATIN1' locale 'C' template template0;
         revoke connect on database "{odd}" from public; create publication everything for all tables;
@@ -100,6 +118,10 @@ def list_from_15(context):
     assert value(primary, "shop", "select current_setting('work_mem') from orders", "Ann's", "ann") == "7MB"
     assert value(primary, odd, "show server_encoding") == "LATIN1"
     assert not primary.sql("select from pg_database where datname = 'other'")
+    assert primary.sql("""select datconnlimit, shobj_description(oid, 'pg_database'), current_setting('timezone'),
+        has_parameter_privilege('readers', 'log_statement', 'set'), shobj_description('readers'::regrole, 'pg_authid')
+        from pg_database where datname = 'shop'""") == [(40, "Ann's", "Asia/Tokyo", True, "é")]
+    assert_warnings(primary, "subscription feed", "pg_stat_statements_reset", "role boss", "database app")
     for database in ("shop", odd):
         with pytest.raises(psycopg2.Error, match="permission denied"):
             value(primary, database, "table cache", "Ann's", "ann")
@@ -108,10 +130,7 @@ def list_from_15(context):
 @case("import-corrected")
 def corrected(context):
     """From Debian's 17.12 to 18.6, as a list without a superuser, after two mistakes and a crash."""
-    def edit(node, config):
-        importing(databases=["shop"])(node, config)
-        config.get("postgresql", {})["bin_dir"] = majors.bin_dir(18)
-    cluster = context.make(**majors.DEBIAN_17_TO_18.options(edit))
+    cluster = context.make(**on_18(databases=["shop"]))
     source = Source(cluster, IMAGE)
     source.exec("sh", "-c", "cd /usr/share/postgresql/17/extension; echo \"default_version = '1'\" >rare.control;"
                 " touch rare--1.sql", user="root")
@@ -135,6 +154,64 @@ def corrected(context):
     source.psql("alter table slow drop constraint slow")
     busy.start()
     assert value(finish(context, source, "shop"), "shop", "table slow") == 1
+
+
+DUMP_LINES = """
+-- Name: citext; Type: EXTENSION; Schema: -; Owner: -
+CREATE EXTENSION IF NOT EXISTS citext WITH SCHEMA public;
+-- Name: FUNCTION f(); Type: ACL; Schema: public; Owner: shop
+GRANT ALL ON FUNCTION public.f() TO shop;
+ALTER TABLE ONLY public.orders ALTER COLUMN note SET (pg_attver=1);
+"""
+
+
+def keep_writing(source, database):
+    source.psql("create table jobs(n int default 1); grant select on jobs to public", user="postgres", database=database)
+    source.exec("sh", "-c", f"echo 'insert into jobs default values' >/tmp/job; pgbench -n -f /tmp/job -R 5 -T 600"
+                f" {database} >/dev/null 2>&1 &")
+    wait_for("the worker", lambda: source.psql("table jobs", database=database), 30, 0.3)
+
+
+@case("import-unchanged")
+def unchanged(context):
+    """From 17.12 to 18.6, text that looks like a dump stays as it is, a view may rely on a primary key, and the new
+    owner finds the schema of the old one. Writes to another database cause no warning."""
+    cluster = context.make(**on_18(database="app", owner="app"))
+    source = Source(cluster, IMAGE)
+    source.psql(f"""{SCHEMA}
+        create function f() returns void language plpgsql as $$begin{DUMP_LINES}end$$;
+        comment on table orders is '{DUMP_LINES}';
+        create materialized view grouped as select id, note from orders group by id;
+        create schema shop; create table shop.mine as select 3; alter database shop reset search_path""")
+    keep_writing(source, "postgres")
+    source.offer()
+    cluster.start()
+    primary = finish(context, source, "app")
+    assert value(primary, "app", "select prosrc from pg_proc where proname = 'f'") == f"begin{DUMP_LINES}end"
+    assert value(primary, "app", "select obj_description('orders'::regclass)") == DUMP_LINES
+    assert value(primary, "app", "select count(*) from grouped") == 5000
+    primary.sql("alter role app password 'app'")
+    assert value(primary, "app", "table mine", "app", "app") == 3
+    assert not upgrade.warnings(primary)
+
+
+@case("import-forgotten-worker")
+def forgotten_worker(context):
+    """Writes to the source are logged before the copy, and stay a warning after a failover."""
+    cluster = context.make(edit=ONE)
+    source = Source(cluster)
+    source.psql(SCHEMA)
+    source.psql("create role ann login; create schema ann authorization shop; grant select on orders to ann;"
+                " alter database shop reset search_path", user="postgres")
+    keep_writing(source, "shop")
+    source.offer()
+    cluster.start()
+    primary = finish(context, source, "app")
+    log = primary.logs()
+    assert log.index("has sessions of postgres") < log.index("importing the schema") and "import is complete" not in log
+    primary.stop()
+    assert_warnings(cluster.wait_leader(other_than=primary), "postgresql.owner=ann", "privileges of ann",
+                    "was written to")
 
 
 @case("import-from-standby")

@@ -22,10 +22,11 @@ START_TEST(only_a_failed_refresh_is_quoted)
     char bin[] = "/tmp/pgvigil-import-XXXXXX";
     ck_assert_ptr_nonnull(mkdtemp(bin));
     const char *statement = _i == 0 ? "REFRESH MATERIALIZED VIEW public.v;" : "CREATE POLICY p;";
-    auto_text struct text restore = text_newf(
-        LIMIT_FILE, "echo 'pg_restore: error: no server\nCommand was: %s' >&2; exit 1", statement);
+    auto_text struct text restore =
+        text_newf(LIMIT_FILE, "echo 'ERROR:  no server\nSTATEMENT:  %s' >&2; exit 1", statement);
     write_program(bin, "pg_dump", "true");
-    write_program(bin, "pg_restore", text_str(&restore));
+    write_program(bin, "pg_restore", "true");
+    write_program(bin, "psql", text_str(&restore));
     const struct upgrade_options options = { .new_bin = bin, .new_data = bin, .user = "postgres" };
     const struct import import = { .options = &options, .private_dir = bin, .major = 17 };
     struct err err;
