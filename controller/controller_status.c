@@ -65,6 +65,9 @@ static void write_metrics(const struct controller *controller, struct text *to)
     add_metric(to, "pgvigil_controller_claims_deleted", "gauge",
                "Claims that were deleted while a member runs on them.",
                reporter_deleted_claims(controller->reporter));
+    add_metric(to, "pgvigil_controller_image_superseded", "gauge",
+               "1 if postgres.image cannot read the upgraded data.",
+               reporter_has_old_image(controller->reporter));
     secrets_add_metrics(controller->secrets, to);
     add_metric(to, "pgvigil_log_lines_dropped_total", "counter",
                "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());

@@ -8,9 +8,13 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cluster/alarm.h"
+#include "cluster/keys.h"
 #include "cluster/member.h"
 #include "cluster/operation_json.h"
 #include "cluster/rest.h"
+#include "cluster/upgrade_json.h"
+#include "ctl/alarms.h"
 #include "ctl/operation.h"
 #include "postgres/warnings.h"
 #include "program/subprocess.h"
@@ -21,6 +25,8 @@ enum { METRICS_MS = 5000, CALL_MS = 30000, NOT_READY_MS = 30000, RETRY_MS = 500 
 enum { DEFAULT_HOLD_S = 30, DEFAULT_WAIT_S = 7 * 86400, DIGITS_MAX = 6 };
 /* Where no hold limits the pause, an upgrade is undone only if it is far slower than predicted. */
 enum { SLOW_FACTOR = 5, SLOW_EXTRA_S = 300 };
+
+#define NO_LEADER "the cluster has no leader; run \"pgvigilctl doctor\""
 
 /* ---- the rehearsal ---- */
 
@@ -104,16 +110,16 @@ static void add_program(const struct config *config, struct command_line *comman
         command_add(command, "pgvigil-upgrade");
 }
 
-static void add_member_slots(const struct ctl_cluster *cluster, struct command_line *command)
+static struct text list_member_slots(const struct ctl_cluster *cluster)
 {
     const json_t *members = json_object_get(cluster->cluster, "members");
-    auto_text struct text list = text_new(LIMIT_FILE);
+    struct text list = text_new(LIMIT_FILE);
     for (size_t i = 0; i < json_array_size(members); i++) {
         char slot[LIMIT_NAME];
         member_slot_name(json_string_or_empty(json_array_get(members, i), "name"), slot);
         text_addf(&list, "%s,", slot);
     }
-    command_add(command, "--member-slots=%s", text_str(&list));
+    return list;
 }
 
 static int print_line(void *arg, const char *line)
@@ -148,7 +154,8 @@ static int rehearse(const struct ctl *ctl, const struct ctl_cluster *cluster, lo
     command_add(&command, "--to=%s", ctl->args.to);
     command_add(&command, "--hold=%ld", hold_s);
     command_add(&command, "--accept=%s", ctl->args.accept != NULL ? ctl->args.accept : "");
-    add_member_slots(cluster, &command);
+    auto_text struct text slots = list_member_slots(cluster);
+    command_add(&command, "--member-slots=%s", text_str(&slots));
     if (user != NULL)
         command_add(&command, "--user=%s", user);
     if (scratch != NULL && scratch[0] == '/')
@@ -215,18 +222,27 @@ static struct ctl_answer ask_leader(struct ctl *ctl, const char *api_url, const 
     }
 }
 
-static int report_refusal(const struct ctl_answer *answer)
+static struct text describe_refusal(const struct ctl_answer *answer)
 {
     if (answer->code != ERR_OK)
-        return ctl_fail("%s: %s; \"pgvigilctl operations\" shows whether an upgrade has begun",
-                        answer->url, answer->error);
+        return text_newf(LIMIT_FILE,
+                         "%s: %s; \"pgvigilctl operations\" shows whether an upgrade has begun",
+                         answer->url, answer->error);
     if (answer->status == 404 || answer->status == 501)
-        return ctl_fail(
+        return text_newf(
+            LIMIT_FILE,
             "the leader cannot do major upgrades; update pgvigil on every member first");
     if (answer->status == 401 || answer->status == 403)
-        return ctl_fail("%s (status %d); use a configuration with restapi.authentication",
-                        answer->body, answer->status);
-    return ctl_fail("the leader refuses the upgrade: %s", answer->body);
+        return text_newf(LIMIT_FILE,
+                         "%s (status %d); use a configuration with restapi.authentication",
+                         answer->body, answer->status);
+    return text_newf(LIMIT_FILE, "the leader refuses the upgrade: %s", answer->body);
+}
+
+static int report_refusal(const struct ctl_answer *answer)
+{
+    auto_text struct text refusal = describe_refusal(answer);
+    return ctl_fail("%s", text_str(&refusal));
 }
 
 static bool has_line(const json_t *lines, const json_t *line)
@@ -314,6 +330,8 @@ static bool check_arguments(const struct ctl_args *args)
         ctl_fail("--timeout: expected a positive number of seconds");
     else if (args->cluster_only && !args->check)
         ctl_fail("--cluster-only requires --check");
+    else if (args->format == CTL_JSON && !args->cluster_only)
+        ctl_fail("-f json requires --cluster-only");
     else
         return true;
     return false;
@@ -330,16 +348,66 @@ static void print_effect_on_clients(long hold_s, const json_t *body)
     (void)fflush(stdout);
 }
 
-/* For a place without PostgreSQL, and before the members have the new programs. */
-static int check_cluster_only(struct ctl *ctl, const char *api_url)
+/* ---- --cluster-only: for a place without PostgreSQL, and before the members have the programs ---- */
+
+/* Returns an empty text if there is no obstacle. */
+static struct text find_cluster_obstacle(struct ctl *ctl, const struct ctl_cluster *cluster)
 {
+    json_t *members = json_object_get(cluster->cluster, "members"), *member, *alarm;
+    const json_t *leader = ctl_cluster_leader(cluster);
+    size_t i, j;
+    ctl_alarms_fetch(ctl, members);
+    json_array_foreach (members, i, member)
+        json_array_foreach (json_object_get(member, "alarms"), j, alarm)
+            if (text_equal(json_string_at(alarm, "code"), alarm_name(ALARM_VERSION_MISMATCH)))
+                return text_newf(LIMIT_FILE, "%s reports version-mismatch; restore its image first",
+                                 json_string_or_empty(member, "name"));
+    if (leader == NULL)
+        return text_newf(LIMIT_FILE, NO_LEADER);
     auto_json json_t *body = request_body(&ctl->args, NULL, 0);
     json_object_set_new(body, "programs", json_false());
-    auto_answer struct ctl_answer answer = ask_leader(ctl, api_url, body);
-    if (answer.code != ERR_OK || answer.status != 200)
-        return report_refusal(&answer);
-    puts("Success: the leader finds no obstacle; programs and schema were not checked");
-    return CTL_OK;
+    auto_answer struct ctl_answer answer = ask_leader(ctl, ctl_member_url(leader), body);
+    return answer.code == ERR_OK && answer.status == 200 ? text_new(LIMIT_FILE)
+                                                         : describe_refusal(&answer);
+}
+
+static void on_record(void *arg, const struct etcd_range_result *result)
+{
+    auto_free char *value =
+        result->n_kvs > 0 ? mem_strndup(result->kvs[0].value, result->kvs[0].value_len) : NULL;
+    *(struct upgrade *)arg = upgrade_from_json(value, 0);
+}
+
+/* Whether etcd shows that the data has the wanted version. That needs no running primary. */
+static bool is_upgraded(struct ctl *ctl)
+{
+    struct upgrade record = { .phase = UPGRADE_NONE };
+    struct err err;
+    if (ctl->etcd == NULL)
+        return false;
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s" KEY_UPGRADE, ctl->prefix);
+    const struct etcd_options options = { .timeout_ms = CALL_MS, .endpoint = ETCD_ANY };
+    (void)ctl_etcd_range(ctl, (struct etcd_range){ .key = text_str(&key) }, options, on_record,
+                         &record, &err);
+    return upgrade_is_committed(&record) && record.to == strtol(ctl->args.to, NULL, 10);
+}
+
+static int check_cluster_only(struct ctl *ctl, const struct ctl_cluster *cluster)
+{
+    auto_text struct text obstacle = find_cluster_obstacle(ctl, cluster);
+    if (obstacle.len > 0)
+        text_make_printable(obstacle.data);
+    if (ctl->args.format == CTL_JSON) {
+        auto_text struct text slots = list_member_slots(cluster);
+        auto_json json_t *report =
+            json_pack("{s:s?,s:b,s:s}", "obstacle", obstacle.data, "upgraded", is_upgraded(ctl),
+                      "member_slots", text_str(&slots));
+        auto_text struct text text = json_to_text(report, LIMIT_CTL_OUTPUT);
+        puts(text_str(&text));
+    } else if (obstacle.len == 0) {
+        puts("Success: the leader finds no obstacle; programs and schema were not checked");
+    }
+    return obstacle.len > 0 ? ctl_fail("%s", text_str(&obstacle)) : CTL_OK;
 }
 
 int ctl_cmd_upgrade(struct ctl *ctl)
@@ -350,14 +418,14 @@ int ctl_cmd_upgrade(struct ctl *ctl)
         return CTL_USAGE;
     if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
+    if (ctl->args.cluster_only)
+        return check_cluster_only(ctl, &cluster);
     const json_t *leader = ctl_cluster_leader(&cluster);
     if (leader == NULL)
-        return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
+        return ctl_fail(NO_LEADER);
     struct operation unfinished;
     if (!ctl->args.check && find_unfinished_upgrade(ctl, ctl_member_url(leader), &unfinished))
         return wait_for_upgrade(ctl, &cluster, &unfinished, NULL);
-    if (ctl->args.cluster_only)
-        return check_cluster_only(ctl, ctl_member_url(leader));
     long hold_s = find_hold_s(ctl, ctl_member_url(leader));
     int status = rehearse(ctl, &cluster, hold_s, &rehearsal);
     if (rehearsal == NULL || json_int_at(rehearsal, "from") == json_int_at(rehearsal, "to"))

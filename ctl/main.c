@@ -49,7 +49,7 @@ static const struct {
     { "backup", ctl_cmd_backup, "[--type full|diff|incr] [--timeout S] | list [-f FORMAT]",
       "Take a backup and wait for it, or list the backups", true },
     { "upgrade", ctl_cmd_upgrade,
-      "--to MAJOR [--check [--cluster-only]] [--accept pause,slots,space] [--hold S] [--timeout S]",
+      "--to MAJOR [--check [--cluster-only [-f json]]] [--accept pause,slots,space] [--hold S] [--timeout S]",
       "Rehearse and run a major upgrade of PostgreSQL" },
     { "reconnect", ctl_cmd_reconnect, "",
       "Renew the poolers' server connections, as after a schema change" },

@@ -112,7 +112,7 @@ static const struct ctl_option {
     { "scope", ALL, TEXT(scope) },
     { "format",
       "list query remove doctor history operations switchover failover "
-      "restart reload reinit backup show-config compare",
+      "restart reload reinit backup show-config compare upgrade",
       PARSED(store_format), .letter = 'f' },
     { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
       .letter = 'x' },

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "program/progress.h"
+#include "upgrade/hook.h"
 #include "upgrade/servers.h"
 #include "upgrade/tool.h"
 #include "upgrade/twin.h"
@@ -19,6 +20,7 @@ enum { COORDINATION_MS = 500 };
 enum {
     UNDO_S = 3
 }; /* the part of the hold that the sidecar keeps for a return to the old version */
+enum { HOOK_ATTEMPTS = 4, HOOK_RETRY_S = 2 };
 
 struct rehearsal {
     const struct upgrade_options *options;
@@ -28,6 +30,7 @@ struct rehearsal {
     struct survey survey;
     struct findings findings;
     struct inventory inventory;
+    struct hook hook;
     double pause_s; /* 0: the twin was not upgraded */
 };
 
@@ -159,8 +162,11 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     progress_print("Rehearsing the upgrade from PostgreSQL %s to %d", survey->version,
                    rehearsal->to);
     code = survey_databases(survey, rehearsal->old_bin, rehearsal->to, &rehearsal->findings, err);
-    rehearsal->inventory = inventory_new((struct inventory_scope){
-        INVENTORY_UPGRADE, survey->major, rehearsal->to, rehearsal->options->member_slots });
+    const char *member_slots = rehearsal->hook.active
+                                   ? json_string_at(rehearsal->hook.cluster, "member_slots")
+                                   : rehearsal->options->member_slots;
+    rehearsal->inventory = inventory_new(
+        (struct inventory_scope){ INVENTORY_UPGRADE, survey->major, rehearsal->to, member_slots });
     if (code == ERR_OK)
         code = inventory_take_cluster(&rehearsal->inventory, rehearsal->old_bin, err);
     for (char *rest = rehearsal->inventory.warnings.data; rest != NULL && *rest != '\0';)
@@ -170,8 +176,45 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (rehearsal->pause_s > 0)
         progress_print(
             "All standbys stop serving until they are cloned. Until the first clone, there is one copy of the data and no automatic failover.");
+    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
     findings_print(&rehearsal->findings);
     return code;
+}
+
+static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *err)
+{
+    if (!hook_prepare_password()) {
+        progress_print("There is no database to upgrade yet.");
+        return ERR_OK;
+    }
+    enum err_code code = connect_to_primary(rehearsal, err);
+    /* A NetworkPolicy can take a moment to admit a new pod. */
+    for (int attempt = 1; code == ERR_REFUSED && attempt < HOOK_ATTEMPTS; attempt++) {
+        (void)sleep(HOOK_RETRY_S);
+        survey_done(&rehearsal->survey);
+        code = connect_to_primary(rehearsal, err);
+    }
+    if (code != ERR_REFUSED)
+        return code == ERR_OK ? rehearse(rehearsal, err) : code;
+    if (hook_allows_unrehearsed(&rehearsal->hook)) {
+        progress_print("Nothing was rehearsed, and these values may repair the primary: %s",
+                       err->text);
+        return ERR_OK;
+    }
+    findings_add(
+        &rehearsal->findings, "obstacle",
+        "The rehearsal %s. Repair the cluster, or allow that login in postgresql.hba. To go on without a "
+        "rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks.",
+        err->text);
+    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
+    findings_print(&rehearsal->findings);
+    return ERR_OK;
+}
+
+static enum err_code rehearse_directly(struct rehearsal *rehearsal, struct err *err)
+{
+    enum err_code code = connect_to_primary(rehearsal, err);
+    return code == ERR_OK ? rehearse(rehearsal, err) : code;
 }
 
 static enum err_code write_result(const struct rehearsal *rehearsal, int fd, struct err *err)
@@ -192,16 +235,19 @@ enum err_code rehearsal_run(const struct upgrade_options *options, const char *p
     if (options->json && dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
         return err_errno(err, errno, "could not redirect the report");
     struct rehearsal rehearsal = { options, private_dir, .to = options->to,
-                                   .findings = findings_new(options) };
-    enum err_code code = connect_to_primary(&rehearsal, err);
-    if (code == ERR_OK)
-        code = rehearse(&rehearsal, err);
+                                   .findings = findings_new(options), .hook = hook_read() };
+    enum err_code code = rehearsal.hook.active ? rehearse_as_hook(&rehearsal, err)
+                                               : rehearse_directly(&rehearsal, err);
     if (code == ERR_OK && options->json)
         code = write_result(&rehearsal, result, err);
     size_t obstacles = json_array_size(rehearsal.findings.obstacles);
     if (code == ERR_OK && obstacles > 0)
         code = err_set(err, ERR_REFUSED, "the rehearsal found %zu obstacle%s; nothing was changed",
                        obstacles, obstacles > 1 ? "s" : "");
+    if (code != ERR_OK && rehearsal.hook.active)
+        progress_print(
+            "To apply other values first, keep the old image and clear upgrade.from and upgrade.check.image.");
+    hook_done(&rehearsal.hook);
     findings_done(&rehearsal.findings);
     inventory_done(&rehearsal.inventory);
     survey_done(&rehearsal.survey);

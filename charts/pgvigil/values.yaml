@@ -105,6 +105,8 @@ upgrade:
   check:
     # Rehearse in a pre-upgrade hook.
     enabled: true
+    # Have Helm print the report. Flux's helm-controller 1.4 to 1.6 crashes on this.
+    showLog: false
     # Only rehearse the upgrade to this image.
     image: ""
     resources:

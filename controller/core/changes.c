@@ -57,7 +57,7 @@ static bool is_streaming(const struct cluster_view *cluster, const char *name)
 }
 
 /* Reports a standby that has stopped streaming for one ttl, and its return. Nothing is reported as
- * lost while there is no primary to stream from. */
+ * lost while there is no primary to stream from, or while an upgrade clones it. */
 static void detect_standby_change(struct watched_pod *pod, const struct cluster_view *cluster,
                                   const struct pod *primary, struct mono now,
                                   struct change_list *list)
@@ -72,7 +72,10 @@ static void detect_standby_change(struct watched_pod *pod, const struct cluster_
         pod->standby_lost_reported = false;
         return;
     }
-    if (!pod->streamed || primary == NULL)
+    const struct member *member = cluster_member(cluster, pod->name);
+    bool upgrading = upgrade_is_active(&cluster->upgrade) && member != NULL &&
+                     (member->upgrade.superseded || member->upgrade.unfinished);
+    if (!pod->streamed || primary == NULL || upgrading)
         return;
     mono_track_since(&pod->not_streaming_since, true, now);
     if (pod->standby_lost_reported ||

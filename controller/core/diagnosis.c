@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "controller/core/labels.h"
+#include "controller/core/major_upgrade.h"
 #include "controller/core/quorum.h"
 
 #define KEEP_RUNNING "Do not stop or uninstall the release, or drain a node. "
@@ -165,11 +166,28 @@ static void find_shared_zone(struct diagnosis *diagnosis, const struct rollout_v
     }
 }
 
+static void find_old_image(struct diagnosis *diagnosis, const struct rollout_view *view)
+{
+    diagnosis->old_image = major_upgrade_is_rolled_back(view);
+    if (!diagnosis->old_image)
+        return;
+    struct problem *problem = draft(diagnosis, PROBLEM_OLD_IMAGE);
+    problem_write(
+        problem->message,
+        "postgres.image is %s, which cannot read the upgraded data, so a recreated pod stays down",
+        view->image);
+    problem_write(
+        problem->remedy,
+        "Restore the new image, with another helm rollback or by repeating the upgrade's command");
+    diagnosis->n++;
+}
+
 void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input *input)
 {
     diagnosis->n = 0;
     find_deleted_claims(diagnosis, input->view);
     find_routing_problem(diagnosis, input);
+    find_old_image(diagnosis, input->view);
     find_shared_zone(diagnosis, input->view);
     if (input->pods_known)
         find_missing_members(diagnosis, input->view);

@@ -4,7 +4,7 @@
 
 enum {
     DIAGNOSIS_ROUTING_MS = 15000,
-    DIAGNOSIS_MAX = LIMIT_MEMBERS + 5,
+    DIAGNOSIS_MAX = LIMIT_MEMBERS + 6,
 };
 
 struct diagnosis_input {
@@ -22,6 +22,7 @@ struct diagnosis {
     } data[LIMIT_MEMBERS], witness;
     struct mono unrouted_since;
     int deleted_claims; /* claims that were deleted while a member runs on them */
+    bool old_image;     /* new pods could not read the upgraded data */
     size_t n;
     struct problem problems[DIAGNOSIS_MAX];
 };

@@ -33,8 +33,7 @@ static int data_major(const struct rollout_view *view)
     return view->leader_major;
 }
 
-/* Returns true if new pods would get the image that the data has been upgraded from. */
-static bool is_rolled_back(const struct rollout_view *view)
+bool major_upgrade_is_rolled_back(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
@@ -43,6 +42,18 @@ static bool is_rolled_back(const struct rollout_view *view)
             return true;
     }
     return false;
+}
+
+const char *major_upgrade_superseded_image(const struct rollout_view *view)
+{
+    const struct upgrade *record = &view->cluster->upgrade;
+    int major = major_upgrade_is_running(view) ? record->to : data_major(view);
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
+        if (pod->from < pod->to && pod->to <= major)
+            return pod->old_image;
+    }
+    return major != 0 || record->phase != UPGRADE_NONE ? "" : NULL;
 }
 
 /* Returns true if new pods would have only the new version, although the data may still be old. */
@@ -134,7 +145,7 @@ struct rollout_decision major_upgrade_review(const struct rollout_view *view,
                                              struct rollout_decision step)
 {
     bool idle = step.action == ROLLOUT_DONE || step.action == ROLLOUT_WAIT;
-    if (is_rolled_back(view) && (idle || recreates_data_pod(&step)))
+    if (major_upgrade_is_rolled_back(view) && (idle || recreates_data_pod(&step)))
         return wait_for(
             "UpgradeIrreversible",
             "postgres.image cannot read the data, which has been upgraded to a newer major version. The "

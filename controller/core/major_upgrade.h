@@ -13,3 +13,9 @@ const struct pod_upgrade *major_upgrade_versions(const struct rollout_view *view
 /* Returns what to do instead of `step`, which the other rules have chosen, or `step` itself. */
 struct rollout_decision major_upgrade_review(const struct rollout_view *view,
                                              struct rollout_decision step);
+
+/* Returns true if new pods would get the image that the data has been upgraded from. */
+bool major_upgrade_is_rolled_back(const struct rollout_view *view);
+/* The image that a running or finished upgrade leaves: "" if no pod names one, and NULL if the
+ * data's version is not known. */
+const char *major_upgrade_superseded_image(const struct rollout_view *view);

@@ -9,6 +9,7 @@
 #include "controller/kube/watch.h"
 
 #define ANNOTATIONS "metadata.annotations."
+#define SUPERSEDED_IMAGE "pgvigil/superseded-image"
 #define SCALED_TO "pgvigil/scaled-to"     /* set by the controller */
 #define CHART_REPLICAS "pgvigil/replicas" /* set by the chart */
 
@@ -196,6 +197,17 @@ struct http_call *workloads_scale_witness(struct workloads *workloads, int repli
 struct http_call *workloads_scale_data(struct workloads *workloads, int replicas)
 {
     return scale(&workloads->data, replicas, replicas > wanted_data_pods(workloads->data.object));
+}
+
+struct http_call *workloads_record_superseded_image(struct workloads *workloads, const char *image)
+{
+    const json_t *set = workloads->data.object;
+    if (image == NULL || set == NULL ||
+        text_equal(image, json_text_at_path(set, ANNOTATIONS SUPERSEDED_IMAGE)))
+        return NULL;
+    auto_json json_t *body = json_pack("{s:{s:{s:s?}}}", "metadata", "annotations",
+                                       SUPERSEDED_IMAGE, image[0] != '\0' ? image : NULL);
+    return patch_if_unchanged(&workloads->data, body);
 }
 
 struct http_call *workloads_clean_up(struct workloads *workloads)

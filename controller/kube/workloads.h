@@ -29,6 +29,9 @@ json_t *workloads_upgrade_request(const struct workloads *workloads);
 /* These requests fail with a conflict if the object has changed since it was read. */
 struct http_call *workloads_scale_witness(struct workloads *workloads, int replicas);
 struct http_call *workloads_scale_data(struct workloads *workloads, int replicas);
+/* Tells the chart which image to refuse; "" is none. Returns NULL if that is recorded already, or if
+ * `image` is NULL. */
+struct http_call *workloads_record_superseded_image(struct workloads *workloads, const char *image);
 /* Removes what workloads_scale_data has left behind: an annotation that no longer applies, and the
  * ownership of spec.replicas, which would fail the next server-side apply. Returns NULL if there is
  * nothing to remove. */

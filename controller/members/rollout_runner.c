@@ -428,8 +428,12 @@ static void step_members(struct rollout_runner *runner, const struct members_pla
         if (!is_busy(runner) || progress.action != ROLLOUT_DONE)
             publish_rollout_progress(runner, &progress);
     }
-    if (!is_busy(runner) && !move_budget_exemption(runner, plan->budget_exempt) &&
-        !start_action(runner, &plan->step))
+    if (is_busy(runner) || move_budget_exemption(runner, plan->budget_exempt) ||
+        start_action(runner, &plan->step))
+        return;
+    runner->call = workloads_record_superseded_image(runner->workloads,
+                                                     major_upgrade_superseded_image(&runner->view));
+    if (runner->call == NULL)
         runner->call = workloads_clean_up(runner->workloads);
 }
 

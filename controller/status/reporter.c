@@ -18,6 +18,7 @@ static const struct {
     [PROBLEM_CLAIM_DELETED] = { "ClaimDeleted", "claim-deleted", true },
     [PROBLEM_MEMBER_MISSING] = { "MemberMissing", "member-missing", false },
     [PROBLEM_ROUTING] = { "RoutingFailed", "routing-failed", true },
+    [PROBLEM_OLD_IMAGE] = { "UpgradeIrreversible", "upgrade-irreversible", true },
     [PROBLEM_WATCH] = { "WatchFailing", "watch-failing", false },
     [PROBLEM_SHARED_ZONE] = { "VotersShareZone", "voters-share-zone", false },
 };
@@ -112,6 +113,11 @@ struct mono reporter_unrouted_since(const struct reporter *reporter)
 int reporter_deleted_claims(const struct reporter *reporter)
 {
     return reporter != NULL ? reporter->diagnosis.deleted_claims : 0;
+}
+
+bool reporter_has_old_image(const struct reporter *reporter)
+{
+    return reporter != NULL && reporter->diagnosis.old_image;
 }
 
 void reporter_set_dcs(struct reporter *reporter, const struct dcs *dcs)

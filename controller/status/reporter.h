@@ -16,5 +16,6 @@ void reporter_step(struct reporter *reporter, const struct diagnosis_input *inpu
                    bool holds_lease);
 /* Since when the Service has not led to a working primary, or 0. */
 struct mono reporter_unrouted_since(const struct reporter *reporter);
-/* Accepts NULL. */
+/* These accept NULL. */
+bool reporter_has_old_image(const struct reporter *reporter);
 int reporter_deleted_claims(const struct reporter *reporter);

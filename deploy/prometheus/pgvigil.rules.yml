@@ -73,6 +73,14 @@ groups:
           summary: "A claim of cluster {{ $labels.scope }} was deleted while in use"
           description: "Its data is lost when the pod ends. Do not stop the release; run pgvigilctl doctor and follow its rolling restart."
           runbook_url: "docs/runbook.md#pgvigilclaimdeleted"
+      - alert: PgvigilImageSuperseded
+        expr: max by (cluster, namespace, scope) (pgvigil_controller_image_superseded) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The image of cluster {{ $labels.scope }} cannot read its upgraded data"
+          description: "A recreated pod stays down. Restore the new postgres.image."
+          runbook_url: "docs/runbook.md#pgvigilimagesuperseded"
       - alert: PgvigilOneCopy
         expr: max by (cluster, namespace, scope, name) (pgvigil_one_copy) == 1
         for: 1m

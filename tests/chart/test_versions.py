@@ -87,3 +87,25 @@ def test_major_upgrade(release):
     assert one(rehearsing, "StatefulSet", "shop") == one(render(release, {"upgrade": None}), "StatefulSet", "shop")
     refused(release, {"upgrade": {"from": old}, "postgres": {"image": new, "binDir": "/opt/bin"}}, "postgres.binDir")
     refused(release, {"upgrade": {"accept": ["all"]}}, "accept")
+
+
+def test_rehearsal_log_is_opt_in(release):
+    for check in ({}, {"showLog": True}):
+        objects = render(release, {"upgrade": {"check": {"image": "postgres:18.6", **check}}})
+        annotations = one(objects, "Job", "shop-upgrade-check")["metadata"]["annotations"]
+        assert ("helm.sh/hook-output-log-policy" in annotations) == bool(check)
+
+
+def test_rehearsal_and_test_protect_the_password(release):
+    verified, hashed = {"name": "PGSSLMODE", "value": "verify-full"}, {"name": "PGREQUIREAUTH", "value": "!password"}
+    for values, expected in (
+        ({}, hashed),
+        ({"tls": {"mode": "require"}}, verified),
+        ({"tls": {"mode": "make"}}, verified),
+        ({"tls": {"mode": "off"}}, hashed),
+        ({"tls": {"mode": "require"}, "postgresql": {"parameters": {"ssl": "off"}}}, hashed),
+        ({"tls": {"mode": "make"}, "postgresql": {"parameters": {"ssl_cert_file": "/own/tls.crt"}}}, hashed),
+    ):
+        objects = render(release, {"upgrade": {"check": {"image": "postgres:18.6"}}, **values})
+        for pod in one(objects, "Job", "shop-upgrade-check")["spec"]["template"], one(objects, "Pod", "shop-test"):
+            assert expected in pod["spec"]["containers"][0]["env"], values

@@ -62,3 +62,13 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 9m
         exp_samples: [{labels: '{alertname="PgvigilControllerDown"}', value: 1}]
+  - name: a rollback after a major upgrade
+    interval: 1m
+    input_series:
+      - {series: 'pgvigil_controller_image_superseded{scope="db"}', values: '0 1'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30s
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="PgvigilImageSuperseded"}', value: 1}]

@@ -1,5 +1,6 @@
 # shellcheck shell=sh
-# Runs with the argument "old" in the old image, then with "new" in the new one.
+# Runs with the argument "old" in the old image, then with "new" in the new one. Data pods must start with
+# any release of sidecar.image, so this uses none of its programs.
 major=$(postgres --version) && major=${major#*) } && major=${major%%[!0-9]*}
 # shellcheck disable=SC1091
 release=$(. /etc/os-release && echo "$ID ${VERSION_ID:-}" | cut -d. -f1,2)
@@ -18,12 +19,12 @@ if [ "$1" = old ]; then
   exit
 fi
 read -r old_major old_release </previous/version
-echo "$old_major $major" | tee /previous/majors >/dev/termination-log
-[ "$release" != "$old_release" ] || exit 0
-echo "Obstacle: the old image is based on $old_release and the new one on $release." \
-  "Another C library can change the sort order and corrupt indexes; use a new image based on $old_release." |
-  tee /previous/obstacles
-if [ "$(cat /data/pgdata/PG_VERSION 2>/dev/null)" = "$old_major" ]; then
-  cat /previous/obstacles >/dev/termination-log
+echo "$major $release" >/previous/new-version
+echo "$old_major $major" >/dev/termination-log
+# The hook refuses this earlier, unless it is turned off.
+if [ "$release" != "$old_release" ] && [ "$(cat /data/pgdata/PG_VERSION 2>/dev/null)" = "$old_major" ]; then
+  echo "The old image is based on $old_release and the new one on $release." \
+    "Another C library can change the sort order and corrupt indexes; use a new image based on $old_release." |
+    tee /dev/termination-log
   exit 1
 fi

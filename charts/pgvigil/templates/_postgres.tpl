@@ -62,6 +62,7 @@ export PATH="$pg_bin:$PATH"
 {{- if and (include "pgvigil.rehearsedImages" .) (include "pgvigil.binDir" .) }}
 {{- fail "postgres.binDir: a major upgrade needs the programs of two versions; set it to \"\", so that they are found at run time" }}
 {{- end }}
+{{- include "pgvigil.refuseOldImage" . }}
 {{- $wanted := include "pgvigil.certainMajor" .Values.postgres.image }}
 {{- $repository := regexReplaceAll ":[^:]*$" (include "pgvigil.image" (dict "root" . "image" .Values.postgres.image)) ":" }}
 {{- range $ordinal := until (ternary (int .Values.replicas) 0 (ne $wanted "")) }}

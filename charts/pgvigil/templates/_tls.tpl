@@ -70,6 +70,25 @@ ca: {{ $dir }}/ca.crt
 {{- end }}
 {{- end }}
 
+{{/* libpq's variables for a pod that logs in through a Service, with caVolume at /etc/pgvigil-ca. A server that cannot be
+     verified does not get the password in clear text. With auto, only the members know whether they use TLS. */}}
+{{- define "pgvigil.clientEnv" -}}
+{{- $parameters := ((include "pgvigil.settings" . | fromYaml).postgresql).parameters | default dict }}
+{{- $file := printf "%s/tls.crt" (include "pgvigil.tlsDir" .) }}
+{{- $ours := and (eq (toString (dig "ssl_cert_file" $file $parameters)) $file) (has (dig "ssl" "on" $parameters | toString | lower) (list "on" "true" "yes" "1")) }}
+{{- if and $ours (not (has (include "pgvigil.tlsMode" .) (list "off" "auto"))) -}}
+- {name: PGSSLMODE, value: verify-full}
+- {name: PGSSLROOTCERT, value: /etc/pgvigil-ca/ca.crt}
+{{- else -}}
+- {name: PGREQUIREAUTH, value: "!password"}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.caVolume" -}}
+- name: ca
+  secret: {secretName: {{ include "pgvigil.fullname" . }}-client, items: [{key: ca.crt, path: ca.crt}], optional: true}
+{{- end }}
+
 {{/* The controller refuses this and more at run time. Pods, not the StatefulSet: a refused change has reached only that. */}}
 {{- define "pgvigil.refuseTls" -}}
 {{- $https := 0 }}

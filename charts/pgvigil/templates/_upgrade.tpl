@@ -38,3 +38,17 @@
 {{- else if (.Values.upgrade).from }}upgrade {{ .Values.upgrade.from }} {{ .Values.postgres.image }}
 {{- end }}
 {{- end }}
+
+{{/* After a timeout or Ctrl-C, Helm reuses the values from before that command, although it has applied the new ones. */}}
+{{- define "pgvigil.refuseOldImage" -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
+{{- $image := include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
+{{- $repeat := "After a failed helm upgrade, --reuse-values has the earlier values; set the new postgres.image and upgrade.from again" }}
+{{- if eq $image (dig "metadata" "annotations" "pgvigil/superseded-image" "" $set) }}
+{{- fail (printf "postgres.image=%s: the data is upgraded, or being upgraded, to a version that this image cannot read. %s (docs/operate/major-upgrade.md)" .Values.postgres.image $repeat) }}
+{{- end }}
+{{- $abandons := and (not (.Values.upgrade).from) (eq $image (dig "spec" "template" "metadata" "annotations" "pgvigil/upgrade-from" "" $set)) }}
+{{- if and $abandons (gt (int (.Values.upgrade).attempt) 1) }}
+{{- fail (printf "upgrade.attempt: these values would give the upgrade up instead of retrying it. %s. To give up, set upgrade.attempt=1" $repeat) }}
+{{- end }}
+{{- end }}

@@ -15,7 +15,9 @@ metadata:
     {{- /* Helm can roll back to a revision that this hook has refused. */}}
     helm.sh/hook: pre-upgrade{{ if hasPrefix "upgrade" $wanted }},pre-rollback{{ end }}
     helm.sh/hook-delete-policy: before-hook-creation
+    {{- if ((.Values.upgrade).check).showLog }}
     helm.sh/hook-output-log-policy: hook-succeeded,hook-failed
+    {{- end }}
 spec:
   backoffLimit: 0
   activeDeadlineSeconds: 7200
@@ -41,13 +43,18 @@ spec:
       initContainers:
         {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" true) | nindent 8 }}
         {{- include "pgvigil.upgradeInit" (dict "root" . "old" (first $images) "new" (last $images)) | trim | nindent 8 }}
-        # Helm shows only the log of the last container, which therefore reports this one's obstacle.
+        # The last container judges this one's report. A NetworkPolicy can take a moment to admit a new pod.
         - name: members
           command:
             - /bin/sh
             - -ec
             - |
-              {{- .Files.Get "files/ask-leader.sh" | replace "$" "$$" | trim | nindent 14 }}
+              read -r new _ </previous/new-version
+              for _ in 1 2; do
+                pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only -f json "$@" \
+                  >/previous/cluster.json && break
+                sleep 2
+              done
             - members
             {{- with $accept }}
             - --accept={{ . }}
@@ -55,9 +62,6 @@ spec:
           {{- include "pgvigil.waiterContainer" . | nindent 10 }}
           env:
             {{- include "pgvigil.waiterEnv" . | nindent 12 }}
-            - {name: WANTED, value: {{ $wanted | quote }}}
-            - name: INSTALLED
-              valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: upgrade, optional: true}}
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $name }}-credentials, key: restapi-password, optional: true}}
             {{- include "pgvigil.externalEnv" . | nindent 12 }}
@@ -74,7 +78,12 @@ spec:
             - /bin/sh
             - -ec
             - |
-              {{- print (include "pgvigil.findPrograms" .) "\n" (.Files.Get "files/rehearse.sh") | replace "$" "$$" | trim | nindent 14 }}
+              cd /usr/pgsql-previous
+              set -a
+              read -r _ HOOK_OLD_SYSTEM <version
+              read -r new HOOK_NEW_SYSTEM <new-version
+              HOOK_CLUSTER=$(cat cluster.json)
+              exec /run/pgvigil/pgvigil-upgrade check --to="$new" "$@"
             - rehearse
             - --user=postgres
             - --old-bin=/usr/pgsql-previous/bin
@@ -82,6 +91,10 @@ spec:
             - --hold={{ if include "pgvigil.pooler" . }}{{ .Values.pooler.holdTimeout | default 30 | int }}{{ else }}0{{ end }}
             - --accept={{ $accept }}
           env:
+            - {name: HOOK_WANTED, value: {{ $wanted | quote }}}
+            - name: HOOK_INSTALLED
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: upgrade, optional: true}}
+            {{- include "pgvigil.clientEnv" . | nindent 12 }}
             - {name: PGHOST, value: {{ $name }}-primary}
             - {name: PGPORT, value: {{ .Values.service.port | quote }}}
             - {name: PGCONNECT_TIMEOUT, value: "10"}
@@ -95,8 +108,10 @@ spec:
             - {name: tmp, mountPath: /usr/pgsql-previous, subPath: previous, readOnly: true}
             - {name: tmp, mountPath: /scratch, subPath: scratch}
             - {name: tmp, mountPath: /tmp, subPath: tmp}
+            - {name: ca, mountPath: /etc/pgvigil-ca, readOnly: true}
             {{- include "pgvigil.passwdMounts" . | nindent 12 }}
       volumes:
+        {{- include "pgvigil.caVolume" . | nindent 8 }}
         - name: run
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
         - name: tmp

@@ -1,5 +1,6 @@
 """Major upgrades that run to their end, or fail and are undone."""
 import contextlib
+import json
 import signal
 import subprocess
 
@@ -174,12 +175,9 @@ def own_archive(context):
 
 
 def hook_sees_repair(node, to):
-    """Whether the chart's hook would do without a rehearsal if a member had the wrong image."""
-    script = (majors.SETUP / "../../charts/pgvigil/files/ask-leader.sh").read_text()
-    for old, new in (("-c /etc/pgvigil/config/data.yml", ""),
-                     ("/previous/", ""), ("ctl list", "echo version-mismatch")):
-        script = script.replace(old, new)
-    return "repair" in node.exec("sh", "-ec", f"cd $(mktemp -d); WANTED=x; echo 16 {to} >majors\n{script}\nls")
+    """Whether the chart's hook would do without a rehearsal if the primary were down."""
+    said = node.exec("sh", "-c", f"pgvigilctl upgrade --to {to} --check --cluster-only -f json 2>/dev/null; true")
+    return json.loads(said)["upgraded"]
 
 
 @case("major-upgrade-missed")

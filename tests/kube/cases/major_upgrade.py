@@ -10,6 +10,7 @@ from kubelab.backups import listed, verify
 from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
 from kubelab.credentials import secret
+from kubelab.findings import wait_finding
 from kubelab.poolers import POOLER, PooledWriter, applications, postgres_image
 from kubelab.release import CHART
 from kubelab.rollouts import MAJOR, alarms, check_failover, wait_event, wait_rolled_out
@@ -46,7 +47,7 @@ def rehearsal(release):
 def assert_refused(release, option, cause):
     before = release.uids(), release.get("statefulset/db")["metadata"]["generation"]
     with pytest.raises(CommandFailed) as refusal:
-        upgrade(release, option)
+        upgrade(release, option, "--set=upgrade.check.showLog=true")
     assert cause in rehearsal(release), rehearsal(release)
     assert cause in refusal.value.said, refusal.value.said
     assert (release.uids(), release.get("statefulset/db")["metadata"]["generation"]) == before
@@ -68,6 +69,7 @@ def roll_back_and_forward(context):
     began = context.load().now()
     release.helm("rollback", release.name, "1", timeout=120)
     wait_event(release, "UpgradeIrreversible", "helm rollback")
+    wait_finding(release, "upgrade-irreversible", OLD)
     assert release.uids() == before
     release.kubectl("delete", "pod", standby, timeout=150)
     wait_for("the standby's alarm", lambda: "version-mismatch" in (alarms(release, standby) or []), 120, 1)
@@ -91,6 +93,11 @@ def major_upgrade(context):
         gap = max(pools.gaps().values())
     standby = wait_for("a synchronous standby", release.sync_standby, 30, 1)
     assert pools.acknowledged <= set(release.sql("select id from driven", standby, "app"))
+    noise = [event for event in map(release.event, ("OperationFailed", "StandbyLost", "LeftBehind")) if event]
+    assert not noise, noise
+    release.helm("test", release.name, timeout=180)
+    with pytest.raises(CommandFailed, match="the data is upgraded"):  # the values that an interrupted command leaves
+        upgrade(release, f"--set=postgres.image={OLD},upgrade.from=")
     before = release.uids()
     upgrade(release, UPGRADE)
     assert "already runs" in rehearsal(release) and release.uids() == before

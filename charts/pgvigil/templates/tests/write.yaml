@@ -32,6 +32,7 @@ spec:
         - name: PGPASSWORD
           valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" . }}-credentials, key: {{ if $restricted }}rewind{{ else }}superuser{{ end }}-password}}
         - {name: PGUSER, value: {{ if $restricted }}rewinder{{ else }}postgres{{ end }}}
+        {{- include "pgvigil.clientEnv" . | nindent 8 }}
         - {name: PGDATABASE, value: postgres}
         - {name: PGCONNECT_TIMEOUT, value: "3"}
         - {name: PGPORT, value: {{ .Values.service.port | quote }}}
@@ -62,7 +63,9 @@ spec:
           echo "written to the primary and read from a replica: $mark"
       volumeMounts:
         - {name: run, mountPath: /tmp}
+        - {name: ca, mountPath: /etc/pgvigil-ca, readOnly: true}
   volumes:
+    {{- include "pgvigil.caVolume" . | nindent 4 }}
     - name: run
       emptyDir: {sizeLimit: 16Mi}
 {{ end -}}
