@@ -21,6 +21,8 @@ struct slot_spec {
     char database[LIMIT_NAME]; /* both "" for a physical slot */
     char plugin[LIMIT_NAME];
     enum slot_cluster cluster;
+    /* For the sidecar, whose `database` follows a rename: the setting's value and its previous one. */
+    char declared_database[LIMIT_NAME], former_database[LIMIT_NAME];
 };
 
 /* Owns its list. A zeroed struct is an empty list. */

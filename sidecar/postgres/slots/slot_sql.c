@@ -21,6 +21,21 @@ static void add_create_slot_sql(struct text *sql, const struct slot_spec *slot,
               slot->name);
 }
 
+/* A declaration may change just before or after its database is renamed. The slot therefore stays
+ * if it has moved, and the statement fails if the declared database does not exist. */
+static void add_drop_slot_sql(struct text *sql, const struct slot_spec *slot)
+{
+    auto_free char *database = session_quote_literal(slot->database);
+    auto_free char *declared = session_quote_literal(slot->declared_database);
+    text_addf(sql,
+              "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+              " WHERE slot_name = '%s' AND NOT active",
+              slot->name);
+    if (slot->declared_database[0] != '\0')
+        text_addf(sql, " AND database = %s AND has_database_privilege(%s::text, 'CONNECT')",
+                  database, declared);
+}
+
 /* Advances all slots in one statement, as each scan of pg_replication_slots visits every slot. */
 static void add_advance_slots_sql(struct text *sql, const struct slot_tasks *tasks)
 {
@@ -45,10 +60,7 @@ void slot_sql_add_batch(struct text *sql, const struct slot_tasks *tasks,
         add_create_slot_sql(sql, &task->slot, facts);
         break;
     case SLOT_DROP:
-        text_addf(sql,
-                  "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                  " WHERE slot_name = '%s' AND NOT active",
-                  name);
+        add_drop_slot_sql(sql, &task->slot);
         break;
     case SLOT_ADVANCE:
         add_advance_slots_sql(sql, tasks);

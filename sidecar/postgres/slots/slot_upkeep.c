@@ -32,7 +32,11 @@ struct slot_upkeep {
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
 {
     const struct settings *settings = upkeep->server->settings;
-    slot_specs_read(settings->slots, &upkeep->specs, NULL);
+    struct slot_specs specs = { .n = 0 };
+    slot_specs_read(settings->slots, &specs, NULL);
+    slot_tracking_redeclare(&specs, &upkeep->specs);
+    slot_specs_done(&upkeep->specs);
+    upkeep->specs = specs;
     slot_runner_reset_backoff(upkeep->runner);
 }
 
@@ -107,6 +111,24 @@ static void update_parameters(struct slot_upkeep *upkeep, const struct slot_inpu
     conf_compare_with_disk(upkeep->conf);
 }
 
+static void report_declarations(const struct slot_upkeep *upkeep, const struct slot_spec *renamed)
+{
+    const struct pg_server *server = upkeep->server;
+    if (renamed != NULL && !alarm_active(server->alarms, ALARM_SLOT_FAILING))
+        alarm_raise(
+            server->alarms, ALARM_SLOT_FAILING,
+            "replication slot %s: it is kept in database \"%s\", but declared for \"%s\". After a rename, correct the setting \"slots\"; otherwise drop the slot, which has it recreated",
+            renamed->name, renamed->database, renamed->declared_database);
+    if (upkeep->specs.excess > 0)
+        alarm_raise(
+            server->alarms, ALARM_SLOT_FAILING,
+            "the setting \"slots\" has more than %d entries, so the last %zu are not created "
+            "and would not survive a failover. Remove entries %s",
+            LIMIT_PERMANENT_SLOTS, upkeep->specs.excess,
+            platform_is_kubernetes() ? "from the Helm value settings.slots"
+                                     : "with \"pgvigilctl edit-config\"");
+}
+
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
     const struct pg_server *server = upkeep->server;
@@ -133,18 +155,12 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)
         slot_runner_reset_backoff(upkeep->runner);
     upkeep->postmaster_start_us = input.facts->postmaster_start_us;
+    const struct slot_spec *renamed = slot_tracking_follow_renames(&upkeep->specs, &input);
     track_slots(upkeep, &input);
     update_parameters(upkeep, &input);
     slot_rules_plan(&input, &upkeep->tasks);
     slot_runner_run(upkeep->runner, &input, &upkeep->tasks);
-    if (upkeep->specs.excess > 0)
-        alarm_raise(
-            server->alarms, ALARM_SLOT_FAILING,
-            "the setting \"slots\" has more than %d entries, so the last %zu are not created "
-            "and would not survive a failover. Remove entries %s",
-            LIMIT_PERMANENT_SLOTS, upkeep->specs.excess,
-            platform_is_kubernetes() ? "from the Helm value settings.slots"
-                                     : "with \"pgvigilctl edit-config\"");
+    report_declarations(upkeep, renamed);
     if (upkeep->parameters.sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_stop_sync(upkeep->runner);

@@ -7,7 +7,7 @@ from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
 from scenarios.archive import write_segments
 from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
-from scenarios.members import roles
+from scenarios.members import psql, roles, wait_alarm, wait_no_alarms
 from scenarios.slots import (
     CDC,
     LOGICAL,
@@ -23,6 +23,36 @@ from scenarios.slots import (
 from scenarios.standbys import set_tags, wait_commits, wait_source, wait_voters
 
 from . import case
+
+
+@case("slots-database-renamed")
+def database_renamed(context):
+    """Unread changes outlast a rename, whether the declaration follows or precedes it, and a switchover in between."""
+    cluster = context.up(dcs=LOGICAL)
+    old, new = roles(cluster)
+    context.load(pause=0.02)
+
+    def declare(database):
+        patch(cluster, {"slots": {"cdc": {**CDC, "database": database}}})
+    psql(old, "create database app")
+    declare("app")
+    wait_synchronized(new, "cdc")
+    psql(old, "create table t as select generate_series(1, 100)", "app")
+    psql(old, "alter database app rename to second")
+    psql(old, "create database app")
+    for node in (old, new):
+        wait_alarm(node, "slot-failing", '"second"')
+    switch_over(context, old, new)
+    declare("second")
+    wait_no_alarms(new)
+    declare("third")
+    wait_alarm(new, "slot-failing", '"third" does not exist')
+    psql(new, "alter database second rename to third")
+    wait_no_alarms(new)
+    assert psql(new, "select data from pg_logical_slot_get_changes('cdc', null, null)", "third").count("INSERT") == 100
+    declare("app")
+    wait_for("a new slot", lambda: new.sql("select from pg_replication_slots where database = 'app'"), 60, 0.3)
+    context.settle()
 
 
 @case("slots-logical", short=True)

@@ -163,7 +163,10 @@ static void plan_alarm(struct planning *planning, const struct slot_spec *spec, 
 /* Plans to drop an inactive slot. In recovery, SQL cannot drop a synchronized slot. */
 static void plan_drop(struct planning *planning, const struct pg_slot_fact *slot, const char *why)
 {
-    const struct slot_spec spec = spec_from_slot(slot);
+    struct slot_spec spec = spec_from_slot(slot);
+    const struct slot_spec *declared = slot_find_declaration(planning->input, slot->name);
+    if (declared != NULL && spec.logical)
+        memcpy(spec.declared_database, declared->database, LIMIT_NAME);
     if (slot->active || planning->view->policy.pause)
         return;
     if (!slot->synced || !planning->view->pg.in_recovery)

@@ -1,6 +1,46 @@
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 
+#include <string.h>
+
 #include "base/list.h"
+#include "base/text.h"
+
+void slot_tracking_redeclare(struct slot_specs *specs, const struct slot_specs *before)
+{
+    for (size_t i = 0; i < specs->n; i++) {
+        struct slot_spec *spec = &specs->item[i];
+        const struct slot_spec *old = named_find(before->item, before->n, spec->name);
+        memcpy(spec->declared_database, spec->database, LIMIT_NAME);
+        if (old != NULL)
+            memcpy(spec->former_database,
+                   old->former_database[0] != '\0' ||
+                           text_equal(old->declared_database, spec->database)
+                       ? old->former_database
+                       : old->declared_database,
+                   LIMIT_NAME);
+    }
+}
+
+const struct slot_spec *slot_tracking_follow_renames(struct slot_specs *specs,
+                                                     const struct slot_input *input)
+{
+    const struct slot_spec *renamed = NULL;
+    for (size_t i = 0; i < specs->n; i++) {
+        struct slot_spec *spec = &specs->item[i];
+        const struct pg_slot_fact *slot = slots_find(input->facts, spec->name);
+        memcpy(spec->database, spec->declared_database, LIMIT_NAME);
+        if (slot == NULL || slot->physical || !spec->logical)
+            continue;
+        if (text_equal(slot->database, spec->database)) {
+            spec->former_database[0] = '\0';
+        } else if (!text_equal(slot->database, spec->former_database) &&
+                   slots_is_managed(input->managed, spec->name)) {
+            memcpy(spec->database, slot->database, LIMIT_NAME);
+            renamed = spec;
+        }
+    }
+    return renamed;
+}
 
 static bool is_new_on_this_leader(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
