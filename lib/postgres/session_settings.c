@@ -62,6 +62,11 @@ static const struct {
     { "log_parser_stats=off", SESSION_LOGIN_TEST, 0 },
     { "log_planner_stats=off", SESSION_LOGIN_TEST, 0 },
     { "log_executor_stats=off", SESSION_LOGIN_TEST, 0 },
+
+    /* So would these extensions. A server without them accepts the parameters too. */
+    { "auto_explain.log_min_duration=-1", SESSION_LOGIN_TEST, 0 },
+    { "pg_qualstats.enabled=off", SESSION_LOGIN_TEST, 0 },
+    { "pg_stat_statements.track=none", SESSION_LOGIN_TEST, 0 },
 };
 
 enum { N_SETTINGS = sizeof(settings) / sizeof(settings[0]) };

@@ -336,7 +336,7 @@ static const struct option rows[] = {
             .help = "a file with that password; changes apply without a reload"),
     FILE_ROW("watchdog.mode", OPTION_CHOICE, watchdog.mode, .choices = "off|automatic|required",
              .fallback = "off",
-             .help = "whether the guard arms a [watchdog](../operate/failover.md#watchdog) on the "
+             .help = "whether the guard arms a [watchdog](../operate/watchdog.md) on the "
                      "primary; automatic if the section has only other keys"),
     FILE_ROW("watchdog.device", OPTION_TEXT, watchdog.device, .fallback = "/dev/watchdog",
              .help = "path of the watchdog device"),
@@ -373,8 +373,10 @@ static const struct option rows[] = {
             .help = "a switchover request waits twice this long for its result, and at least 20 s"),
     DCS_ROW("retry_timeout", OPTION_DURATION, retry_timeout_s, .min = 3, .fallback = "10",
             .help = "accepted for compatibility with Patroni's tools; not used"),
-    DCS_ROW("maximum_lag_on_failover", OPTION_BYTES, maximum_lag_on_failover, .fallback = "1048576",
-            .help = "maximum lag of a failover candidate when synchronous mode is off"),
+    DCS_ROW(
+        "maximum_lag_on_failover", OPTION_BYTES, maximum_lag_on_failover, .fallback = "1048576",
+        .help =
+            "maximum lag of a failover candidate when synchronous mode is off, of a switchover candidate in quorum mode, and of a standby that counts as ready"),
     DCS_ROW("maximum_lag_on_syncnode", OPTION_BYTES, maximum_lag_on_syncnode, .min = -1,
             .fallback = "-1",
             .help = "a synchronous standby that exceeds this lag is replaced; -1 disables "
@@ -384,7 +386,7 @@ static const struct option rows[] = {
         .help =
             "when synchronous mode is off, promote only a member that is on the latest timeline"),
     DCS_ROW("max_timelines_history", OPTION_INT, max_timelines_history, .fallback = "0",
-            .help = "number of entries kept in /history; 0 keeps all"),
+            .help = "number of entries kept in /history; 0 means the maximum, 5000"),
     DCS_ROW("primary_start_timeout", OPTION_DURATION, primary_start_timeout_s, .fallback = "300",
             .help = "time allowed for a crashed primary to recover before failover; 0 fails "
                     "over immediately"),

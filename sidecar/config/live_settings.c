@@ -33,6 +33,7 @@ struct live_settings {
     struct settings_repair repair; /* the result of validating that /config */
     bool kept_seen;                /* the data directory's copy has been available */
     bool no_data;                  /* the data directory was empty when it was last inspected */
+    bool reloaded;                 /* the local file has changed since the last update */
     char alarm[ALARM_TEXT_MAX];
 };
 
@@ -69,6 +70,7 @@ const struct settings *live_settings_get(const struct live_settings *live)
 void live_settings_invalidate(struct live_settings *live)
 {
     live->revision = 0;
+    live->reloaded = true;
 }
 
 static void replace_settings(struct live_settings *live, struct settings *settings)
@@ -161,6 +163,20 @@ static void apply_dynamic_config(struct live_settings *live, const struct config
     replace_settings(live, settings);
 }
 
+/* Until a bootstrap has written /config, all settings come from the local file. */
+static void apply_local_file(struct live_settings *live, const struct config *local)
+{
+    auto_json json_t *config = settings_default_config(local);
+    auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
+    struct settings *settings;
+    struct err err;
+    if (settings_new(config, local, &settings, &warnings, &err) == ERR_OK)
+        replace_settings(live, settings);
+    else
+        log_error("settings: %s; keeping the previous ones", err.text);
+    log_warn_lines("settings", text_str(&warnings));
+}
+
 /* True if etcd was recreated without its data while this process was running. */
 static bool dcs_lost_its_data(const struct live_settings *live, const struct dcs_view *dcs)
 {
@@ -205,7 +221,10 @@ void live_settings_update(struct live_settings *live, const struct config *local
         live->revision = SETTINGS_KEPT;
         source_name = "the previous config without pause (etcd lost its data)";
         config = json_copy(live->settings->config);
+    } else if (live->reloaded && live->settings->config == NULL) {
+        apply_local_file(live, local);
     }
+    live->reloaded = false;
     if (config == NULL)
         return;
     struct settings_repair repair;

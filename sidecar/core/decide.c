@@ -35,6 +35,7 @@ static const struct {
     { "stopping", rule_stopping },
     { "follow-remote", rule_follow_remote },
     { "reinit", rule_reinit },
+    { "stop-uncompared", rule_stop_uncompared },
     { "restore-stalled", rule_restore_stalled },
     { "starting", rule_starting },
     { "lift", rule_suspend_fencing },

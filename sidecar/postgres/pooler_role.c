@@ -120,7 +120,8 @@ struct pooler_role *pooler_role_new(const struct pg_server *server)
     struct pooler_role *role = mem_struct(struct pooler_role);
     role->upkeep.server = server;
     role->upkeep.session = pg_server_session_with_options(
-        server, (struct session_options){ .settings = "-c statement_timeout=4000",
+        server, (struct session_options){ .settings = "-c statement_timeout=4000" SESSION_SECRET,
+                                          .audited = true,
                                           .creates_objects = true });
     return role;
 }

@@ -54,7 +54,8 @@ static void init_server(struct postgres *postgres, const struct postgres_parts *
     server->stale = loop_defer(parts->loop, parts->stale, parts->arg);
     server->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
     tools_set_program_names(server->tools, &parts->config->postgresql);
-    server->probe = probe_new(parts->loop, &server->config, &server->paths, on_probed, postgres);
+    server->probe = probe_new(parts->loop, &server->config, &server->paths,
+                              &server->database.unavailable, on_probed, postgres);
 }
 
 struct postgres *postgres_new(const struct postgres_parts *parts)

@@ -98,7 +98,7 @@ struct replay_watch *replay_watch_new(const struct pg_server *server, const stru
     struct replay_watch *watch = mem_struct(struct replay_watch);
     watch->server = server;
     watch->role = role;
-    watch->session = pg_server_session(server, "-c statement_timeout=4000");
+    watch->session = pg_server_audited_session(server, "-c statement_timeout=4000");
     return watch;
 }
 

@@ -23,6 +23,7 @@ struct session *pg_server_session_with_options(const struct pg_server *server,
     options.host = server->paths.local_host;
     options.port = &server->paths.port;
     options.config = &server->config;
+    options.database_fails = &server->database.unavailable;
     if (options.application_name == NULL)
         options.application_name = "pgvigil_sweep";
     return session_new(server->loop, &options, NULL, NULL);
@@ -31,6 +32,12 @@ struct session *pg_server_session_with_options(const struct pg_server *server,
 struct session *pg_server_session(const struct pg_server *server, const char *settings)
 {
     return pg_server_session_with_options(server, (struct session_options){ .settings = settings });
+}
+
+struct session *pg_server_audited_session(const struct pg_server *server, const char *settings)
+{
+    return pg_server_session_with_options(
+        server, (struct session_options){ .settings = settings, .audited = true });
 }
 
 void pg_server_conninfo(const struct pg_server *server, const char *peer,

@@ -10,7 +10,7 @@
 
 /* What the test logins have shown of postgresql.database. */
 struct pg_database_state {
-    bool unavailable;     /* it is missing or accepts no connections */
+    bool unavailable;     /* it does not work, and the spare database does */
     unsigned recreations; /* how often it was seen with a new OID */
 };
 
@@ -51,6 +51,8 @@ struct session *pg_server_session_with_options(const struct pg_server *server,
                                                struct session_options options);
 /* Creates a local session for background work. `settings` is "-c name=value ...", or NULL. */
 struct session *pg_server_session(const struct pg_server *server, const char *settings);
+/* The same for work that makes changes. */
+struct session *pg_server_audited_session(const struct pg_server *server, const char *settings);
 
 /* Builds the connection string for member `peer`, or for the remote of a standby cluster. */
 void pg_server_conninfo(const struct pg_server *server, const char *peer,

@@ -28,6 +28,12 @@ bool version_has_sync_startup_fix(int version)
     return version >= 180000;
 }
 
+/* Minor releases before 2025 could truncate a relation before they had flushed that record. */
+bool version_has_known_leftovers(int version)
+{
+    return version >= 150000 && version < 190000 && version_has_sync_startup_fix(version);
+}
+
 static bool parse_line(const char *line, size_t len, struct installation *ret)
 {
     char banner[128];

@@ -12,6 +12,9 @@ int version_parse(const char *text);
  * acknowledged commit could be lost. Those releases are refused in synchronous mode. */
 bool version_has_sync_startup_fix(int version);
 
+/* Was this release's source checked for the changes that precede their WAL (W3)? */
+bool version_has_known_leftovers(int version);
+
 static inline int version_major(int version)
 {
     return version / 10000;

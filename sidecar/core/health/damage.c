@@ -10,7 +10,9 @@ enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
 /* The leader may have a standby's damage too. */
 uint32_t damage_occasions(const struct view *view)
 {
-    uint32_t occasions = view->pg.stall.login_since.ms != 0 ? RUNS | LOGINS_FAIL : RUNS;
+    uint32_t occasions = view->pg.stall.login_since.ms != 0 || view->pg.stall.one_database
+                             ? RUNS | LOGINS_FAIL
+                             : RUNS;
     for (size_t i = 0; i < view->dcs.n_peers && view->lease.owns_key; i++)
         if (view->dcs.peers[i].member.damaged)
             occasions |= (uint32_t)FIRST_PEER << i;

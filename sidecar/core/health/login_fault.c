@@ -82,8 +82,7 @@ bool login_fault_is_damage(const char *sqlstate, const char *message)
 
 bool login_fault_may_be_database(const char *output)
 {
-    return strstr(output, "connection to server") != NULL && strstr(output, ":  ") != NULL &&
-           strstr(output, "password retrieved from file") == NULL;
+    return strstr(output, ":  ") != NULL && strstr(output, "password retrieved from file") == NULL;
 }
 
 bool login_fault_ends_with_restart(const char *message)

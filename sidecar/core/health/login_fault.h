@@ -9,7 +9,6 @@ enum login_fault {
     LOGIN_FAULT_ACCESS, /* it may concern only pgvigil's role, database, socket or certificate */
     LOGIN_FAULT_SLOW,   /* overload or a lock in one database can cause that on a working server */
     LOGIN_FAULT_EXHAUSTED, /* clients have used up a resource, as they would on any other member */
-    LOGIN_FAULT_DATABASE,  /* the database is damaged, and others may work */
     LOGIN_FAULT_SERVER,    /* the server cannot start a session for anybody */
 };
 

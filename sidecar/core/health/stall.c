@@ -98,9 +98,7 @@ struct stall_verdict stall_find(const struct view *view)
 
 bool stall_stops_clients(const struct view *view)
 {
-    struct stall_verdict stall = stall_find(view);
-    return stall.blocks &&
-           !(stall.cause == STALL_LOGIN && view->pg.stall.one_database && view->lease.owns_key);
+    return stall_find(view).blocks;
 }
 
 static bool has_waited_for(const struct view *view, int64_t ms)
@@ -118,7 +116,7 @@ bool stall_is_suspected(const struct view *view)
 {
     struct mono login_since = view->pg.stall.login_since;
     return has_waited_for(view, STALL_SUSPECT_MS) ||
-           (login_since.ms != 0 && !view->pg.stall.one_database &&
+           (login_since.ms != 0 &&
             mono_diff(view->now, login_since) < view->policy.stall_timeout_ms);
 }
 
@@ -316,10 +314,7 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
                        why != NULL ? "is not replaced: " : "is replaced unless it recovers",
                        why != NULL ? why : "");
     }
-    alarm_raise(alarms, ALARM_POSTGRES_STALLED, "%s%s. %s",
-                stall.cause == STALL_LOGIN && view->pg.stall.one_database
-                    ? "PostgreSQL cannot start sessions in postgresql.database"
-                    : cause_texts[stall.cause],
+    alarm_raise(alarms, ALARM_POSTGRES_STALLED, "%s%s. %s", cause_texts[stall.cause],
                 stall_stops_clients(view) ? ", so this member cannot serve" : "", outlook);
 }
 

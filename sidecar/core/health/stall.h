@@ -34,7 +34,7 @@ struct stall_verdict {
  */
 struct stall_verdict stall_find(const struct view *view);
 
-/* Should health checks fail? Not for a leader of which only postgresql.database is damaged. */
+/* Should health checks fail? */
 bool stall_stops_clients(const struct view *view);
 /* Notes the stall that another leader reports. */
 void stall_update_memory(struct view *view);

@@ -24,7 +24,7 @@
     FIELD(struct mono, shutdown_since)                                                             \
     FIELD(struct mono, login_since) /* test logins fail through a fault of the server */           \
     FIELD(bool, restart_repairs)    /* that fault ends with the postmaster */                      \
-    FIELD(bool, one_database)       /* that fault concerns only postgresql.database */             \
+    FIELD(bool, one_database)       /* only postgresql.database fails, which is no stall */        \
     /* --- times of single events --- */                                                           \
     FIELD(struct mono, sampled_at) /* the probe was last answered */                               \
     /* a new session and test writes on all volumes last succeeded */                              \

@@ -31,7 +31,7 @@ void gate_review(const struct view *view, struct decision *decision);
 static inline bool gate_skips_rewind(const struct view *view, lsn_t fork)
 {
     const struct pg_down_view *down = &view->pg.down;
-    return down->clean_stop ||
+    return (down->clean_stop && !view->pg.uncompared) ||
            (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
 }
 

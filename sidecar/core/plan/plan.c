@@ -161,6 +161,11 @@ static void plan_bootstrap(struct plan_builder *plan)
 static void plan_finish_bootstrap(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
+    if (view->pg.pending_reload ||
+        view->requests.reload) { /* a setting may be what refuses a step */
+        add_optional_step(plan, STEP_WRITE_CONF, QUICK_MS);
+        add_optional_step(plan, STEP_RELOAD, QUICK_MS);
+    }
     add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
     if (view->dcs.initialize == 0)
         add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
@@ -419,7 +424,8 @@ static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->uncompared =
+            history_stays_uncompared(plan->view);
         return;
     }
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
@@ -446,7 +452,8 @@ static void plan_start_standby(struct plan_builder *plan)
     bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
                    view->pg.down.clean_stop;
     if (!demoted) {
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->uncompared =
+            history_stays_uncompared(view);
         return;
     }
     /* After a clean stop every connected standby has all WAL, and the archive gets the rest
@@ -531,7 +538,9 @@ static void plan_reclone(struct plan_builder *plan)
 static void plan_read_wal(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    if (plan->decision->resumes)
+    if (view->pg.uncompared && view->guard.tree_alive)
+        add_planned_stop(plan, STOP_MS);
+    else if (plan->decision->resumes)
         add_step(plan, STEP_CHECK_ARCHIVE, FETCH_MS);
     else if (view->lease.owns_key)
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);
@@ -567,6 +576,9 @@ static void plan_rewind(struct plan_builder *plan)
     /* If the recovery fails, pg_rewind tries it again and reports the cause. */
     if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
+    /* pg_rewind changes nothing unless there is WAL past the fork, which this writes (W3). */
+    else if (view->pg.uncompared && view->pg.position <= history_fork_lsn(view))
+        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
     add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);

@@ -155,6 +155,7 @@ struct step {
     bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
+    bool uncompared;               /* START_STANDBY: see pg_view */
     bool recovers;                 /* REWIND: pg_rewind may run crash recovery, which writes WAL */
     lsn_t lsn; /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
     /* REACH_LEADER: fails if the leader is on a later one. ARCHIVE_WAL: the leader's history has no

@@ -87,6 +87,19 @@ uint32_t history_last_common_timeline(const struct view *view)
     return n > 0 ? own->entries[n - 1].tli : 0;
 }
 
+bool history_ends_as_primary(const struct view *view)
+{
+    return view->pg.down.was_primary || view->pg.uncompared;
+}
+
+/* With another leader, a stopped server starts only after the comparison. */
+bool history_stays_uncompared(const struct view *view)
+{
+    bool crashed = view->pg.down.was_primary && !view->pg.down.clean_stop;
+    return (crashed || view->pg.uncompared) && !view_other_leads(view) &&
+           cluster_kind(view)->leader_is_primary;
+}
+
 /* May a standby discard unreplayed WAL that the leader lacks? Without use_pg_rewind or
  * remove_data_directory_on_diverged_timelines, that WAL is kept for an administrator. */
 static bool may_trim_wal(const struct view *view)
@@ -116,7 +129,7 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     const struct pg_view *pg = &view->pg;
     lsn_t fork = history_fork_lsn(view);
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
-    if (!pg->down.was_primary)
+    if (!history_ends_as_primary(view))
         return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
     if (gate_skips_rewind(view, fork))
         return HISTORY_SAME;
@@ -167,8 +180,8 @@ bool history_needs_wal_search(const struct view *view)
     if (pg->down.fork_checked || !can_search_wal(view))
         return false;
     enum history_verdict verdict = history_compare_with_leader(view);
-    return pg->down.was_primary ? verdict == HISTORY_UNKNOWN
-                                : verdict == HISTORY_SAME && may_trim_wal(view);
+    return history_ends_as_primary(view) ? verdict == HISTORY_UNKNOWN
+                                         : verdict == HISTORY_SAME && may_trim_wal(view);
 }
 
 /* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected

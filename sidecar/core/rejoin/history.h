@@ -25,6 +25,10 @@ bool history_key_is_outdated(const struct view *view);
 
 /* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
 bool history_needs_wal_search(const struct view *view);
+/* Must this stopped server be compared as a former primary (W3)? */
+bool history_ends_as_primary(const struct view *view);
+/* Would a crashed primary that starts as a standby now still need that comparison? */
+bool history_stays_uncompared(const struct view *view);
 
 /* Decides how to handle a verdict other than HISTORY_SAME: trim the WAL, rewind, clone again, or
  * wait and give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */

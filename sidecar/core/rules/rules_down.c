@@ -372,7 +372,7 @@ bool rule_reinit(const struct view *view, struct decision *decision)
 static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !pg->down.was_primary &&
+    return !history_ends_as_primary(view) &&
            (pg->start_failures < START_FAILURES_MAX || !pg->down.clean_stop ||
             !view->policy.use_rewind || view->memory.rewind_failed);
 }
@@ -386,7 +386,7 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view_other_leads(view))
         return false;
-    if (view->pg.down.was_primary && !view_leader_is_primary(view))
+    if (history_ends_as_primary(view) && !view_leader_is_primary(view))
         return set_decision(
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
@@ -429,7 +429,7 @@ static bool voters_suffice(const struct view *view)
     return ready > view->dcs.sync.quorum;
 }
 
-/* A crashed primary's files are compared only before it starts (W3). It stays down for that while
+/* A crashed primary's files are compared while it is down (W3). It stays down for that while
  * a successor responds that can lead without it, also until its own earlier key has expired.
  * Without /sync it may have the only copy of some commits, so it starts and joins the race. */
 static bool awaits_comparison(const struct view *view, const struct peer *successor)

@@ -171,6 +171,8 @@ struct pg_primary_view {
     /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
     FIELD(lsn_t, position)                                                                         \
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
+    /* a crashed primary that has started as a standby before there was a leader (W3) */           \
+    FIELD(bool, uncompared)                                                                        \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \
     /* the postmaster ended during a start or its own crash recovery */                            \

@@ -162,10 +162,21 @@ static void add_finding(struct damage *damage, struct lost_file file)
         damage->untracked = true;
 }
 
+/* Does not depend on the order of the findings. */
+static uint64_t digest(const struct damage *damage)
+{
+    uint64_t sum = damage->n_lost + damage->untracked;
+    for (const struct lost_file *file = damage->lost; file < damage->lost + damage->n_lost; file++)
+        sum += (uint64_t)file->filenode * (uint64_t)file->filenode + (uint64_t)file->database;
+    return sum;
+}
+
 /* `lost` has the rows of check_files, or is NULL. The alarm names a search's first finding. */
 static void record_damage(struct damage_check *check, const PGresult *lost)
 {
     struct search *search = &check->search;
+    uint64_t before = digest(&check->damage);
+    bool unsaved = check->unsaved;
     if (lost != NULL)
         forget(check, search->oid, search->oid);
     else
@@ -178,8 +189,10 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
         (void)snprintf(check->damage.text, LIMIT_REASON, "database \"%.63s\" is damaged: %.200s",
                        search->name, search->suspicion);
     text_make_printable(check->damage.text);
-    search->found = check->unsaved = true;
-    synchronize_file(check);
+    search->found = true;
+    check->unsaved = unsaved || digest(&check->damage) != before;
+    if (check->unsaved)
+        synchronize_file(check);
 }
 
 /* Class 28 is a refused login, and 55000 a closed database. */
@@ -326,16 +339,13 @@ static void search_if_due(struct damage_check *check, const struct view *view)
 static void list_findings(const struct damage *damage, char ret_list[LIMIT_REASON])
 {
     auto_text struct text list = text_new(LIMIT_FILE);
-    uint64_t sum = 0;
-    for (size_t i = 0; i < damage->n_lost; i++) {
-        const struct lost_file *file = &damage->lost[i];
+    for (const struct lost_file *file = damage->lost; file < damage->lost + damage->n_lost; file++)
         text_addf(&list, "(%" PRId64 "/%" PRId64 ")", file->database, file->filenode);
-        sum += (uint64_t)file->filenode * (uint64_t)file->filenode + (uint64_t)file->database;
-    }
     if (list.len < LIMIT_REASON && !damage->untracked)
         (void)text_copy(ret_list, LIMIT_REASON, text_str(&list));
     else
-        (void)snprintf(ret_list, LIMIT_REASON, "(%zu files, %" PRIx64 ")", damage->n_lost, sum);
+        (void)snprintf(ret_list, LIMIT_REASON, "(%zu files, %" PRIx64 ")", damage->n_lost,
+                       digest(damage));
 }
 
 void damage_check_update(struct damage_check *check, struct view *view)
@@ -364,7 +374,7 @@ void damage_check_update(struct damage_check *check, struct view *view)
         check->unsaved = false;
     }
     if (damage_remember_leader(view, damage->leader_lost) && damage->n_lost > 0 &&
-        check->work == NULL && pg->state == PG_UP) {
+        pg->state == PG_UP) {
         check->unsaved = true;
         synchronize_file(check);
     }

@@ -20,10 +20,11 @@ void grants_add_rewind_sql(struct text *sql, const char *role)
         text_addf(sql, "GRANT EXECUTE ON FUNCTION %s TO %s;", rewind_functions[i], role);
 }
 
-void grants_add_rewind_condition(struct text *sql)
+void grants_add_rewind_condition(struct text *sql, const char *role)
 {
+    auto_free char *name = session_quote_literal(role);
     for (size_t i = 0; i < N_FUNCTIONS; i++)
-        text_addf(sql, "%shas_function_privilege('%s', 'EXECUTE')", i > 0 ? " AND " : "",
+        text_addf(sql, "%shas_function_privilege(%s, '%s', 'EXECUTE')", i > 0 ? " AND " : "", name,
                   rewind_functions[i]);
 }
 
@@ -36,6 +37,7 @@ static void add_missing_grants_query(struct text *sql, const struct config_postg
     auto_free char *replication =
         session_quote_literal(pg->replication.username != NULL ? pg->replication.username : "");
     text_addf(sql,
+              SESSION_UNAUDITED
               "SELECT format('GRANT CONNECT ON DATABASE %%I TO %%I;', current_database(), rolname)"
               " FROM pg_authid WHERE rolname IN (%s, %s)"
               " AND NOT has_database_privilege(oid, current_database(), 'CONNECT')"
@@ -88,5 +90,6 @@ void grants_update(struct upkeep *upkeep, const struct view *view)
 void grants_init(struct upkeep *upkeep, const struct pg_server *server)
 {
     *upkeep = (struct upkeep){ .server = server,
-                               .session = pg_server_session(server, "-c statement_timeout=4000") };
+                               .session =
+                                   pg_server_audited_session(server, "-c statement_timeout=4000") };
 }

@@ -10,5 +10,5 @@ void grants_update(struct upkeep *upkeep, const struct view *view);
 
 /* Appends a grant of the functions that pg_rewind calls. `role` is a quoted identifier. */
 void grants_add_rewind_sql(struct text *sql, const char *role);
-/* Appends a condition that holds if the current user may call those functions. */
-void grants_add_rewind_condition(struct text *sql);
+/* Appends a condition that holds if `role`, an unquoted name, may call those functions. */
+void grants_add_rewind_condition(struct text *sql, const char *role);

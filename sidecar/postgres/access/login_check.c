@@ -11,23 +11,28 @@
 
 enum {
     RETRY_MS = 1000,
+    DETOUR_MS = 3000,   /* after this time, a login to the spare database may overtake it */
+    DETOURS_MAX = 3,    /* of the probe, before they are reported */
     SLOW_MS = 6000,     /* a login that takes this long is reported */
     TIMEOUT_MS = 60000, /* long, because a backend that waits for a lock would outlive it */
 };
 
-enum { COL_CONNECTED, COL_OID, COL_ALLOWED, COL_INVALID, COL_OWN_LIBRARIES, COL_MAX };
+enum { COL_OID, COL_ALLOWED, COL_INVALID, COL_OWN_LIBRARIES, COL_MAX };
 
 struct login_check {
     const struct pg_server *server;
     struct pg_database_state *database;
     unsigned long database_oid; /* 0: not seen yet */
-    struct session *as_client, *without_libraries;
+    struct session *as_client, *without_libraries, *in_spare;
 
     struct login_run {
         struct mono due, began_at;
         enum login_fault fault;
         struct mono fault_since;
         char error[ERR_TEXT_MAX];
+        enum login_fault suspected; /* while the other sessions find out how far it reaches */
+        bool logged_in;             /* only the statement has failed, and not without libraries */
+        bool detoured;
     } run;
 };
 
@@ -48,9 +53,9 @@ static void log_in(struct login_check *check, struct session *session, session_d
     auto_free char *name = session_quote_literal(check->server->config->postgresql.database);
     auto_text struct text sql =
         text_newf(LIMIT_FILE,
-                  "SELECT datname = current_database(), oid, datallowconn, datconnlimit = -2, %s"
+                  "SELECT oid, datallowconn, datconnlimit = -2, %s"
                   " FROM (SELECT) AS one LEFT JOIN pg_database ON datname = %s",
-                  session == check->as_client
+                  session != check->without_libraries
                       ? "false"
                       : "EXISTS (SELECT FROM pg_db_role_setting"
                         " WHERE setdatabase IN (0, pg_database.oid)"
@@ -68,6 +73,14 @@ static void log_in(struct login_check *check, struct session *session, session_d
 static bool is_true(const PGresult *row, int column)
 {
     return PQgetvalue(row, 0, column)[0] == 't';
+}
+
+static void report_error(const struct login_check *check, const char *error)
+{
+    alarm_raise(
+        check->server->alarms, ALARM_DATABASE_UNAVAILABLE,
+        "database \"%s\" does not work: %.400s. Poolers, backups and declared roles need it; correct the cause in the server log",
+        check->server->config->postgresql.database, error);
 }
 
 static void report_database(const struct login_check *check, const PGresult *row)
@@ -95,53 +108,71 @@ static void record_login(struct login_check *check, const PGresult *row)
         check->database->recreations += check->database_oid != 0 && oid != check->database_oid;
         check->database_oid = oid;
     }
-    check->database->unavailable = !is_true(row, COL_ALLOWED) || is_true(row, COL_INVALID);
-    if (check->database->unavailable)
-        report_database(check, row);
+    check->database->unavailable = false;
+    if (probe_state(check->server->probe)->detours >= DETOURS_MAX)
+        report_error(check, "pgvigil's status query fails there");
     else
         alarm_clear(check->server->alarms, ALARM_DATABASE_UNAVAILABLE);
-    if (check->database->unavailable || is_true(row, COL_CONNECTED)) {
-        record_fault(check, LOGIN_FAULT_NONE, check->run.began_at);
+    record_fault(check, LOGIN_FAULT_NONE, check->run.began_at);
+}
+
+/* A fault that another database does not have is no stall. */
+static void on_login_to_spare(void *arg, const struct session_answer *answer)
+{
+    struct login_check *check = arg;
+    bool works = answer->code == ERR_OK, confined = works || check->run.logged_in;
+    session_close(check->in_spare);
+    check->database->unavailable = works;
+    if (session_busy(check->as_client))
         return;
-    }
-    (void)text_copy(check->run.error, sizeof(check->run.error),
-                    "postgresql.database is in the catalog, but its files cannot be read");
-    record_fault(check, LOGIN_FAULT_DATABASE, check->run.began_at);
+    if (works && (!is_true(answer->result, COL_ALLOWED) || is_true(answer->result, COL_INVALID)))
+        report_database(check, answer->result);
+    else if (confined)
+        report_error(check, check->run.error);
+    record_fault(check, confined ? LOGIN_FAULT_NONE : check->run.suspected, check->run.began_at);
 }
 
 /* A library that ALTER ROLE or ALTER DATABASE has set concerns only some clients. */
 static void on_login_without_libraries(void *arg, const struct session_answer *answer)
 {
     struct login_check *check = arg;
-    if (answer->code == ERR_OK && is_true(answer->result, COL_OWN_LIBRARIES))
+    check->run.logged_in &= answer->code == ERR_OK;
+    if (answer->code == ERR_OK && is_true(answer->result, COL_OWN_LIBRARIES) &&
+        !check->run.logged_in)
         record_login(check, answer->result);
     else
-        record_fault(check, LOGIN_FAULT_SERVER, check->run.began_at);
+        log_in(check, check->in_spare, on_login_to_spare);
     session_close(check->without_libraries);
 }
 
 static void on_login(void *arg, const struct session_answer *answer)
 {
     struct login_check *check = arg;
+    struct login_run *run = &check->run;
+    session_close(check->as_client);
+    session_close(check->in_spare);
     if (answer->code == ERR_OK) {
         record_login(check, answer->result);
-    } else {
-        enum login_fault fault = login_fault_classify(answer->code, answer->sqlstate,
-                                                      answer->source_file, answer->err->text);
-        (void)text_copy(check->run.error, sizeof(check->run.error), answer->err->text);
-        if (answer->damage && answer->sent)
-            fault = LOGIN_FAULT_DATABASE;
-        if (fault == LOGIN_FAULT_SERVER)
-            log_in(check, check->without_libraries, on_login_without_libraries);
-        else
-            record_fault(check, fault, check->run.began_at);
+        return;
     }
-    session_close(check->as_client);
+    (void)text_copy(run->error, sizeof(run->error), answer->err->text);
+    run->suspected = login_fault_classify(answer->code, answer->sqlstate, answer->source_file,
+                                          answer->err->text);
+    run->logged_in = answer->sent && answer->code == ERR_REFUSED;
+    bool refused = run->suspected == LOGIN_FAULT_ACCESS && answer->code == ERR_REFUSED &&
+                   !text_equal(answer->sqlstate, "28P01"); /* a wrong password */
+    if (refused || answer->damage)
+        log_in(check, check->in_spare, on_login_to_spare);
+    else if (run->suspected == LOGIN_FAULT_SERVER)
+        log_in(check, check->without_libraries, on_login_without_libraries);
+    else
+        record_fault(check, run->suspected, run->began_at);
 }
 
 static bool is_logging_in(const struct login_check *check)
 {
-    return session_busy(check->as_client) || session_busy(check->without_libraries);
+    return session_busy(check->as_client) || session_busy(check->without_libraries) ||
+           session_busy(check->in_spare);
 }
 
 static void update_alarm(const struct login_check *check, int64_t after_ms)
@@ -188,13 +219,16 @@ void login_check_update(struct login_check *check, const struct policy *policy,
                 alarm_active(check->server->alarms, ALARM_PROBE_FAILING))) {
         run->began_at = now;
         run->due = mono_add(now, stall_test_interval_ms(policy));
+        run->detoured = false;
         log_in(check, check->as_client, on_login);
+    } else if (session_busy(check->as_client) && !run->detoured &&
+               mono_true_for(run->began_at, now, DETOUR_MS)) {
+        run->detoured = true;
+        log_in(check, check->in_spare, on_login_to_spare);
     }
     update_alarm(check, policy->ttl_ms / 2);
-    facts->one_database = run->fault == LOGIN_FAULT_DATABASE;
-    facts->login_since = run->fault == LOGIN_FAULT_SERVER || facts->one_database
-                             ? run->fault_since
-                             : (struct mono){ 0 };
+    facts->one_database = alarm_active(check->server->alarms, ALARM_DATABASE_UNAVAILABLE);
+    facts->login_since = run->fault == LOGIN_FAULT_SERVER ? run->fault_since : (struct mono){ 0 };
     facts->restart_repairs = login_fault_ends_with_restart(run->error);
 }
 
@@ -207,6 +241,7 @@ void login_check_reset(struct login_check *check)
 {
     session_close(check->as_client);
     session_close(check->without_libraries);
+    session_close(check->in_spare);
     check->run = (struct login_run){ .fault = LOGIN_FAULT_NONE };
     alarm_clear(check->server->alarms, ALARM_LOGIN_FAILING);
     alarm_clear(check->server->alarms, ALARM_DATABASE_UNAVAILABLE);
@@ -220,6 +255,8 @@ struct login_check *login_check_new(const struct pg_server *server,
     check->database = database;
     check->as_client =
         pg_server_session_with_options(server, (struct session_options){ .preloads = true });
+    check->in_spare = pg_server_session_with_options(
+        server, (struct session_options){ .preloads = true, .database = SESSION_SPARE_DATABASE });
     check->without_libraries = pg_server_session(server, NULL);
     return check;
 }
@@ -230,6 +267,7 @@ struct login_check *login_check_free(struct login_check *check)
         return NULL;
     session_free(check->as_client);
     session_free(check->without_libraries);
+    session_free(check->in_spare);
     free(check);
     return NULL;
 }

@@ -21,6 +21,7 @@ enum purpose { FOR_STREAMING, FOR_REWIND };
 struct peer_logins {
     const struct pg_server *server;
     struct tool_call *tool;
+    struct session *local;
     struct mono due;
     size_t turn;
     char peer[LIMIT_NAME]; /* under test; "": none */
@@ -32,6 +33,7 @@ struct peer_logins {
 static void finish_peer(struct peer_logins *logins)
 {
     logins->tool = tool_call_free(logins->tool);
+    session_close(logins->local);
     logins->peer[0] = '\0';
     logins->purpose = FOR_STREAMING;
     logins->failing_since = (struct mono){ 0 };
@@ -77,18 +79,35 @@ static void record_failure(struct peer_logins *logins, const char *error)
                                                                                      : RETRY_MS);
 }
 
+static void on_privileges_read(void *arg, const struct session_answer *answer)
+{
+    struct peer_logins *logins = arg;
+    session_close(logins->local);
+    if (answer->code == ERR_OK && PQgetvalue(answer->result, 0, 0)[0] == 'f')
+        record_failure(logins, "permission denied for the functions that pg_rewind calls");
+    else
+        finish_peer(logins);
+}
+
+/* Every member has the same catalog, and only a superuser can keep a query out of an audit log. */
+static void read_privileges(struct peer_logins *logins)
+{
+    auto_text struct text sql = text_newf(LIMIT_FILE, "SELECT ");
+    grants_add_rewind_condition(&sql, target_of(logins).login->username);
+    session_run(logins->local, text_str(&sql), TIMEOUT_MS, on_privileges_read, logins);
+}
+
 static void on_tested(void *arg, const struct tool_result *result)
 {
     struct peer_logins *logins = arg;
     struct err err = { .code = ERR_OK };
-    if (tool_check_result(result, "psql", &err) == ERR_OK &&
-        strstr(result->output, "may_rewind=false") != NULL)
-        (void)err_set(&err, ERR_REFUSED,
-                      "permission denied for the functions that pg_rewind calls");
+    (void)tool_check_result(result, "psql", &err);
     logins->tool = tool_call_free(logins->tool);
     if (err.code != ERR_OK)
         record_failure(logins, err.text);
-    else if (logins->purpose == FOR_STREAMING && logins->rewinds)
+    else if (logins->purpose == FOR_REWIND)
+        read_privileges(logins);
+    else if (logins->rewinds)
         logins->purpose = FOR_REWIND;
     else
         finish_peer(logins);
@@ -99,7 +118,6 @@ static void test_login(struct peer_logins *logins, const struct peer *peer)
     char host[LIMIT_URL];
     struct conf_target target = target_of(logins);
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    auto_text struct text sql = text_new(LIMIT_FILE);
     if (target.login->username == NULL || (logins->purpose == FOR_REWIND && !logins->rewinds) ||
         !conf_parse_url(peer->member.conn_url, host, &target.port)) {
         finish_peer(logins);
@@ -107,15 +125,9 @@ static void test_login(struct peer_logins *logins, const struct peer *peer)
     }
     target.host = host;
     pg_server_conninfo(logins->server, logins->peer, &target, &conninfo);
-    if (logins->purpose == FOR_STREAMING) {
-        text_add(&sql, "IDENTIFY_SYSTEM");
-    } else {
-        text_add(&sql, "SELECT 'may_rewind=' || (");
-        grants_add_rewind_condition(&sql);
-        text_add(&sql, ")");
-    }
-    logins->tool = pg_server_psql(logins->server, text_str(&conninfo), text_str(&sql), TIMEOUT_MS,
-                                  on_tested, logins);
+    logins->tool = pg_server_psql(logins->server, text_str(&conninfo),
+                                  logins->purpose == FOR_STREAMING ? "IDENTIFY_SYSTEM" : ";",
+                                  TIMEOUT_MS, on_tested, logins);
 }
 
 static bool may_become_upstream(const struct peer *peer)
@@ -139,7 +151,8 @@ void peer_logins_update(struct peer_logins *logins, const struct view *view)
     /* A standby that does not stream reports the cause itself (probe/upstream.h). */
     bool steady = view->pg.state == PG_UP && view->dcs.leader_exists && !view->tags.nostream &&
                   (!view->pg.in_recovery || view->pg.standby.streaming);
-    bool due = logins->tool == NULL && !mono_before(view->now, logins->due);
+    bool due = logins->tool == NULL && !session_busy(logins->local) &&
+               !mono_before(view->now, logins->due);
     logins->rewinds = view->policy.use_rewind;
     if (due)
         choose_next_peer(logins, &view->dcs);
@@ -156,13 +169,16 @@ struct peer_logins *peer_logins_new(const struct pg_server *server)
 {
     struct peer_logins *logins = mem_struct(struct peer_logins);
     logins->server = server;
+    logins->local = pg_server_session(server, NULL);
     return logins;
 }
 
 struct peer_logins *peer_logins_free(struct peer_logins *logins)
 {
-    if (logins != NULL)
-        tool_call_free(logins->tool);
+    if (logins == NULL)
+        return NULL;
+    tool_call_free(logins->tool);
+    session_free(logins->local);
     free(logins);
     return NULL;
 }

@@ -68,6 +68,7 @@ static void add_session_options(struct text *conninfo, enum session_level level,
 {
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     session_settings(level, version, &options);
+    text_add(&options, level >= SESSION_TOOL ? SESSION_NO_LOADER : "");
     add_keyword(conninfo, "options", text_str(&options));
 }
 
@@ -345,6 +346,8 @@ static char *render_conf(const struct conf_input *input)
              "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
         add_upstream_comment(&conf, input);
+    if (input->role->standby && input->role->uncompared != 0)
+        text_addf(&conf, CONF_UNCOMPARED "%u\n", input->role->uncompared);
     text_addf(&conf, "# reached at: %s %d\n", input->paths->local_host, input->paths->port);
     text_add(&conf, "include ");
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");

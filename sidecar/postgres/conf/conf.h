@@ -21,6 +21,7 @@ struct conf_role {
     struct names sync_names_list;
     int sync_names_any;
     struct names sync_names_former; /* the standby names that the placeholder has replaced */
+    uint32_t uncompared; /* the timeline on which it crashed as a primary (W3); 0: compared since */
     bool cancel_blocking_queries; /* set max_standby_*_delay = 0, so that no query blocks replay */
 };
 

@@ -1,6 +1,7 @@
 #include "sidecar/postgres/conf/conf_state.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"
@@ -59,6 +60,8 @@ void conf_state_parse(const char *text, struct conf_state *ret)
         line += *line == '\n';
         parse_upstream_comment(line, &state);
         parse_address_comment(line, &state);
+        if (text_starts_with(line, CONF_UNCOMPARED))
+            state.uncompared = (uint32_t)strtoul(line + strlen(CONF_UNCOMPARED), NULL, 10);
         (void)parse_setting(line, "synchronous_standby_names", state.sync_names,
                             sizeof(state.sync_names));
     }

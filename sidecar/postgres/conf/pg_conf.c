@@ -198,6 +198,9 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->sync_names_disk_list = conf->sync_names_disk_list;
     pg->sync_names_disk_any = conf->sync_names_disk_any;
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
+    pg->uncompared = conf->role.uncompared != 0 && !pg->in_backup &&
+                     (pg->timeline.tli == 0 || pg->timeline.tli == conf->role.uncompared) &&
+                     (pg->state == PG_DOWN ? !pg->down.was_primary : pg->in_recovery);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);

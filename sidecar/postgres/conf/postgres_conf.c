@@ -263,6 +263,7 @@ void conf_load_role_from_scan(struct pg_conf *conf)
                                 .sync_names = dir->conf.sync_names_kind,
                                 .sync_names_list = dir->conf.sync_names_list,
                                 .sync_names_any = dir->conf.sync_names_any,
+                                .uncompared = dir->conf.uncompared,
                                 .upstream_port = dir->conf.upstream_port };
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));

@@ -19,7 +19,7 @@ enum {
 /* lock_timeout is short because clients queue behind a statement that waits for a lock. Logging is
  * terse because the CONTEXT of an error can quote statements. */
 static const char settings[] =
-    "-c lock_timeout=2s -c statement_timeout=10min -c log_error_verbosity=terse";
+    "-c lock_timeout=2s -c statement_timeout=10min -c log_error_verbosity=terse" SESSION_SECRET;
 
 struct pass {
     struct pass_spec spec;
@@ -161,6 +161,7 @@ static void on_state_queried(void *arg, const struct session_answer *answer)
 static void query_state(struct pass *pass)
 {
     auto_text struct text sql = text_new(SQL_MAX);
+    text_add(&sql, SESSION_UNAUDITED);
     declared_sql_query_state(current_task(pass), &sql);
     session_query(pass->session,
                   &(struct session_query){
@@ -179,6 +180,7 @@ static void use_database(struct pass *pass, const char *database)
         return;
     const struct session_options options = { .database = database,
                                              .creates_objects = true,
+                                             .audited = true,
                                              .application_name = "pgvigil_roles",
                                              .settings = settings };
     session_free(pass->session);

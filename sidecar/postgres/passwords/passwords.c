@@ -158,7 +158,7 @@ static void add_verifier_query(const struct passwords *passwords, struct text *s
 {
     const struct config_postgresql *pg = &passwords->upkeep.server->config->postgresql;
     text_add(
-        sql,
+        sql, SESSION_UNAUDITED
         "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
         " has_function_privilege(a.oid, 'pg_read_binary_file(text)', 'EXECUTE')) FROM (VALUES ");
     for (size_t at = 0; at < ROLES; at++) {
@@ -416,7 +416,8 @@ struct passwords *passwords_new(const struct pg_server *server, struct pg_conf *
     passwords->conf = conf;
     /* This session's commits do not wait for a synchronous standby (session_settings.c), because
      * the standby may need the new password to connect. */
-    passwords->upkeep.session = pg_server_session(server, "-c statement_timeout=4000");
+    passwords->upkeep.session =
+        pg_server_audited_session(server, "-c statement_timeout=4000" SESSION_SECRET);
     passwords->accepted = accepted_passwords_new(server->loop, server->paths.state_dir);
     conf_set_pgpass_callback(conf, fill_pgpass, passwords);
     return passwords;

@@ -80,13 +80,15 @@ static struct probe_state empty_state(void)
 }
 
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct pg_paths *paths, probe_changed_fn *changed, void *arg)
+                        const struct pg_paths *paths, const bool *database_fails,
+                        probe_changed_fn *changed, void *arg)
 {
     struct probe *probe = mem_struct(struct probe);
     struct session_options options = {
         .host = paths->local_host,
         .port = &paths->port,
         .config = config,
+        .database_fails = database_fails,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500 -c lock_timeout=1000",
     };
@@ -258,6 +260,10 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
         state->queryable = false;
     state->view.crashed |= state->answered && state->starting;
     state->facts.queryable = state->queryable;
+    /* Classes 57 and 53, a shutdown, timeout or lack of resources, are the same in every database. */
+    if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57") &&
+        !text_starts_with(answer->sqlstate, "53"))
+        session_switch_database(probe->session);
     probe->failures++;
     record_error(probe, answer->err->text);
     end_round(probe);
@@ -280,6 +286,8 @@ static void publish_round(struct probe *probe)
     next->stale = next->unobserved = next->starting = false;
     probe->stale_at = MONO_NEVER;
     next->answered_at = next->viewed_at = loop_now(probe->loop);
+    next->detours =
+        session_uses_spare_database(probe->session) ? next->detours + (probe->failures > 0) : 0;
     next->last_error[0] = '\0';
     next->view.position = probe->round.position;
     next->view.primary.stalled_ms = stalled_ms(&probe->state, next);

@@ -50,13 +50,16 @@ struct probe_state {
     lsn_t stream_lost_at;              /* the replay position at `not_streaming_since` */
     struct mono stream_seen_since;     /* 0: the last round saw no streaming */
     struct mono shown_streaming_until; /* MONO_NEVER while it streams; 0: it never did */
-    char last_error[512];              /* why the server cannot be queried, or "" */
+    /* Rounds in a row that succeeded in the spare database after an error in the configured one. */
+    unsigned detours;
+    char last_error[512]; /* why the server cannot be queried, or "" */
 };
 
 /* Creates the probe. `config` and `paths` are borrowed, and read at each connection attempt.
  * `changed` is called after every round, even a failed one. */
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct pg_paths *paths, probe_changed_fn *changed, void *arg);
+                        const struct pg_paths *paths, const bool *database_fails,
+                        probe_changed_fn *changed, void *arg);
 struct probe *probe_free(struct probe *probe);
 const struct probe_state *probe_state(const struct probe *probe);
 /* Returns the timeline history file's text if it may be too long for the view; else NULL. */

@@ -39,7 +39,9 @@ struct session {
     const int *port;
     char *application_name, *settings;
     const struct config *const *config;
-    bool replication, creates_objects, preloads;
+    bool replication, creates_objects, preloads, audited;
+    const bool *database_fails;
+    bool spare_is_next;
     bool use_spare_database;    /* by this attempt or connection */
     bool as_walsender;          /* max_connections is exhausted: connect as a WAL sender */
     bool use_previous_password; /* this attempt logs in with the previous password */
@@ -82,6 +84,8 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     session->replication = options->replication;
     session->creates_objects = options->creates_objects;
     session->preloads = options->preloads;
+    session->audited = options->audited;
+    session->database_fails = options->database_fails;
     session->lost = lost;
     session->lost_arg = arg;
     session->deadline = loop_timer(loop, on_deadline, session);
@@ -128,6 +132,22 @@ void session_close(struct session *session)
 {
     reset_query(session);
     disconnect(session);
+}
+
+void session_switch_database(struct session *session)
+{
+    session->spare_is_next = !session->use_spare_database;
+    session_close(session);
+}
+
+bool session_uses_spare_database(const struct session *session)
+{
+    return session->use_spare_database;
+}
+
+static bool works_in_any_database(const struct session *session)
+{
+    return session->database == NULL && !session->creates_objects && !session->preloads;
 }
 
 bool session_busy(const struct session *session)
@@ -200,6 +220,8 @@ static enum want connect_start(struct session *session)
     session_settings(session->preloads ? SESSION_LOGIN_TEST : SESSION_SUPERUSER, session->version,
                      &options);
     text_addf(&options, " %s", session->settings != NULL ? session->settings : "");
+    text_add(&options, session->audited ? "" : " -c pgaudit.log=none -c pgaudit.role=");
+    text_add(&options, works_in_any_database(session) ? SESSION_NO_LOADER : "");
     snprintf(port, sizeof(port), "%d", *session->port);
     char name[LIMIT_URL];
     bool named = !local && config_listen_host_name(pg->listen, name);
@@ -448,8 +470,8 @@ static bool try_previous_password(struct session *session)
 static bool try_spare_database(struct session *session)
 {
     char sqlstate[6] = "";
-    if (session->state != SESSION_CONNECTING || session->database != NULL ||
-        session->creates_objects || session->use_spare_database)
+    if (session->state != SESSION_CONNECTING || !works_in_any_database(session) ||
+        session->use_spare_database)
         return false;
     find_sqlstate(PQerrorMessage(session->conn), sqlstate);
     if (strcmp(sqlstate, "3D000") != 0 && strcmp(sqlstate, "55000") != 0 &&
@@ -624,6 +646,13 @@ void session_query(struct session *session, const struct session_query *query)
     session->busy = true;
     session->use_previous_password = false;
     session->use_spare_database &= session->state != SESSION_CLOSED;
+    bool avoided =
+        session->spare_is_next || (session->database_fails != NULL && *session->database_fails);
+    if (avoided && works_in_any_database(session) && !session->use_spare_database) {
+        disconnect(session);
+        session->use_spare_database = true;
+    }
+    session->spare_is_next = false;
     session->query = *query;
     session->query.sql = session->sql = mem_strdup(query->sql);
     source_arm_at(session->deadline, query->deadline);

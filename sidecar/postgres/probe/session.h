@@ -4,7 +4,7 @@
  * max_connections, it connects as a WAL sender. There is no pool, and no transaction spans several
  * calls.
  *
- * If the configured database is missing, damaged or closed, it uses SESSION_SPARE_DATABASE.
+ * If the configured database does not work, it uses SESSION_SPARE_DATABASE.
  *
  * Host names are not resolved, because libpq would block: the host is a socket directory or an IP
  * address. */
@@ -18,6 +18,10 @@
 #include "settings/config.h"
 
 #define SESSION_SPARE_DATABASE "template1"
+/* Begins a routine query of an audited session. */
+#define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none';"
+/* For a session that sends verifiers, which pg_stat_activity would show to pg_monitor. */
+#define SESSION_SECRET " -c track_activities=off"
 
 struct session;
 
@@ -34,6 +38,8 @@ struct session_options {
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
     bool creates_objects; /* never uses the spare database, which new databases are copied from */
     bool preloads;        /* loads session_preload_libraries, as a client does */
+    bool audited;         /* it makes changes, so pgaudit's settings apply */
+    const bool *database_fails; /* borrowed, or NULL: use the spare database while it is true */
 };
 
 struct session_answer {
@@ -90,6 +96,9 @@ bool session_busy(const struct session *session);
 /* Closes the connection and drops a running query without calling `done`. The server continues the
  * query until it notices. */
 void session_close(struct session *session);
+/* Makes the next query connect to the spare database, unless the last one ran there. */
+void session_switch_database(struct session *session);
+bool session_uses_spare_database(const struct session *session);
 /* Returns the backend's PID, or 0 while not connected. */
 int session_backend_pid(const struct session *session);
 /* Returns the number of connections made so far, so that a caller can detect a reconnect. */

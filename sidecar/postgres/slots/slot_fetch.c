@@ -399,7 +399,7 @@ struct slot_fetch *slot_fetch_start(const struct pg_server *server,
     fetch->server = server;
     fetch->spec = *spec;
     fetch->timer = loop_timer(server->loop, on_timer, fetch);
-    fetch->session = pg_server_session(server, "-c statement_timeout=10000");
+    fetch->session = pg_server_audited_session(server, "-c statement_timeout=10000");
     fetch->anchor =
         pg_server_session_with_options(server, (struct session_options){ .replication = true });
     if (conf_parse_url(spec->conn_url, host, &port))

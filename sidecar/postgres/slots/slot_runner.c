@@ -248,6 +248,7 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     slot_sql_add_batch(&sql, &lane->batch, facts);
     const struct session_options options = {
         .database = slow ? task->slot.database : NULL,
+        .audited = true,
         .replication = task->action == SLOT_ENABLE_FAILOVER,
         .settings = slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500",
     };
@@ -482,7 +483,8 @@ struct slot_runner *slot_runner_new(const struct pg_server *server)
     struct slot_runner *runner = mem_struct(struct slot_runner);
     runner->server = server;
     runner->physical = runner->logical = (struct lane){ .upkeep.server = server, .runner = runner };
-    runner->physical.upkeep.session = pg_server_session(server, "-c statement_timeout=2500");
+    runner->physical.upkeep.session =
+        pg_server_audited_session(server, "-c statement_timeout=2500");
     return runner;
 }
 

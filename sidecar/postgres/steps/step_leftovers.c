@@ -60,7 +60,6 @@ static void after_comparison(struct pg_op *op, const struct tool_result *result)
         conclude(op, FACT_FALSE);
 }
 
-/* Minor releases before 2025 could truncate a relation before they had flushed that record. */
 static void after_files_read(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct leftovers *found = &((struct leftovers_job *)op->job)->found;
@@ -68,8 +67,8 @@ static void after_files_read(struct pg_op *op, enum err_code code, const struct 
         doubt(op, FACT_TRUE, "the latest checkpoint does not cover ", found->unreserved);
     else if (code != ERR_OK)
         doubt(op, FACT_UNKNOWN, "", err->text);
-    else if (!version_has_sync_startup_fix(pg_server_version(op->server)))
-        doubt(op, FACT_UNKNOWN, "PostgreSQL's minor release is too old to tell", "");
+    else if (!version_has_known_leftovers(pg_server_version(op->server)))
+        doubt(op, FACT_UNKNOWN, "they are not known for this release of PostgreSQL", "");
     else if (op->host[0] == '\0')
         doubt(op, FACT_UNKNOWN, "no address is known for ", op->step.name);
     else

@@ -159,7 +159,7 @@ static bool switch_login(struct pg_op *op, const char *output)
     if (rewind->refusal.code == ERR_OK)
         rewind->refusal = rewind->err;
     if (!rewind->spare_database && login_fault_may_be_database(output)) {
-        log_warn("pg_rewind: the source refused the login; retrying in " SESSION_SPARE_DATABASE);
+        log_warn("pg_rewind: the source reported an error; retrying in " SESSION_SPARE_DATABASE);
         rewind->spare_database = true;
         return true;
     }

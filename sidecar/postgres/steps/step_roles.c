@@ -55,7 +55,7 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
     if (trusted && pg->superuser.password != NULL)
         (void)role_password_add_sql(&sql, op->admin, pg->superuser.username, pg->superuser.password,
                                     NULL);
-    text_add(&sql, "SELECT 1");
+    text_add(&sql, "RESET track_activities");
     op_query(op, text_str(&sql), SESSION_ANY, trusted ? after_password_set : op_finish_query);
 }
 
@@ -71,7 +71,8 @@ static void connect_for_roles(struct pg_op *op, enum err_code code, const struct
 {
     op_state(op, struct role_creation)->trusted = *(bool *)op->job;
     if (!op_fail_if_error(op, code, err))
-        op_query(op, "SELECT 1", 1, create_roles);
+        op_query(op, "SET track_activities = off", SESSION_ANY,
+                 create_roles); /* see SESSION_SECRET */
 }
 
 void pg_create_roles(struct pg_op *op)

@@ -135,6 +135,10 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
     role.sync_names = SYNC_NAMES_EMPTY;
     role.sync_names_list = (struct names){ .n = 0 };
     role.cancel_blocking_queries = false;
+    if (!op->step.uncompared)
+        role.uncompared = 0;
+    else if (scan_result_was_primary(op->found))
+        role.uncompared = controldata_timeline(&op->found->control);
     if (op->host[0] != '\0' || op->remote) {
         memcpy(role.upstream, op->step.name, sizeof(role.upstream));
         memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));

@@ -102,7 +102,8 @@ static void end_search(struct pg_op *op, enum fact has_record)
     const struct controldata *control = &op->found->control;
     bool ends =
         has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
-    if (ends && scan_result_was_primary(op->found)) {
+    bool uncompared = conf_role(op->conf)->uncompared == controldata_timeline(control);
+    if (ends && (scan_result_was_primary(op->found) || uncompared)) {
         pg_check_leftovers(op);
         return;
     }

@@ -49,7 +49,8 @@ static void keep_connected(void *arg)
         return;
     }
     if (session_backend_pid(admin) == 0)
-        session_run(admin, "SELECT 1", ADMIN_CONNECT_MS, on_admin_connected, steps);
+        session_run(admin, SESSION_UNAUDITED "SELECT 1", ADMIN_CONNECT_MS, on_admin_connected,
+                    steps);
 }
 
 struct steps_postgres *steps_postgres_new(struct postgres *postgres)
@@ -58,11 +59,13 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
     struct session_options options = {
         .application_name = "pgvigil_steps",
         .settings = "-c lock_timeout=5000",
+        .audited = true,
     };
     steps->postgres = postgres;
     steps->admin = pg_server_session_with_options(&postgres->server, options);
     options.application_name = "pgvigil_probe";
     options.settings = "-c synchronous_commit=on";
+    options.audited = false;
     steps->commit = pg_server_session_with_options(&postgres->server, options);
     steps->keepalive = loop_timer(postgres->server.loop, keep_connected, steps);
     source_arm_with_slack(steps->keepalive, ADMIN_CHECK_MS, ADMIN_SLACK_MS);

@@ -259,7 +259,7 @@ struct retention *retention_new(const struct pg_server *server, const struct pg_
     retention->conf = conf;
     retention->members = members;
     retention->archiver = archiver;
-    retention->upkeep.session = pg_server_session(server, NULL);
+    retention->upkeep.session = pg_server_audited_session(server, NULL);
     retention->timer = loop_timer(server->loop, on_timer, retention);
     if (server->paths_valid)
         source_arm_in(retention->timer, 0);

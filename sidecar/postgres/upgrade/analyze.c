@@ -135,7 +135,7 @@ void upgrade_analyze_update(struct upgrade_analyze *analyze, struct view *view)
 void upgrade_analyze_init(struct upgrade_analyze *analyze, const struct pg_server *server,
                           struct upgrade_warnings *warnings)
 {
-    struct session_options options = { .database = analyze->database };
+    struct session_options options = { .database = analyze->database, .audited = true };
     analyze->warnings = warnings;
     analyze->upkeep =
         (struct upkeep){ .server = server, .session = pg_server_session(server, NULL) };

@@ -27,12 +27,15 @@ def session_settings(context):
 
 @case("probe-failing")
 def probe_failing(context):
-    """Members whose probe query keeps failing become unready and raise an alarm, and recover with it."""
+    """A probe that fails in one database is only an alarm. If it fails in the spare one too, members become unready."""
     cluster, primary, _ = start(context)
     primary.sql("alter function pg_control_recovery rename to renamed")
     on_all(cluster, "the new name", lambda n: n.sql("select renamed()"))
     for node in cluster.data:  # an open session keeps its prepared statement
         node.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'pgvigil'")
+    on_all(cluster, "the first alarm", lambda n: "database-unavailable" in n.alarms())
+    assert [node.rest("/readiness")[0] for node in cluster.data] == [200, 200]
+    primary.sql("alter database template1 allow_connections false")
     on_all(cluster, "the alarm", lambda n: "probe-failing" in n.alarms())
     assert [node.rest("/readiness")[0] for node in cluster.data] == [503, 503]
     primary.sql("alter function renamed rename to pg_control_recovery")

@@ -142,7 +142,7 @@ def lose_index(primary, standby, *nodes):
 @case("damage-not-seen-in-statistics")
 def not_seen_in_statistics(context):
     """Statistics are restored onto the empty file of a failed CREATE INDEX CONCURRENTLY. The standby takes over."""
-    primary, standby = up(context, ttl=5, dcs=OFTEN)
+    primary, standby = up(context, dcs=OFTEN)
     psql(primary, "create table twice as select 1 n from generate_series(1, 2)")
     with contextlib.suppress(psycopg2.IntegrityError):
         primary.sql("create unique index concurrently failed on twice (n)", timeout=60)
@@ -161,7 +161,7 @@ def not_seen_in_statistics(context):
 @case("damaged-on-both-members")
 def on_both_members(context):
     """Both have lost one index. The standby takes over, also after its own crash, and the former primary is rewound."""
-    primary, standby = up(context, ttl=5)
+    primary, standby = up(context)
     lose_index(primary, standby, primary, standby)
     restart(standby)
     wait_alarm(standby, DAMAGED, "same damage")
@@ -199,7 +199,7 @@ def leader_is_cloned(context):
 @case("damage-search-barred")
 def search_barred(context):
     """doctor names a database that pg_hba.conf closes to the superuser. That holds no rewind."""
-    primary, standby = up(context, ttl=5)
+    primary, standby = up(context)
     table_file(primary, standby, "app")
 
     def set_hba(*first):
@@ -229,7 +229,7 @@ def search_barred(context):
 @case("damage-search-is-rare")
 def search_is_rare(context):
     """No member logs in to an owner's database, not even for a takeover, until the interval is shortened."""
-    primary, standby = up(context, ttl=5, dcs={"damage_check_interval": 0})
+    primary, standby = up(context, dcs={"damage_check_interval": 0})
     psql(primary, "create role owner login createdb password 'owner'")
     psql(primary, "create database app")
 
@@ -285,7 +285,7 @@ def leader_is_not_copied(context):
     damaged.stop()
     wait_alarm(sound, "no-primary", "pgvigilctl failover")
     sound.ctl("failover", "--candidate", sound.name, "--force")
-    assert not evidence.planned(sound, "pg_rewind") and not context.writer.missing(sound)
+    assert psql(sound, "select count(*) from lonely") == "0" and not context.writer.missing(sound)
     damaged.start()
     context.load(table="later", pause=0.02)
     context.cluster.wait_sync(120, standby=damaged)
@@ -294,7 +294,7 @@ def leader_is_not_copied(context):
 
 @case("damaged-postgres-database-alone")
 def postgres_database_alone(context):
-    """A primary without a standby stays routed, also after a crash, and hands over once a sound one is back."""
+    """A primary without a standby stays routed, also after a crash, and hands over only on request."""
     primary, standby = up(context, ttl=5)
     table_file(primary, standby, "app")
     standby.stop()
@@ -309,7 +309,9 @@ def postgres_database_alone(context):
     wait_for("it serves again", serves, 60, 0.5)
     holds("it serves", 8, serves)
     standby.start()
-    first_commit(context, standby, now())
+    context.cluster.wait_sync()
+    holds("it serves", 15, serves)
+    primary.ctl("switchover", "--force")
     replace_damaged(context, standby, primary, "app")
 
 

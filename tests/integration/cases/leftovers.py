@@ -93,6 +93,38 @@ def after_reboot(context):
     assert evidence.planned(old, "pg_rewind") and not old.exec("sh", "-c", f"ls {path} 2>&-; true")
 
 
+@case("leftover-after-lost-race")
+def after_lost_race(context):
+    """Both nodes crash. The primary's is back first and loses the race. It is rewound only if it has a leftover."""
+    old, new = with_table(context)
+    cluster = context.cluster
+    for leftover in (True, False):
+        wait_first_checkpoint(old)
+        use_up_reserved_oids(old)
+        config = cluster.config_of(old)
+        old.configure({**config, "tags": {"nofailover": True}})
+        rewinds = evidence.planned(old, "pg_rewind")
+        catch_up(old, new)
+        assert old.signal(SIDECAR, signal.SIGSTOP) and new.signal(SIDECAR, signal.SIGSTOP)
+        path = crash_in(context, old, CLUSTER if leftover else "select")
+        new.kill()
+        for _ in range(2):  # the second start finds the control file of a standby
+            old.kill()
+            old.start()
+            wait_for("a standby", lambda n=old: n.sql("select pg_is_in_recovery()") == [(True,)], 90, 0.3)
+        new.start()
+        wait_for("a new table", lambda n=new, t=leftover: not n.sql(f"create table if not exists t{t} as select 1"),
+                 90, 0.005)
+        old.configure(config)
+        old.signal(SIDECAR, signal.SIGHUP)
+        cluster.wait_sync(120, standby=old)
+        assert_equal_copies(context, new, old)
+        assert evidence.decided(old, "stop-uncompared")
+        assert (evidence.planned(old, "pg_rewind") > rewinds) == leftover
+        assert not leftover or old.exec("sh", "-c", f"stat -c %s {path} 2>&-; true") in ("", "0", "8192")
+        old, new = new, old
+
+
 @case("leftover-after-restart-in-place")
 def after_restart_in_place(context):
     """The file outlasts crash recovery and a clean switchover. No table gets its number."""

@@ -6,7 +6,7 @@ import signal
 from lab.cluster import PASSWORDS, wait_for
 from scenarios import evidence
 from scenarios.members import psql, wait_alarm, wait_no_alarms
-from scenarios.stall import ALARM, first_commit, rejoined, replaced, up
+from scenarios.stall import ALARM, first_commit, holds, rejoined, replaced, up
 
 from . import case, now
 
@@ -112,6 +112,27 @@ def standby_refuses_primary(context):
     standby.ctl("reload", "--force", standby.name)
     wait_no_alarms(primary)
     context.settle()
+
+
+@case("database-locked-or-refused")
+def database_locked_or_refused(context):
+    """Logins to the database postgres hang, and later are refused. The primary stays routed and manages /sync."""
+    primary, standby = up(context)
+    psql(primary, "create database app")
+    with contextlib.closing(primary.connect()) as client:
+        client.cursor().execute("lock pg_class")
+        wait_alarm(primary, "login-failing")
+        holds("it is routed", 10, lambda: primary.rest("/primary")[0] == 200)
+    config = context.cluster.config_of(primary)
+    config["postgresql"]["pg_hba"][:0] = ["local postgres postgres reject",
+                                          "host postgres postgres 127.0.0.1/32 reject"]
+    primary.configure(config)
+    primary.ctl("reload", "--force", primary.name)
+    wait_alarm(primary, "database-unavailable", "pg_hba.conf")
+    standby.kill()
+    psql(primary, "create table t ()", "app")
+    standby.start()
+    assert context.settle() is primary
 
 
 def repair_database(primary, standby):

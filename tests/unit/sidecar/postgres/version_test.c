@@ -36,6 +36,14 @@ START_TEST(test_prefers_the_wanted_major_then_path_then_the_newest)
 }
 END_TEST
 
+START_TEST(test_only_checked_releases_may_skip_a_rewind)
+{
+    ck_assert(version_has_known_leftovers(150013) && version_has_known_leftovers(180001));
+    ck_assert(!version_has_known_leftovers(170004) && !version_has_known_leftovers(140020));
+    ck_assert(!version_has_known_leftovers(190000) && !version_has_known_leftovers(0));
+}
+END_TEST
+
 START_TEST(test_malformed_lines_are_no_installation)
 {
     struct installation found;
@@ -55,6 +63,7 @@ int main(void)
     tcase_add_loop_test(tcase, test_prefers_the_wanted_major_then_path_then_the_newest, 0,
                         (int)(sizeof(choices) / sizeof(choices[0])));
     tcase_add_test(tcase, test_malformed_lines_are_no_installation);
+    tcase_add_test(tcase, test_only_checked_releases_may_skip_a_rewind);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

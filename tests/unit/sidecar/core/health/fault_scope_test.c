@@ -40,13 +40,12 @@ END_TEST
 
 START_TEST(one_database_does_not_take_the_leader_out_of_service)
 {
-    stall_logins();
+    view_of_leader(&view);
+    uint32_t before = damage_occasions(&view);
     view.pg.stall.one_database = true;
-    ck_assert(!stall_stops_clients(&view) && alarm_has("postgresql.database"));
-    view.lease.owns_key = false;
+    ck_assert(!stall_stops_clients(&view) && damage_occasions(&view) != before);
+    stall_logins();
     ck_assert(stall_stops_clients(&view));
-    view.pg.stall.one_database = false;
-    ck_assert(stall_stops_clients(&view) && !alarm_has("postgresql.database"));
 }
 END_TEST
 

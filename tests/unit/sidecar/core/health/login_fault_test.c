@@ -42,7 +42,7 @@ START_TEST(another_database_is_tried_only_after_a_refusal)
 {
     ck_assert(login_fault_may_be_database("connection to server failed: FATAL:  Datenbank"));
     ck_assert(!login_fault_may_be_database("connection to server failed: timeout expired"));
-    ck_assert(!login_fault_may_be_database("ERROR:  permission denied for function"));
+    ck_assert(login_fault_may_be_database("ERROR:  permission denied for function"));
     ck_assert(!login_fault_may_be_database(
         "connection to server failed: FATAL:  x\npassword retrieved from file"));
 }

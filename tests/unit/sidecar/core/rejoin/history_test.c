@@ -146,6 +146,30 @@ START_TEST(surplus_wal)
 }
 END_TEST
 
+START_TEST(a_crashed_primary_that_loses_the_race_is_compared)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    down(&view, true, false);
+    ck_assert(history_stays_uncompared(&view));
+    leader_on_two(&view);
+    view.pg.uncompared = view.policy.pause = true;
+    DECIDES(&view, "stop-uncompared", ACT_WAIT);
+    view.policy.pause = false;
+    PLANS(&view, ACT_READ_WAL, "fast stop?, kill");
+    down(&view, false, true);
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
+    view.pg.down.fork_checked = true;
+    view.pg.down.ends_by = VIEW_LSN;
+    const struct decision rewind = DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    const struct plan plan = plan_for_decision(&view, &rewind);
+    ck_assert(plan.steps[3].kind == STEP_RECOVER && !plan.steps[3].optional);
+    view.pg.down.leftovers = FACT_FALSE;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    ck_assert(!history_stays_uncompared(&view));
+}
+END_TEST
+
 /* A standby can be unable to become consistent because it has diverged. */
 START_TEST(diverged_while_starting)
 {
@@ -466,6 +490,7 @@ int main(void)
     tcase_add_test(tests, leader_history);
     tcase_add_test(tests, own_history_unknown);
     tcase_add_test(tests, surplus_wal);
+    tcase_add_test(tests, a_crashed_primary_that_loses_the_race_is_compared);
     tcase_add_loop_test(tests, diverged_while_starting, 0, 2);
     tcase_add_test(tests, mends);
     tcase_add_loop_test(tests, never_clones_for_an_unknown_history, 0, 2);
