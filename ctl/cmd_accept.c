@@ -36,8 +36,9 @@ static void print_explanation(struct ctl *ctl, const char *base)
     if (body != NULL)
         printf("Member status: %s\n", json_text_at_path(body, "pgvigil.reason"));
     puts(
-        "\nUse this command only if the member reports that etcd was replaced, restored or is empty.\n"
-        "If etcd is empty, this member's data becomes the cluster's data.\n"
+        "\nUse this command only if the member reports that etcd was replaced, restored or is empty,\n"
+        "or that initdb was refused. If etcd is empty, this member's data becomes the cluster's data;\n"
+        "a member without data creates a NEW database, which is empty unless an import is configured.\n"
         "The /sync key may be outdated: a member listed there may lack commits acknowledged after\n"
         "the backup. Run accept first on the member with the newest data (compare timelines and\n"
         "LSNs in `pgvigilctl list`), and on the others only after it has become primary.\n"

@@ -139,6 +139,7 @@ static void build_recorder(struct sidecar *sidecar)
         .send = sidecar_send,
         .arg = sidecar,
     });
+    sidecar->origin = origin_new(sidecar->loop, sidecar->etcd, sidecar_schedule_cycle, sidecar);
     sidecar->operations_file =
         operations_file_new(sidecar->loop, sidecar->config->state_dir, sidecar->config->name,
                             &sidecar->machine.journal, sidecar_send, sidecar);
@@ -414,6 +415,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     operations_file_free(sidecar->operations_file);
     publish_free(sidecar->publish);
     lease_keeper_free(sidecar->keeper);
+    origin_free(sidecar->origin);
     cluster_free(sidecar->cluster);
     etcd_free(sidecar->etcd);
     http_free(sidecar->http);

@@ -104,6 +104,7 @@ static void observe(struct sidecar *sidecar)
     observe_slots(sidecar);
     postgres_fill_view(sidecar->postgres, view);
     lease_keeper_set_standby(sidecar->keeper, standby_cluster_needs_no_deadline(view));
+    origin_update(sidecar->origin, sidecar->config, sidecar->cluster, view);
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 

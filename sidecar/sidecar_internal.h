@@ -16,6 +16,7 @@
 #include "sidecar/api/server.h"
 #include "sidecar/config/file_watch.h"
 #include "sidecar/config/live_settings.h"
+#include "sidecar/config/origin.h"
 #include "sidecar/config/password_watch.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/operations/stop_delay.h"
@@ -82,6 +83,7 @@ struct sidecar {
 
     /* NULL on a witness: */
     struct recorder *recorder;
+    struct origin *origin;
     struct operations_file *operations_file;
     struct supervisor *supervisor;
     struct guard_client *guard; /* owned by the supervisor */

@@ -402,6 +402,8 @@ static struct rollout_decision overall_progress(const struct rollout_runner *run
     const char *why = roles_wait_reason(runner->spec.roles, runner->view.chart_revision,
                                         runner->dcs, runner->view.cluster->leader);
     if (why == NULL)
+        why = values_restore_wait_reason(runner->spec.values);
+    if (why == NULL)
         why = tls->pending;
     return why != NULL ? (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = why } : step;
 }

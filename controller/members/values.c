@@ -38,6 +38,9 @@ struct values {
     struct wall modified;
     json_t *owner;
     enum tls_mode tls_mode;
+    json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
+    bool promotes;   /* standbyCluster.enabled is false, and not merely absent */
+    bool restore_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
 };
 
@@ -92,6 +95,12 @@ void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applie
 {
     if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config))
         (void)json_object_del(patch, "standby_cluster");
+}
+
+bool values_omit_standby_cluster(const json_t *before, const json_t *now, const json_t *config)
+{
+    return standby_cluster_is_set(before) && standby_cluster_is_set(config) &&
+           !standby_cluster_is_set(now) && !json_is_null(json_object_get(now, "standby_cluster"));
 }
 
 static json_t *parameters_of(const json_t *settings)
@@ -194,6 +203,9 @@ static void on_config_map(void *arg, const json_t *object)
     (void)text_copy(values->revision, sizeof(values->revision),
                     json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
     values->tls_mode = tls_mode_of(object);
+    json_decref(values->restore);
+    values->restore = json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore"));
+    values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
     values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
@@ -201,6 +213,24 @@ static void on_config_map(void *arg, const json_t *object)
 }
 
 /* ---- applying the settings ------------------------------------------------------------------- */
+
+static void add_warning_event(const struct values *values, const char *reason, const char *message)
+{
+    const struct kube_event_text event = { .reason = reason, .message = message, .warning = true };
+    if (values->spec.events != NULL)
+        kube_events_add(values->spec.events, &event);
+}
+
+/* `message` is NULL while there is nothing to report. */
+static void warn_once(const struct values *values, bool *reported, const char *reason,
+                      const char *message)
+{
+    if (message != NULL && !*reported) {
+        log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = reason }, "settings: %s", message);
+        add_warning_event(values, reason, message);
+    }
+    *reported = message != NULL;
+}
 
 static void on_config_patched(void *arg, const struct http_result *result)
 {
@@ -221,11 +251,7 @@ static void on_config_patched(void *arg, const struct http_result *result)
         auto_text struct text text =
             text_newf(LIMIT_LOG_LINE, "the settings in ConfigMap %s-settings were rejected: %s",
                       values->spec.release, err.text);
-        const struct kube_event_text event = { .reason = "SettingsRefused",
-                                               .message = text_str(&text),
-                                               .warning = true };
-        if (values->spec.events != NULL)
-            kube_events_add(values->spec.events, &event);
+        add_warning_event(values, "SettingsRefused", text_str(&text));
     }
     /* After a success, the etcd watch delivers the new /config before the timer fires. */
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
@@ -249,6 +275,46 @@ static json_t *merge_objects(const json_t *first, const json_t *second)
     return all;
 }
 
+const char *values_restore_wait_reason(const struct values *values)
+{
+    if (values == NULL || values->dcs == NULL || values->restore == NULL ||
+        text_equal(json_string_value(values->restore), "none"))
+        return NULL;
+    auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
+    if (origin == NULL)
+        return "the restore has not been recorded yet";
+    if (json_equal(json_object_get(origin, "restore"), values->restore))
+        return NULL;
+    return "the restore was not run, because the volumes already had other data. To restore, "
+           "install under another name; to keep this data, set restore.enabled=false";
+}
+
+/* A restore runs only on empty volumes, so the values of a new cluster are those that made it. */
+static void record_origin(struct values *values)
+{
+    auto_json json_t *origin = json_pack("{s:O}", "restore", values->restore);
+    if (dcs_get(values->dcs, KEY_ORIGIN) != NULL)
+        warn_once(values, &values->restore_reported, "RestoreIgnored",
+                  values_restore_wait_reason(values));
+    else if (origin != NULL)
+        values->write = dcs_put(values->dcs, KEY_ORIGIN, origin, on_applied_values_written, values);
+}
+
+/* An omission is never a request. The section stays recorded, so that a later false removes it. */
+static void keep_omitted_standby_cluster(struct values *values, const json_t *before,
+                                         const json_t *config, json_t *patch, json_t *recorded)
+{
+    bool omitted = !values->promotes && values_omit_standby_cluster(before, values->now, config);
+    warn_once(values, &values->omission_reported, "PromotionNotRequested",
+              omitted ? "the values no longer describe a standby cluster, but it stays one. Put "
+                        "them back or, to promote it, set standbyCluster.enabled=false"
+                      : NULL);
+    if (!omitted)
+        return;
+    (void)json_object_del(patch, "standby_cluster");
+    json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
+}
+
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
 {
     const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
@@ -264,6 +330,9 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
     auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
     values_drop_standby_cluster_if_promoted(patch, stored, config);
+    auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
+    keep_omitted_standby_cluster(values, before, config, patch, recorded);
+    record_origin(values);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_request request = { .api_url = target->api_url,
@@ -271,7 +340,6 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
                                           .path = REST_CONFIG,
                                           .body = patch,
                                           .timeout_ms = PATCH_MS };
-    auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
     if (changed) {
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
@@ -283,7 +351,7 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         values->since = loop_now(values->spec.loop);
     if (json_equal(stored, recorded))
         json_decref(take(values->sent));
-    else
+    else if (values->write == NULL)
         values->write =
             dcs_put(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
 }
@@ -341,6 +409,7 @@ struct values *values_free(struct values *values)
     json_decref(values->now);
     json_decref(values->sent);
     json_decref(values->owner);
+    json_decref(values->restore);
     free(values);
     return NULL;
 }

@@ -42,6 +42,8 @@ const json_t *values_owner_reference(const struct values *values);
  * report pending restarts, or if there is no ConfigMap. A ConfigMap without the annotation
  * pgvigil/revision matches any revision. */
 bool values_have_taken_effect(const struct values *values, const char *revision, struct mono now);
+/* Returns why the data is not known to be what the restore values ask for, or NULL. */
+const char *values_restore_wait_reason(const struct values *values);
 /* Returns the members with a pending restart for a parameter that the values set or removed.
  * Restarts for changes made only with `edit-config` are left to the administrator. */
 void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,
@@ -57,6 +59,9 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
  * the `applied` values created. Demoting it again would discard its commits. */
 void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
                                              const json_t *config);
+
+/* True if `now` merely lacks the standby_cluster that the values `before` have put into `config`. */
+bool values_omit_standby_cluster(const json_t *before, const json_t *now, const json_t *config);
 
 /* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each
  * PostgreSQL parameter that the values removed and that has not been set again. New reference. */

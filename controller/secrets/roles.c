@@ -15,8 +15,7 @@
 #include "etcd/table.h"
 
 #define FILE_KEY "roles.json"
-#define IMPORTED_KEY "imported"
-#define SOURCE_KEY "bootstrap-source"
+#define DATA_KEY "had-data" /* members then create no new cluster by themselves */
 
 enum {
     ROUND_MS = 10000,
@@ -30,7 +29,7 @@ enum {
 struct roles {
     struct roles_spec spec;
     bool active;
-    bool imports, restores, has_data;
+    bool has_data, marked;
     struct kube_object map;
     struct kube_refresh *refresh;
     struct source *timer;
@@ -90,31 +89,20 @@ static int64_t finish_secret_update(struct roles *roles)
     return retry_after_ms;
 }
 
-/* Returns the new value of SOURCE_KEY, or NULL to leave it. Members refuse a plain initdb while it
- * is "required", which ends only if a release without a source has data. */
-static const char *source_update(const struct roles *roles, const json_t *data)
-{
-    bool required = text_equal(json_string_at(data, SOURCE_KEY), "required");
-    if (roles->imports || roles->restores)
-        return required ? NULL : "required";
-    return required && roles->has_data ? "none" : NULL;
-}
-
 static json_t *roles_secret_updates(void *arg, const json_t *data)
 {
     struct roles *roles = arg;
     auto_json json_t *previous = parse_roles_json(json_string_at(data, FILE_KEY));
     auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
-    bool marks = roles->imports && roles->has_data && json_object_get(data, IMPORTED_KEY) == NULL;
-    const char *source = source_update(roles, data);
-    if (json_equal(file, previous) && !marks && source == NULL)
+    roles->marked = json_object_get(data, DATA_KEY) != NULL;
+    bool marks = roles->has_data && !roles->marked;
+    if (json_equal(file, previous) && !marks)
         return NULL;
     auto_text struct text text = json_to_text(file, LIMIT_HTTP_BODY);
     if (roles->last_error[0] == '\0')
         log_info("roles: writing the Secret %s-roles", roles->spec.options->release);
-    roles->written = true;
-    return json_pack("{s:s,s:s*,s:s*}", FILE_KEY, text_str(&text), IMPORTED_KEY,
-                     marks ? "true" : NULL, SOURCE_KEY, source);
+    roles->written = !json_equal(file, previous);
+    return json_pack("{s:s,s:s*}", FILE_KEY, text_str(&text), DATA_KEY, marks ? "true" : NULL);
 }
 
 static void on_roles_secret_done(void *arg, const json_t *data, const struct err *err)
@@ -230,8 +218,6 @@ static void on_config_map(void *arg, const json_t *object)
     auto_json json_t *owner =
         json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
                   json_string_at(metadata, "name"), "uid", json_string_at(metadata, "uid"));
-    roles->imports = json_at_path(object, "data.import") != NULL;
-    roles->restores = json_at_path(object, "data.restore") != NULL;
     if (object != NULL && declared == NULL)
         log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
                  roles->spec.options->release);
@@ -264,8 +250,11 @@ void roles_set_active(struct roles *roles, bool active)
 
 void roles_set_has_data(struct roles *roles, bool has_data)
 {
-    if (roles != NULL)
-        roles->has_data = has_data;
+    if (roles == NULL)
+        return;
+    if (has_data && !roles->has_data && !roles->marked && source_armed(roles->timer))
+        source_arm_in(roles->timer, 0);
+    roles->has_data = has_data;
 }
 
 struct roles *roles_new(const struct roles_spec *spec)

@@ -420,7 +420,8 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "2ab5e8ae7e8c593e"
+    pgvigil/revision: "4f4f430d04af3800"
+    pgvigil/restore: "none"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -456,7 +457,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"2ab5e8ae7e8c593e\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"4f4f430d04af3800\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -814,7 +815,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 2ab5e8ae7e8c593e --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 4f4f430d04af3800 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:0.6.0
           imagePullPolicy: Never
           securityContext: 
@@ -876,7 +877,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "2ab5e8ae7e8c593e"
+    pgvigil/revision: "4f4f430d04af3800"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1062,7 +1063,7 @@ metadata:
     app.kubernetes.io/version: "0.6.0"
     helm.sh/chart: pgvigil-0.6.0
   annotations:
-    pgvigil/revision: "2ab5e8ae7e8c593e"
+    pgvigil/revision: "4f4f430d04af3800"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1268,7 +1269,11 @@ spec:
         - name: config
           configMap: {name: db-config}
         - name: pgvigil-roles
-          secret: {secretName: db-roles, defaultMode: 0440, optional: true}
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret: {name: db-roles, optional: true}
+              - secret: {name: db-source-named, optional: true}
         - name: app
           secret: {secretName: db-app, defaultMode: 0440}
         

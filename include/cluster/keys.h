@@ -30,6 +30,8 @@
 #define ARCHIVE_REPORT_PREFIX "pgvigil/archived/" /* + member name */
 
 /* Written by the controller. */
-#define KEY_VALUES "pgvigil/values"   /* the chart's settings as last applied */
+#define KEY_EXPECTED "pgvigil/expected" /* why the cluster is not meant to start empty */
+#define KEY_ORIGIN "pgvigil/origin" /* the chart's restore values when the cluster first had data */
+#define KEY_VALUES "pgvigil/values" /* the chart's settings as last applied */
 #define KEY_ROLLOUT "pgvigil/rollout" /* progress of the rollout */
 #define KEY_STOPS "pgvigil/stops"     /* members that must not stop yet */

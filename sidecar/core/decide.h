@@ -72,6 +72,7 @@ struct decision {
     bool resumes;        /* this stopped member is about to start as primary again (V2) */
     bool needs_reinit;   /* this member cannot rejoin without an administrator */
     bool source_damaged; /* the gate keeps this member from copying the leader (H2) */
+    bool needs_source;   /* a new cluster would stand in for data that was expected */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */
     bool race_blocked;
 };

@@ -252,7 +252,11 @@ spec:
         items: [{path: tuning.yml, fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['pgvigil/tuning']"}}]
     {{- end }}
     - name: pgvigil-roles
-      secret: {secretName: {{ include "pgvigil.fullname" . }}-roles, defaultMode: 0440, optional: true}
+      projected:
+        defaultMode: 0440
+        sources:
+          - secret: {name: {{ include "pgvigil.fullname" . }}-roles, optional: true}
+          - secret: {name: {{ include "pgvigil.fullname" . }}-source-named, optional: true}
     {{- if .Values.postgresql.database }}
     - name: app
       secret: {secretName: {{ include "pgvigil.fullname" . }}-app, defaultMode: 0440}

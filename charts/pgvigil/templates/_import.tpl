@@ -9,7 +9,6 @@
 method: import
 import:
   uri_file: {{ printf "/etc/pgvigil-import/%s" (.Values.import.key | default "uri") | quote }}
-  done_file: /etc/pgvigil/roles/imported
   {{- with .Values.import.databases }}
   databases: {{ toJson . }}
   {{- with $.Values.postgresql.database }}

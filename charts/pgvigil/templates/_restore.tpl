@@ -94,16 +94,13 @@ restore:
 {{- end }}
 {{- end }}
 
-{{/* `helm upgrade --set` resets all other values. Without lookup, the members refuse initdb instead. */}}
-{{- define "pgvigil.refuseForgottenSource" -}}
-{{- if and .Release.IsUpgrade (kindIs "invalid" (.Values.restore).enabled) (not (include "pgvigil.import" .)) (not (.Values.standbyCluster).enabled) }}
-{{- $name := include "pgvigil.fullname" . }}
-{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-config" $name) }}
-{{- $method := dig "data" "data.yml" "" $config | fromYaml | dig "bootstrap" "method" "" }}
-{{- if and (has $method (list "import" "restore")) (not (dig "status" "readyReplicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name))) }}
-{{- fail (printf "%s: these values no longer have a source, and no data pod is ready. If the %s has not finished, no database would start. Add --reuse-values to keep the source, or set restore.enabled=false to go on without one" $method $method) }}
-{{- end }}
-{{- end }}
+{{/* Which data the values ask for. Clusters store this, so equal values must give it in every later release. */}}
+{{- define "pgvigil.restoreDigest" -}}
+{{- if include "pgvigil.restore" . }}
+{{- $source := .Values.restore.source | default dict }}
+{{- list (include "pgvigil.repositoryId" (dict "root" . "repo" $source "name" "restore")) ($source.stanza | default "db")
+    (omit (include "pgvigil.restoreTarget" . | fromYaml) "latest") | toJson | sha256sum | trunc 16 }}
+{{- else }}none{{ end }}
 {{- end }}
 
 {{- define "pgvigil.restoreNotes" -}}
@@ -114,7 +111,8 @@ restore:
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
 effect on it. To restore, install a release under another name, or follow "Reuse the release's name" in
-docs/backup/restore.md. A restore that has not succeeded yet uses these values.
+docs/backup/restore.md. A restore that has not succeeded yet uses these values. If other values made the database,
+the release does not become ready.
 {{- end }}
 
 To follow the restore, or to see why it failed:

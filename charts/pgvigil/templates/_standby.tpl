@@ -99,13 +99,13 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- end }}
 {{- end }}
 
-{{/* `helm upgrade --set` resets all other values, which would promote the cluster beside its remote. */}}
+{{/* `helm upgrade --set` resets all other values, including the remote's login. Before 0.6.0, the controller would promote. */}}
 {{- define "pgvigil.refuseForgottenStandby" -}}
 {{- if and .Release.IsUpgrade (kindIs "invalid" (.Values.standbyCluster).enabled) (not .Values.settings.standby_cluster) }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-settings" (include "pgvigil.fullname" .)) }}
 {{- range $installed.data }}
 {{- if (fromYaml .).standby_cluster }}
-{{- fail "standbyCluster.enabled: the release is a standby cluster, and these values would promote it. Add --reuse-values to keep it a standby, or set standbyCluster.enabled=false to promote it" }}
+{{- fail "standbyCluster.enabled: the release is a standby cluster, and these values leave that out. Add --reuse-values to keep it one; standbyCluster.enabled=false would promote it" }}
 {{- end }}
 {{- end }}
 {{- end }}

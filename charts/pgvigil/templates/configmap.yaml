@@ -23,6 +23,10 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
+    pgvigil/restore: {{ include "pgvigil.restoreDigest" . | quote }}
+    {{- if eq (toString (.Values.standbyCluster).enabled) "false" }}
+    pgvigil/promote: "true"
+    {{- end }}
     pgvigil/tls: {{ include "pgvigil.tlsAnnotation" . | quote }}
     {{- /* During the bootstrap the controller replaces pods that are older than the last change of this object. */}}
     pgvigil/bootstrap: {{ include "pgvigil.dataConfig" . | sha256sum | trunc 16 | quote }}

@@ -1,9 +1,26 @@
 {{- if include "pgvigil.enabled" . }}
 {{- include "pgvigil.refuseUnswitchedRestore" . }}
 {{- include "pgvigil.refuseImport" . }}
-{{- include "pgvigil.refuseForgottenSource" . }}
+{{- if or (include "pgvigil.restore" .) (include "pgvigil.import" .) (include "pgvigil.standby" .) .Values.settings.standby_cluster }}
+---
+# Outlives these values and the release. While it exists, the members start no empty database by themselves.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ include "pgvigil.fullname" . }}-source-named
+  labels:
+    {{- include "pgvigil.labels" . | nindent 4 }}
+    pgvigil/generated-for: {{ include "pgvigil.fullname" . | quote }}
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+data:
+  source-named: {{ b64enc "true" }}
+{{- end }}
 {{- if include "pgvigil.restore" . }}
 {{- include "pgvigil.refuseRestore" . }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:

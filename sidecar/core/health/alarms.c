@@ -14,6 +14,8 @@ enum { DEBOUNCE_MS = 3000 };
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
+    if (decision->needs_source)
+        alarm_raise(alarms, ALARM_OPERATION_FAILED, "%s", decision->reason);
     const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     /* From an upgrade's pause until its clone, a standby has nothing to stream from. */
     if ((upgrade_holds_primary(view) || upgrade_data_is_superseded(view)) &&

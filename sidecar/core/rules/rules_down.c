@@ -263,6 +263,26 @@ static bool bootstrap_is_unfinished(const struct view *view)
            lease_may_acquire(&dcs->holder, view->lease.id) && !dcs->holder.fencing_suspended;
 }
 
+/* An omission is never a request: a new database would take writes, and nothing restores over it. */
+static bool wait_for_source(const struct view *view, struct decision *decision)
+{
+    uint32_t facts = view->origin & view->barring_origin;
+    if (facts == 0 || view->pg.dir == DATA_DIR_STAGED || view->requests.claim)
+        return false;
+    if (facts == ORIGIN_UNREAD)
+        return set_decision(decision, ACT_WAIT,
+                            "reading whether the cluster was meant to have data");
+    decision->needs_source = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "initdb refused: %s or, to create a new database without that data, run \"pgvigilctl accept %s\"",
+        (facts & ORIGIN_HAD_DATA) != 0
+            ? "this cluster has had data before. Bring back its volumes, configure a restore"
+            : "this cluster was to get its data from a restore, an import or a remote primary. "
+              "Configure that source again",
+        view->self);
+}
+
 /*
  * In an empty cluster, one member creates /initialize with an empty value under its lease, and
  * later writes the system identifier to it. If the key has the identifier of the local data
@@ -294,6 +314,8 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
             decision, ACT_WAIT,
             "the cluster is not initialized in etcd, and this member has data from before a major "
             "upgrade; start the primary or, for an empty cluster, move <data_dir>.upgrade away");
+    if (wait_for_source(view, decision))
+        return true;
     return set_decision(decision, ACT_BOOTSTRAP, "the cluster is empty");
 }
 

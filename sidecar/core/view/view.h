@@ -223,12 +223,17 @@ struct memory {
     VIEW_MEMBERS(MEMORY_FIELDS)
 };
 
+/* Why an empty cluster may not be meant to stay empty. The values are stored in etcd. */
+enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
+
 #define VIEW_FIELDS(FIELD, TEXT, LIST)                                                             \
     FIELD(struct mono, now)                                                                        \
     FIELD(bool, no_time_jump, "clear_head") /* the event loop ran on time and no clock jumped */   \
     TEXT(self, LIMIT_NAME)                                                                         \
     FIELD(struct tags, tags)                                                                       \
     FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
+    FIELD(uint32_t, origin)      /* the ORIGIN_ facts that this member knows */                    \
+    FIELD(uint32_t, barring_origin) /* those that bar the configured bootstrap method */           \
     FIELD(struct pg_view, pg)                                                                      \
     FIELD(struct guard_view, guard)                                                                \
     FIELD(struct lease, lease)                                                                     \

@@ -179,11 +179,10 @@ static enum err_code read_uri(const struct pg_paths *paths, void *arg, struct er
     struct uri_job *job = arg;
     (void)paths;
     if (job->done_file != NULL && file_exists(job->done_file))
-        return err_set(
-            err, ERR_REFUSED,
-            "this cluster has had data before, so the source may be outdated. Restore a "
-            "backup or, to import again, remove %s (Helm: delete the Secret <release>-roles)",
-            job->done_file);
+        return err_set(err, ERR_REFUSED,
+                       "this cluster has had data before, so the source may be outdated. Restore a "
+                       "backup or, to import again, remove %s",
+                       job->done_file);
     if (password_read_file(job->path, &job->uri, err) != ERR_OK)
         return err_wrap(
             err, "could not read the source's URI (Helm: check import.secret and import.key)");

@@ -279,10 +279,8 @@ static void run_command(struct pg_op *op, const struct method *method)
 struct prepare_job {
     enum populate_mode by;
     struct conf_files files;
-    char *password;    /* the superuser's; may be NULL */
-    char *source_file; /* see check_no_source_required; may be NULL */
-    bool lacks_source; /* result */
-    bool exists;       /* result: a new cluster is already there */
+    char *password; /* the superuser's; may be NULL */
+    bool exists;    /* result: a new cluster is already there */
 };
 
 static void drop_prepare_job(void *arg)
@@ -290,36 +288,7 @@ static void drop_prepare_job(void *arg)
     struct prepare_job *job = arg;
     conf_files_done(&job->files);
     password_free(job->password);
-    free(job->source_file);
     free(job);
-}
-
-/* The controller keeps this file beside the roles file. Returns NULL unless the cluster would start
- * empty. */
-static char *source_file_path(const struct config *config)
-{
-    const char *slash = config->roles_file != NULL ? strrchr(config->roles_file, '/') : NULL;
-    if (slash == NULL || !text_equal(method_for_bootstrap(config).name, "initdb"))
-        return NULL;
-    struct text path = text_newf(LIMIT_FILE, "%.*s/bootstrap-source",
-                                 (int)(slash - config->roles_file), config->roles_file);
-    return text_take(&path);
-}
-
-/* An empty database would take writes, and no import or restore runs over it. */
-static enum err_code check_no_source_required(struct prepare_job *job, struct err *err)
-{
-    auto_text struct text state = text_new(LIMIT_FILE);
-    if (job->source_file == NULL || file_is_absent(job->source_file))
-        return ERR_OK;
-    enum err_code code = file_read(job->source_file, &state, err);
-    job->lacks_source = text_equal(text_str(&state), "required");
-    if (!job->lacks_source)
-        return code;
-    return err_set(
-        err, ERR_REFUSED,
-        "the import or restore was removed from the values before it had finished. Put it "
-        "back or, to start with an empty database, delete the Secret <release>-roles");
 }
 
 static enum err_code prepare_bootstrap(const struct pg_paths *paths, void *arg, struct err *err)
@@ -331,9 +300,7 @@ static enum err_code prepare_bootstrap(const struct pg_paths *paths, void *arg, 
     job->exists = populate_pending_bootstrap(paths) != NULL;
     if (job->exists)
         return ERR_OK;
-    enum err_code code = check_no_source_required(job, err);
-    if (code == ERR_OK)
-        code = populate_begin(paths, job->by, err);
+    enum err_code code = populate_begin(paths, job->by, err);
     if (code == ERR_OK)
         code = conf_write_pgpass(paths, &job->files, err);
     if (code == ERR_OK && job->password != NULL)
@@ -349,9 +316,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     const struct prepare_job *job = op->job;
     char path[LIMIT_PATH];
     bool custom = is_custom_method(bootstrap);
-    if (job->lacks_source)
-        bootstrap_fail_after_backoff(op, "initdb refused", err->text, strlen(err->text), true);
-    else if (code != ERR_OK)
+    if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (job->exists)
         op_done(op);
@@ -372,7 +337,6 @@ static void begin_bootstrap(struct pg_op *op)
     op_set_activity(op, MEMBER_INITDB);
     conf_generate(op->conf, &job->files);
     job->password = mem_strdup(password);
-    job->source_file = source_file_path(op->server->config);
     job->by = runs_command(&op->server->config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
     op_work_with_job(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
 }

@@ -3,8 +3,9 @@ import signal
 import time
 
 from lab import backup
-from lab.cluster import SIDECAR, wait_for
+from lab.cluster import wait_for
 from lab.docker import docker
+from lab.proc import SIDECAR
 from scenarios.archive import hold_shared_volume, ledger, wait_archived, wait_quiet, while_stopped, write_segments
 from scenarios.members import roles
 from scenarios.rejoin import PGDATA, timeline

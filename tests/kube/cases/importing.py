@@ -1,13 +1,12 @@
 """A new release with the data of a plain PostgreSQL pod, as docs/install/import.md describes."""
-import pytest
+import re
 
 from kubelab.cluster import wait_for
-from kubelab.release import CHART
-from lab.docker import CommandFailed
 
 from . import case
 
 PASSWORD = "s3cret-of-the-source"
+NO_SOURCE = {"restore": {"enabled": True, "source": {"options": {"repo1-type": "posix"}}}}
 SERVER = """initdb -N -D /tmp/data; echo 'host all all all scram-sha-256' >>/tmp/data/pg_hba.conf
 exec postgres -D /tmp/data -h '*' -k /tmp -F"""
 
@@ -30,32 +29,50 @@ def start_source(release, image):
 
 
 def lose_all_volumes(release):
-    wait_for("the record of the import", lambda: "imported" in release.get("secret", f"{release.name}-roles")["data"],
+    wait_for("the record of the data", lambda: "had-data" in release.get("secret", f"{release.name}-roles")["data"],
              60, 1)
     release.kubectl("delete", "pvc", "--all", "--wait=false")
     release.kubectl("delete", "pod", "-l", "pgvigil/member=true", "--grace-period=1", timeout=120)
 
 
 def drop_source(release):
-    """restore.enabled=false passes the chart's own check, as a tool without lookup does."""
     release.upgrade(**{"import.secret": "", "restore.enabled": False})
     wait_for("the refusal of initdb", lambda: "initdb refused" in release.kubectl("get", "events"), 300, 2)
     assert release.primary() is None
 
 
+def allow_new_database(release):
+    """Runs the command of the alarm."""
+    member = re.findall(r'pgvigilctl accept ([\w-]+)', release.kubectl("get", "events"))[-1]
+    wait_for("the consent", lambda: release.in_container(member, "sidecar", "pgvigilctl", "accept", member, "--force"),
+             120, 2)
+
+
 @case("restore-abandoned", own=True)
 def abandoned(context):
-    """A release whose restore never began starts empty only on request."""
+    """A release whose restore never began starts empty only on request, also after a reinstallation.
+    A restore onto its remaining claims does not become ready."""
     release = context.release
     context.tear_down()
     release.make_namespace()
     try:
-        release.install(**{"restore.enabled": True, "restore.source.volume.existingClaim": "missing"})
-        wait_for("the record of the source",
-                 lambda: "bootstrap-source" in release.get("secret", f"{release.name}-roles")["data"], 120, 1)
-        drop_source(release)
-        release.kubectl("delete", "secret", f"{release.name}-roles")
+        release.install(**NO_SOURCE)
+        release.uninstall()
+        wait_for("the pods to end", lambda: not release.pods(), 150, 1)
+        release.install()
+        wait_for("the refusal", lambda: "Configure that source" in release.kubectl("get", "events"), 300, 2)
+        assert release.primary() is None
+        allow_new_database(release)
         release.wait_healthy(300)
+        release.uninstall()
+        wait_for("the pods to end", lambda: not release.pods(), 150, 1)
+        release.install(**NO_SOURCE)
+        wait_for("the Event", lambda: release.event("RestoreIgnored"), 300, 2)
+        primary = release.wait_healthy(300)
+        revision = release.get("configmap", f"{release.name}-settings")["metadata"]["annotations"]["pgvigil/revision"]
+        check = f"! pgvigilctl rollout {revision} 2>&1"
+        wait_for("the readiness check's reason",
+                 lambda: "was not run" in release.in_container(primary, "sidecar", "sh", "-c", check), 120, 2)
     finally:
         context.installed = None
 
@@ -77,9 +94,6 @@ def imported(context):
                             f"--from-literal=uri=postgresql://shop:{password}@{address}/shop")
         wait_for("the Event", lambda: "password authentication" in release.kubectl("get", "events"), 240, 2)
         assert release.event("OperationFailed") and release.primary() is None
-        without_source = ("upgrade", release.name, CHART, "--dry-run=server", "--set=storage.wal.size=1Gi")
-        with pytest.raises(CommandFailed, match="no database would start"):
-            release.helm(*without_source)
         drop_source(release)
         release.upgrade(**{"import.secret": "right", "postgresql.database": "shop"})
         wait_for("the refusal of the old Secret", lambda: "names database app" in release.kubectl("get", "events"),
@@ -91,7 +105,6 @@ def imported(context):
         release.kubectl("rollout", "status", f"deployment/{release.name}-controller", timeout=120)
         release.kubectl("delete", "secret", f"{release.name}-app")
         primary = release.wait_healthy(300)
-        release.helm(*without_source)
         uri = release.secret(f"{release.name}-app", "uri")
         query = "update pgbench_branches set bbalance = 1 returning (select count(*) from pgbench_accounts)"
         wait_for("the application's login",
@@ -108,7 +121,7 @@ def imported(context):
         lose_all_volumes(release)
         wait_for("the refusal", lambda: "has had data before" in release.kubectl("get", "events"), 240, 2)
         assert release.primary() is None
-        release.kubectl("delete", "secret", f"{release.name}-roles")
+        allow_new_database(release)
         assert release.sql("select bbalance from pgbench_branches", release.wait_healthy(240), "shop") == ["0"]
     finally:
         context.installed = None

@@ -58,6 +58,48 @@ static bool config_is(void *arg)
     return strcmp(text_str(&text), arg) == 0;
 }
 
+static void annotated_settings(const char *key, const char *value)
+{
+    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
+                 json_pack("{s:{s:{s:s}},s:{s:s}}", "metadata", "annotations", key, value, "data",
+                           "config.yml", "ttl: 7\n"));
+}
+
+START_TEST(only_an_explicit_false_promotes)
+{
+    static char standby[] = "{\"ttl\":7,\"standby_cluster\":{\"host\":\"a\"}}";
+    static char promoted[] = "{\"ttl\":7,\"standby_cluster\":{}}";
+    setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
+    objects("r");
+    kube_api_put(world.api, "/config", json_loads(standby, 0, NULL));
+    world_key(&world, "config", standby);
+    world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
+    settings("ttl: 7\n");
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_event(&world, "PromotionNotRequested");
+    world_expect_key(&world, "pgvigil/values", "ttl");
+    ck_assert(config_is(standby));
+    annotated_settings("pgvigil/promote", "true");
+    ck_assert(until(world.loop, config_is, promoted, 10000));
+}
+END_TEST
+
+START_TEST(a_restore_that_did_not_run_is_reported)
+{
+    setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
+    objects("r");
+    world_key(&world, "config", "{\"ttl\":7}");
+    annotated_settings("pgvigil/restore", "first");
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_key(&world, "pgvigil/origin", "first");
+    world_expect_key(&world, "pgvigil/values", "ttl");
+    ck_assert_ptr_null(
+        kube_api_find(world.api, "/api/v1/namespaces/x/events", "reason", "RestoreIgnored"));
+    annotated_settings("pgvigil/restore", "second");
+    world_expect_event(&world, "RestoreIgnored");
+}
+END_TEST
+
 START_TEST(settings_are_merged)
 {
     setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
@@ -487,6 +529,8 @@ int main(void)
     TCase *tcase = tcase_create("controller_manage");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, only_an_explicit_false_promotes);
+    tcase_add_test(tcase, a_restore_that_did_not_run_is_reported);
     tcase_add_test(tcase, settings_are_merged);
     tcase_add_test(tcase, immediate_rollback_without_a_leader);
     tcase_add_test(tcase, alarm_event_without_a_leader);

@@ -46,6 +46,19 @@ START_TEST(patches)
 }
 END_TEST
 
+START_TEST(only_an_absent_section_is_an_omission)
+{
+    auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "remote");
+    auto_json json_t *removed = json_pack("{s:n}", "standby_cluster");
+    auto_json json_t *plain = json_object();
+    ck_assert(values_omit_standby_cluster(standby, plain, standby));
+    ck_assert(!values_omit_standby_cluster(standby, removed, standby));
+    ck_assert(!values_omit_standby_cluster(standby, standby, standby));
+    ck_assert(!values_omit_standby_cluster(standby, plain, plain)); /* promote-cluster */
+    ck_assert(!values_omit_standby_cluster(plain, plain, standby)); /* demote-cluster */
+}
+END_TEST
+
 #define PARAMETERS(list) "{\"postgresql\":{\"parameters\":{" list "}}}"
 
 /* A parameter that was dropped stays ours until somebody sets it: its restart is ours, too. */
@@ -121,6 +134,7 @@ int main(void)
 {
     Suite *suite = suite_create("values");
     TCase *tcase = tcase_create("values");
+    tcase_add_test(tcase, only_an_absent_section_is_an_omission);
     tcase_add_test(tcase, patches);
     tcase_add_test(tcase, slots_are_removed_as_a_whole);
     tcase_add_test(tcase, what_is_remembered);

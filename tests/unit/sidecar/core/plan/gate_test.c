@@ -97,7 +97,9 @@ START_TEST(a_standby_leader_keeps_the_consent_only_for_a_pending_promotion)
     (void)promotion_update_memory(&view);
     view.lease.owns_key = view.policy.standby_cluster = true;
     view.lease.create_revision = view.dcs.failover.mod_revision + 1;
-    view.policy.promoting = _i == 1;
+    view.policy.promoting = _i >= 1;
+    if (_i == 2)
+        view.memory.promotion.raced_at = mono_add(view.now, -CONSENT_MS);
     view.dcs.failover = (struct failover_request){ .exists = false };
     (void)promotion_update_memory(&view);
     view.policy.standby_cluster = view.policy.promoting = false;
@@ -341,7 +343,7 @@ int main(void)
     tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
     tcase_add_loop_test(tests, the_leader_key_does_not_make_an_early_request_accept_damage, 0, 2);
     tcase_add_loop_test(tests, a_standby_leader_keeps_the_consent_only_for_a_pending_promotion, 0,
-                        2);
+                        3);
     tcase_add_loop_test(tests, a_damaged_standby_waits_for_the_primary_in_every_mode, 0, 2);
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
     tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);

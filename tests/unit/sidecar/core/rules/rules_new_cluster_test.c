@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "sidecar/core/health/alarms.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -26,6 +27,30 @@ START_TEST(bootstraps)
     view.dcs.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "bootstrap", ACT_WAIT);
     SAYS(decision, "another member");
+}
+END_TEST
+
+START_TEST(an_omission_is_no_request_for_a_new_cluster)
+{
+    static struct view view;
+    static struct alarms alarms;
+    view_of_nothing(&view);
+    view.barring_origin = ORIGIN_UNREAD | ORIGIN_HAD_DATA;
+    view.origin = ORIGIN_UNREAD;
+    ck_assert(!DECIDES(&view, "bootstrap", ACT_WAIT).needs_source);
+    view.origin = ORIGIN_SOURCE;
+    DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
+    view.barring_origin |= ORIGIN_SOURCE;
+    ck_assert(DECIDES(&view, "bootstrap", ACT_WAIT).needs_source);
+    view.origin = ORIGIN_HAD_DATA;
+    const struct decision held = DECIDES(&view, "bootstrap", ACT_WAIT);
+    alarms_from_view(&alarms, &view, &held);
+    ck_assert(alarm_active(&alarms, ALARM_OPERATION_FAILED));
+    view.requests.claim = true;
+    DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
+    view.requests.claim = false;
+    view.pg.dir = DATA_DIR_STAGED;
+    DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
 }
 END_TEST
 
@@ -294,6 +319,7 @@ int main(void)
 {
     Suite *suite = suite_create("core/rules_new_cluster");
     TCase *tests = tcase_create("rules");
+    tcase_add_test(tests, an_omission_is_no_request_for_a_new_cluster);
     tcase_add_test(tests, bootstraps);
     tcase_add_test(tests, never_bootstraps_beside_data);
     tcase_add_test(tests, claims);

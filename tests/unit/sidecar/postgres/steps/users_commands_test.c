@@ -240,26 +240,6 @@ START_TEST(test_method_that_makes_nothing)
 }
 END_TEST
 
-START_TEST(test_no_initdb_while_a_source_is_required)
-{
-    char path[LIMIT_PATH];
-    struct pg_node n;
-    pg_node_init(&n, "s", loopback_free_port(), folder, "");
-    n.config->roles_file = mem_strdup(path_join(path, folder, "roles.json"));
-    write_script("bootstrap-source", "required");
-    loop = loop_new();
-    pg_node_open(&n, loop, settings);
-    await(&n, pg_node_is_down, "looked at");
-    fail_step(&n, STEP_INITDB);
-    ck_assert(!file_exists(path_join(path, n.folder, "data.new")));
-    write_script("bootstrap-source", "none");
-    do_step(&n, STEP_INITDB, "");
-    ck_assert(file_exists(path_join(path, n.folder, "data.new/data/PG_VERSION")));
-    pg_node_close(&n);
-    loop_free(loop);
-}
-END_TEST
-
 int main(void)
 {
     if (!pg_node_become_postgres()) {
@@ -277,7 +257,6 @@ int main(void)
     suite_add_tcase(suite, quick);
     TCase *tcase = suite_add_slow(suite, "real servers", 110);
     tcase_add_test(tcase, test_users_commands);
-    tcase_add_test(suite_add_slow(suite, "source", 110), test_no_initdb_while_a_source_is_required);
     int status = suite_run(suite);
     (void)dir_remove(folder, NULL);
     return status;

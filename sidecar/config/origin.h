@@ -1,0 +1,18 @@
+#pragma once
+/* Remembers that the cluster was given a source for its data, and that it has had data, so that
+ * neither a forgotten setting nor lost volumes start an empty database.
+ *
+ * Each fact is a file in the state directory. On Kubernetes, Secrets that outlive the volumes put
+ * the same files beside pgvigil.roles_file. An empty member tells the others through etcd. */
+#include "etcd/kv.h"
+#include "settings/config.h"
+#include "sidecar/observe/cluster.h"
+
+struct origin;
+
+/* `changed` is called when the files have shown something new. */
+struct origin *origin_new(struct loop *loop, struct etcd *etcd, loop_fn *changed, void *arg);
+struct origin *origin_free(struct origin *origin);
+/* Call once per cycle, when the rest of the view is filled. */
+void origin_update(struct origin *origin, const struct config *config,
+                   const struct cluster *cluster, struct view *view);
