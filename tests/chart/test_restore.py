@@ -29,10 +29,20 @@ def test_restore_targets(release):
         assert bootstrap([o for o in yaml.safe_load_all(text) if o])["restore"]["time"] == time
 
 
-def test_controller_learns_of_the_source(release):
-    for values, keys in ((restore(), {"restore"}), ({"import": {"secret": "old"}}, {"import"}),
-                         ({"restore": {"enabled": False, "source": REPOSITORY}}, set())):
-        assert set(one(render(release, values), "ConfigMap", "shop-roles")["data"]) == {"roles.json", *keys}
+def test_a_source_leaves_a_secret(release):
+    for values in (restore(), {"import": {"secret": "old"}}, {"standbyCluster": {"enabled": True, "host": "old"}}):
+        secret = one(render(release, values), "Secret", "shop-source-named")
+        assert secret["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
+    unswitched = render(release, {"restore": {"enabled": False, "source": REPOSITORY}})
+    assert not [o for o in unswitched if o["kind"] == "Secret"]
+
+
+def test_the_stored_digest_of_a_restore_is_stable(release):
+    def digest(**target):
+        source = {"path": "/pgvigil/default/db", "options": {"repo1-type": "posix"}}
+        objects = render(release, {"restore": {"enabled": True, "source": source, "target": target}})
+        return one(objects, "ConfigMap", "shop-settings")["metadata"]["annotations"]["pgvigil/restore"]
+    assert digest() == digest(latest=True) == "f09ab1db8e6d789d" != digest(name="point")
 
 
 def test_restore_refusals(release):

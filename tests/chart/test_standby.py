@@ -59,6 +59,9 @@ def test_standby_secrets_reach_their_readers(release):
 def test_standby_role_changes_no_pod(release):
     before, after = render(release, standby()), render(release, standby(enabled=False))
     assert "standby_cluster" not in settings(after) and "copier" not in str(settings(after))
+    for objects in (before, after, render(release, {})):
+        annotations = one(objects, "ConfigMap", "shop-settings")["metadata"]["annotations"]
+        assert ("pgvigil/promote" in annotations) == (objects is after)
     for component in ("data", "witness"):
         assert pods(before)[component] == pods(after)[component]
     assert render(release, {"standbyCluster": None}) == render(release, {})

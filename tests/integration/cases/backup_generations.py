@@ -61,5 +61,6 @@ def major_upgrade(context):
     program(spare, "verify", "--scratch=/tmp")
 
     backup.take(cluster, "full")
-    backup.wait_backups(primary, ["full"])
+    program(spare, "verify", "--scratch=/tmp")  # releases the backup that passed before
+    backup.wait_backups(primary, ["full"], 120)
     wait_for("no alarm", lambda: not any(node.alarms() for node in cluster.data), 30)
