@@ -218,19 +218,6 @@ static enum err_code apply_inventory(const struct import *import, struct err *er
     return code == ERR_OK ? tool_query(bin, "CHECKPOINT", NULL, err) : code;
 }
 
-/* Crash recovery would empty the unlogged tables. */
-static enum err_code check_clean_stop(const struct upgrade_options *options, struct err *err)
-{
-    auto_command struct command_line command = { .n = 0 };
-    auto_text struct text output = text_new(LIMIT_FILE);
-    command_add(&command, "%s/pg_controldata", options->new_bin);
-    command_add(&command, "%s", options->new_data);
-    enum err_code code = tool_run(&command, NULL, &output, err);
-    if (code == ERR_OK && strstr(text_str(&output), " shut down\n") == NULL)
-        return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly");
-    return code;
-}
-
 static enum err_code add_remedy(const struct job *job, struct err *err)
 {
     static const char *const remedies[][2] = {
@@ -287,7 +274,7 @@ static enum err_code run_job(struct job *job, struct err *err)
         code = apply_inventory(&job->import, err);
     (void)servers_stop(options->new_data, options->new_data, NULL);
     if (code == ERR_OK)
-        code = check_clean_stop(options, err);
+        code = servers_check_clean_stop(options->new_bin, options->new_data, err);
     if (code == ERR_OK)
         code = steps_sync_cluster(options->new_data, err);
     if (code != ERR_OK)

@@ -26,8 +26,9 @@ const char import_read_database_sql[] = TOOL_READ_ONLY
     " 'unlogged', EXISTS (SELECT FROM pg_class WHERE relpersistence = 'u'),"
     " 'session', ARRAY(SELECT n || '=' || current_setting(n)"
     "  FROM unnest('{TimeZone,default_text_search_config,lc_monetary}'::text[]) n"
-    "  UNION SELECT s FROM pg_db_role_setting, unnest(setconfig) s"
-    "  WHERE setdatabase = d.oid AND setrole = 0 AND s ~ '^[^=]*[.]'),"
+    "  UNION (SELECT DISTINCT ON (split_part(s, '=', 1)) s FROM pg_db_role_setting, unnest(setconfig) s"
+    "  WHERE setdatabase IN (0, d.oid) AND setrole = 0 AND s ~ '^[^=]*[.]'"
+    "  ORDER BY split_part(s, '=', 1), setdatabase DESC)),"
     " 'exempt_owners', ARRAY(SELECT DISTINCT pg_get_userbyid(relowner) FROM pg_class c"
     "  WHERE relrowsecurity AND NOT relforcerowsecurity AND NOT EXISTS (SELECT FROM pg_depend"
     "   WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')),"
@@ -50,21 +51,21 @@ const char import_create_roles_sql[] =
 
 /* A setting that names the source's libraries or tablespaces would break sessions here, and a
  * database is made read-only for the move. search_path is a list, which a literal cannot express. */
-#define APPLY_SETTINGS                                                                               \
-    "CREATE FUNCTION pg_temp.apply(object text, list jsonb) RETURNS SETOF text LANGUAGE plpgsql"     \
-    " SET search_path = pg_catalog AS $$DECLARE name text; value text; command text; BEGIN"          \
-    " FOR name, value IN SELECT split_part(s, '=', 1), substr(s, strpos(s, '=') + 1)"                \
-    "  FROM jsonb_array_elements_text(nullif(list, 'null')) s WHERE s !~ '^pgvigil[.]' LOOP BEGIN"   \
-    "  CONTINUE WHEN name = 'default_transaction_read_only' AND object ~ '^DATABASE';"               \
-    "  IF name ~ '^[a-z_]*(_libraries|tablespaces?)$'"                                               \
-    "   OR (name = 'role' AND to_regrole(quote_ident(value)) IS NULL) THEN"                          \
-    "   RAISE 'it is specific to the source';"                                                       \
-    "  ELSIF name = 'search_path' THEN"                                                              \
-    "   command := format('ALTER %s SET search_path FROM CURRENT', object);"                         \
-    "   PERFORM set_config(name, value, true); EXECUTE command; SET LOCAL search_path = pg_catalog;" \
-    "  ELSE EXECUTE format('ALTER %s SET %I = %L', object, name, value); END IF;"                    \
-    " EXCEPTION WHEN OTHERS THEN"                                                                    \
-    "  RETURN NEXT format('%s of %s was not copied: %s', name, object, sqlerrm);"                    \
+#define APPLY_SETTINGS                                                                                   \
+    "CREATE FUNCTION pg_temp.apply(object text, list jsonb) RETURNS SETOF text LANGUAGE plpgsql"         \
+    " SET search_path = pg_catalog AS $$DECLARE name text; value text; command text; BEGIN"              \
+    " FOR name, value IN SELECT split_part(s, '=', 1), substr(s, strpos(s, '=') + 1)"                    \
+    "  FROM jsonb_array_elements_text(nullif(list, 'null')) s WHERE s !~ '^pgvigil[.]' LOOP BEGIN"       \
+    "  CONTINUE WHEN name = 'default_transaction_read_only' AND object ~ '^DATABASE';"                   \
+    "  IF name ~ '^[a-z_]*(_libraries|tablespaces?)$'"                                                   \
+    "   OR (name = 'role' AND to_regrole(quote_ident(value)) IS NULL) THEN"                              \
+    "   RAISE 'it is specific to the source';"                                                           \
+    "  ELSIF name = 'search_path' THEN"                                                                  \
+    "   command := format('ALTER %s SET search_path FROM CURRENT', object);"                             \
+    "   PERFORM set_config(name, value, true); EXECUTE command; SET LOCAL search_path = pg_catalog;"     \
+    "  ELSE EXECUTE format('ALTER %s SET %I = %L', object, name, value); END IF;"                        \
+    " EXCEPTION WHEN OTHERS THEN"                                                                        \
+    "  RETURN NEXT format('%s of %s was not copied: %s', name, object, split_part(sqlerrm, ': \"', 1));" \
     " END; END LOOP; END$$;"
 
 const char import_create_database_sql[] =
@@ -152,6 +153,9 @@ const char import_finish_roles_sql[] =
     " WHERE g->>'name' IN (SELECT rolname FROM pg_roles WHERE NOT rolsuper)"
     " AND NOT :'plan'::jsonb->'reserved' ? (g->>'name') GROUP BY g->>'name', r->>'rolname' \\gexec\n" APPLY_SETTINGS
     "SELECT pg_temp.apply(format('ROLE %I', r->>'rolname'), r->'settings') FROM " COPIED_ROLES ";"
+    "SELECT format('the settings of role %I are not copied, because pgvigil uses that role', r->>'rolname')"
+    " FROM jsonb_array_elements(:'roles') r WHERE r->>'settings' IS NOT NULL"
+    " AND (r->>'rolname' = session_user OR :'plan'::jsonb->'reserved' ? (r->>'rolname'));"
     "SELECT format('role %I has lost SUPERUSER or REPLICATION; declare it if it needs them', r->>'rolname')"
     " FROM " COPIED_ROLES " AND ((r->'rolsuper')::bool OR (r->'rolreplication')::bool);"
     "SELECT format('role %I is no longer a member of %I; grant it what it needs', r->>'rolname', g->>'name')"

@@ -9,16 +9,22 @@ enum { STATISTICS_DELAY_S = 11 }; /* a session that has become idle reports with
 
 #define REMEDY "stop its writers and import again; see docs/install/import.md#writes-to-the-source"
 
-/* The row versions of the catalogs show TRUNCATE and changes of the schema. */
+/* The row versions of the catalogs show TRUNCATE and changes of the schema. A session reports its
+ * counts only between statements and transactions, when it holds no lock. */
 static const char state_sql[] = TOOL_READ_ONLY
     "SELECT json_build_object('transactions', txid_current_snapshot()::text,"
     " 'counted', current_setting('track_counts')::bool AND NOT pg_is_in_recovery(),"
+    " 'busy', EXISTS (SELECT FROM pg_stat_activity JOIN pg_locks USING (pid) WHERE usename IS NOT NULL"
+    "  AND datname = current_database() AND application_name <> current_setting('application_name')),"
     " 'rows', (SELECT sum(pg_stat_get_tuples_inserted(oid) + pg_stat_get_tuples_updated(oid)"
     "  + pg_stat_get_tuples_deleted(oid)) FROM pg_class WHERE relkind IN ('r', 'm')"
     "  AND relpersistence <> 't' AND (oid >= 16384 OR relname ~ '^pg_largeobject')),"
     " 'schema', (SELECT sum(version::text::bigint)::text FROM ("
     "  SELECT xmin FROM pg_class WHERE relpersistence <> 't' UNION ALL SELECT xmin FROM pg_proc"
     "  UNION ALL SELECT xmin FROM pg_enum UNION ALL SELECT xmin FROM pg_policy"
+    "  UNION ALL SELECT xmin FROM pg_trigger UNION ALL SELECT xmin FROM pg_rewrite"
+    "  UNION ALL SELECT xmin FROM pg_constraint WHERE NOT pg_is_other_temp_schema(connamespace)"
+    "  UNION ALL SELECT xmin FROM pg_type WHERE NOT pg_is_other_temp_schema(typnamespace)"
     "  UNION ALL SELECT a.xmin FROM pg_attribute a JOIN pg_class c ON c.oid = attrelid"
     "   WHERE relpersistence <> 't') v (version)),"
     " 'writing', EXISTS (SELECT FROM pg_stat_activity JOIN pg_locks USING (pid)"
@@ -95,10 +101,11 @@ static enum err_code judge_database(const struct import *import, const json_t *d
             import->inventory,
             "database %s of the source was written to during the import, so this copy may lack rows; " REMEDY,
             name);
-    else if (differs(database, now, "transactions") && !json_true_at(now, "counted"))
+    else if (differs(database, now, "transactions") &&
+             (!json_true_at(now, "counted") || json_true_at(now, "busy")))
         inventory_warn(
             import->inventory,
-            "the source was written to during the import, and has no statistics that tell where. If that was in database %s, " REMEDY,
+            "the source was written to during the import, and its statistics cannot tell where. If that was in database %s, " REMEDY,
             name);
     return ERR_OK;
 }
@@ -113,11 +120,13 @@ enum err_code import_writes_end(const struct import *import, const json_t *datab
         enum err_code code = judge_database(import, database, &waited, err);
         if (code == ERR_CANCELLED)
             return code;
-        if (code != ERR_OK)
-            inventory_warn(
-                import->inventory,
-                "it is not known whether database %s was written to during the import: %s",
-                name_of(database), err->text);
+        if (code == ERR_OK)
+            continue;
+        progress_print("warning: %s", err->text);
+        inventory_warn(
+            import->inventory,
+            "the source could not be asked whether database %s was written to during the import",
+            name_of(database));
     }
     return ERR_OK;
 }

@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "upgrade/servers.h"
 #include "upgrade/tool.h"
 
 static enum err_code find_directory(const char *bin, const char *option,
@@ -16,7 +17,7 @@ static enum err_code find_directory(const char *bin, const char *option,
     command_add(&command, "%s", option);
     enum err_code code = tool_run(&command, NULL, &output, err);
     (void)text_copy(ret_directory, strcspn(text_str(&output), "\n") + 1, text_str(&output));
-    return code == ERR_NOT_FOUND ? err_set(err, code, "%s", command.args[0]) : code;
+    return code == ERR_NOT_FOUND ? err_set(err, code, "missing: %s", command.args[0]) : code;
 }
 
 static enum err_code check_directory(const struct upgrade_options *options, const char *prefix,
@@ -31,12 +32,19 @@ static enum err_code check_directory(const struct upgrade_options *options, cons
         if (text_starts_with(line, prefix) &&
             file_exists(path_join(path, old, line + strlen(prefix))) &&
             !file_exists(path_join(path, new, line + strlen(prefix))))
-            return err_set(err, ERR_NOT_FOUND, "%s", path);
+            return err_set(err, ERR_NOT_FOUND, "missing: %s", path);
     return ERR_OK;
 }
 
 enum err_code installed_check(const struct upgrade_options *options, struct err *err)
 {
     enum err_code code = check_directory(options, "share/", "--sharedir", err);
-    return code == ERR_OK ? check_directory(options, "lib/", "--pkglibdir", err) : code;
+    char file[LIMIT_PATH];
+    if (code == ERR_OK)
+        code = check_directory(options, "lib/", "--pkglibdir", err);
+    /* A separate config_dir is an obstacle of its own. */
+    if (code != ERR_OK || file_is_absent(path_join(file, options->old_data, "postgresql.conf")))
+        return code;
+    code = servers_check_parameters(options->new_bin, options->old_data, file, "port", err);
+    return code == ERR_REFUSED ? err_wrap(err, "rejected") : code;
 }

@@ -1,5 +1,7 @@
 #include "upgrade/inventory.h"
 
+#include <string.h>
+
 #include "base/clean.h"
 #include "postgres/files.h"
 #include "postgres/warnings.h"
@@ -72,6 +74,9 @@ enum err_code inventory_carry(struct inventory *inventory, const char *bin, stru
         auto_text struct text sql = text_newf(CONF_FILE_MAX, "\\set VERBOSITY terse\n%s", command);
         if (tool_query(bin, text_str(&sql), NULL, err) == ERR_OK)
             continue;
+        char *value = strstr(err->text, ": \""); /* may be a secret, and the error is public */
+        if (value != NULL)
+            *value = '\0';
         err_wrap(err, "%s could not be carried over", item);
         if (err->code != ERR_REFUSED || inventory->scope.method == INVENTORY_UPGRADE)
             return err->code;

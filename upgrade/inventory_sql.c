@@ -169,6 +169,20 @@ static const struct item database_items[] = {
       " FROM pg_shdepend JOIN pg_roles r ON r.oid = refobjid JOIN pg_database d ON d.oid = dbid"
       " WHERE deptype = 'a' AND datname = current_database() AND r.oid <> datdba"
       " AND rolname NOT IN (:'owner', session_user) HAVING count(*) > 0" },
+    { ONE, 0,
+      "SELECT format('the privileges of PUBLIC on %s objects, such as %s, return to the defaults; grant"
+      " or revoke them again, or use import.databases', count(*), min(pg_describe_object(class, id, 0))), NULL"
+      " FROM (SELECT tableoid, oid FROM pg_proc WHERE proacl::text !~ '[{,]\"?='"
+      "  UNION SELECT tableoid, oid FROM pg_class WHERE relacl::text ~ '[{,]\"?=') o (class, id)"
+      " WHERE id >= 16384 AND NOT EXISTS (SELECT FROM pg_depend"
+      "  WHERE classid = class AND objid = id AND deptype = 'e') HAVING count(*) > 0" },
+    { ONE, 0,
+      "SELECT format('role %I does not get the memberships, attributes or privileges on parameters"
+      " that role %I had; declare or grant what it needs', :'owner', rolname), NULL"
+      " FROM pg_roles r, pg_database WHERE datname = current_database() AND NOT rolsuper"
+      " AND (r.oid = datdba OR rolname = :'owner') AND (rolconnlimit >= 0 OR rolbypassrls"
+      "  OR r.oid IN (SELECT member FROM pg_auth_members"
+      "   UNION SELECT refobjid FROM pg_shdepend WHERE classid::regclass::text = 'pg_parameter_acl'))" },
     { IMPORT, 0,
       "SELECT format('what database %I has in tablespace %I goes to the default tablespace',"
       " current_database(), spcname), NULL FROM pg_tablespace WHERE oid >= 16384 AND oid IN"

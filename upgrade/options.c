@@ -12,7 +12,7 @@ const char upgrade_usage[] =
     "       pgvigil-upgrade prepare --old-data=DIR --new-data=DIR [OPTION...]\n"
     "       pgvigil-upgrade run --old-data=DIR --new-data=DIR [OPTION...]\n"
     "       pgvigil-upgrade import --new-data=DIR --new-bin=DIR [--user=NAME]\n"
-    "       pgvigil-upgrade files --old-bin=DIR --new-bin=DIR\n"
+    "       pgvigil-upgrade files --old-data=DIR --old-bin=DIR --new-bin=DIR\n"
     "\n"
     "check rehearses a major upgrade on a copy of the primary's schema, lists the obstacles and\n"
     "predicts the pause. It connects as PGHOST, PGPASSWORD and libpq's other variables say, and\n"
@@ -57,7 +57,7 @@ static const struct row {
     { "--member-slots", AT(member_slots), VALUE_LIST, CHECK | STEPS },
     { "--lost-slots", AT(lost_slots), VALUE_PATH, STEPS },
     { "--json", AT(json), VALUE_FLAG, CHECK },
-    { "--old-data", AT(old_data), VALUE_PATH, STEPS },
+    { "--old-data", AT(old_data), VALUE_PATH, STEPS | FILES },
     { "--new-data", AT(new_data), VALUE_PATH, STEPS | IMPORT },
     { "--new-wal", AT(new_wal), VALUE_PATH, STEPS },
 };
@@ -136,9 +136,9 @@ static enum err_code validate_options(const struct upgrade_options *options, str
                    ? ERR_OK
                    : err_set(err, ERR_INVALID, "--new-data and --new-bin are required");
     if (options->command == COMMAND_FILES)
-        return options->old_bin != NULL && options->new_bin != NULL
+        return options->old_data != NULL && options->old_bin != NULL && options->new_bin != NULL
                    ? ERR_OK
-                   : err_set(err, ERR_INVALID, "--old-bin and --new-bin are required");
+                   : err_set(err, ERR_INVALID, "--old-data, --old-bin and --new-bin are required");
     if (options->old_data == NULL || options->new_data == NULL || options->old_bin == NULL ||
         options->new_bin == NULL)
         return err_set(err, ERR_INVALID,

@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "cluster/upgrade.h"
 #include "program/progress.h"
 #include "upgrade/hook.h"
 #include "upgrade/servers.h"
@@ -71,6 +72,8 @@ static enum err_code connect_to_primary(struct rehearsal *rehearsal, struct err 
 static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
 {
     int hold_s = rehearsal->options->hold_s;
+    if (rehearsal->survey.slow_consumer)
+        measured_ms += UPGRADE_CONSUMERS_MS;
     rehearsal->pause_s = (double)(measured_ms + COORDINATION_MS) / 1000;
     progress_print("Predicted pause: %.1f s", rehearsal->pause_s);
     if (rehearsal->pause_s > ADVISED_TIMEOUT_S)

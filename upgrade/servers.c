@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -80,4 +81,48 @@ enum err_code servers_stop(const char *old_data, const char *new_data, struct er
         (void)sigtimedwait(&exited, NULL, &(struct timespec){ .tv_nsec = POLL_NS });
     }
     return ERR_OK;
+}
+
+enum err_code servers_check_clean_stop(const char *bin, const char *data, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text output = text_new(LIMIT_FILE);
+    command_add(&command, "%s/pg_controldata", bin);
+    command_add(&command, "%s", data);
+    enum err_code code = tool_run(&command, NULL, &output, err);
+    if (code == ERR_OK && strstr(text_str(&output), " shut down\n") == NULL)
+        return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly");
+    return code;
+}
+
+/* Leaves out the references to the file, which may be a temporary one. */
+static int collect_complaint(void *arg, const char *line)
+{
+    struct text *complaints = arg;
+    const char *level = strstr(line, ":  ");
+    const char *message = level != NULL ? level + strlen(":  ") : line;
+    const char *place = strstr(message, " in file \"");
+    if (!text_starts_with(message, "configuration file \"") || complaints->len == 0)
+        text_addf(complaints, "%s%.*s", complaints->len > 0 ? "; " : "",
+                  place != NULL ? (int)(place - message) : (int)strlen(message), message);
+    return 0;
+}
+
+enum err_code servers_check_parameters(const char *bin, const char *data, const char *file,
+                                       const char *parameter, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text complaints = text_new(LIMIT_FILE);
+    const struct subprocess_spec spec = { &command, NULL, NULL, collect_complaint, &complaints };
+    int status = 0;
+    command_add(&command, "%s/postgres", bin);
+    command_add(&command, "-C%s", parameter);
+    command_add(&command, "-D%s", data);
+    command_add(&command, "--config-file=%s", file);
+    command_add(&command, "--ssl=off");
+    command_add(&command, "--log-line-prefix=");
+    command_add(&command, "--log-destination=stderr");
+    enum err_code code = subprocess_run(&spec, &status, err);
+    return code == ERR_OK && status != 0 ? err_set(err, ERR_REFUSED, "%s", text_str(&complaints))
+                                         : code;
 }

@@ -23,18 +23,39 @@ static const char unconfirmed_sql[] = TOOL_READ_ONLY
     " END LOOP; slow := slow || behind;"
     " END LOOP; PERFORM set_config('pgvigil.slow', slow::text, true); END$$;"
 
-    "SELECT 'slots', format('Logical slot %I will be lost if it has unconfirmed changes at the"
-    " pause, and %s.', slot_name, CASE WHEN active"
-    " THEN 'its consumer did not confirm the end of WAL within 15 s; see"
-    " docs/operate/major-upgrade.md#logical-slots'"
-    " ELSE 'it has no consumer; start that, or drop the slot' END)" LOGICAL_SLOTS
-    " AND (NOT active OR slot_name = ANY (current_setting('pgvigil.slow')::name[]))";
+    "SELECT slot_name, CASE WHEN NOT active THEN 'idle'"
+    " WHEN slot_name = ANY (current_setting('pgvigil.slow')::name[]) THEN 'slow' END" LOGICAL_SLOTS;
+
+static void judge_slot(struct findings *findings, const char *name, const char *state)
+{
+    const char *risk = NULL;
+    if (text_equal(state, "idle"))
+        risk = "and it has no consumer; start that, or drop the slot";
+    else if (text_equal(state, "slow"))
+        risk =
+            "and its consumer did not confirm the end of WAL within 15 s; see docs/operate/major-upgrade.md#logical-slots";
+    else if (upgrade_options_accept(findings->options, "slots"))
+        risk =
+            "although its consumer keeps up now; without this consent, the upgrade would be undone instead";
+    if (risk != NULL)
+        findings_add(findings, "slots",
+                     "Logical slot %s will be lost if it has unconfirmed changes at the pause, %s.",
+                     name, risk);
+}
 
 enum err_code slots_predict_losses(const char *bin, int major, struct findings *findings,
-                                   struct err *err)
+                                   bool *ret_slow, struct err *err)
 {
-    return findings_query(findings, bin,
-                          major < UPGRADE_KEEPS_SLOTS_FROM ? ignored_sql : unconfirmed_sql, err);
+    auto_text struct text values = text_new(LIMIT_FILE);
+    if (major < UPGRADE_KEEPS_SLOTS_FROM)
+        return findings_query(findings, bin, ignored_sql, err);
+    enum err_code code = tool_query(bin, unconfirmed_sql, &values, err);
+    for (const char *name, *state = NULL; (name = tool_next_value(&values, state)) != NULL &&
+                                          (state = tool_next_value(&values, name)) != NULL;) {
+        judge_slot(findings, name, state);
+        *ret_slow |= text_equal(state, "slow");
+    }
+    return code;
 }
 
 /* pg_upgrade's own test, which works only in the slot's database. */

@@ -9,6 +9,7 @@
 
 #include "base/clean.h"
 #include "base/file.h"
+#include "cluster/upgrade.h"
 #include "postgres/carry.h"
 #include "program/progress.h"
 #include "upgrade/cause.h"
@@ -236,7 +237,9 @@ static enum err_code start_side(const struct side *side, const char *private_dir
 /* Returns `code` unless the stop fails. */
 static enum err_code stop_side(const struct side *side, enum err_code code, struct err *err)
 {
-    return servers_stop(side->data, side->data, err) == ERR_OK ? code : ERR_TIMEOUT;
+    if (servers_stop(side->data, side->data, err) != ERR_OK)
+        return ERR_TIMEOUT;
+    return code == ERR_OK ? servers_check_clean_stop(side->bin, side->data, err) : code;
 }
 
 /* Until the stop, clients could still change a setting or a position. */
@@ -251,7 +254,7 @@ static enum err_code examine_old_side(const struct side *old, const char *privat
     if (code == ERR_OK)
         code = slots_find_losses(old->bin, inventory, &lost, err);
     code = stop_side(old, code, err);
-    if (code != ERR_OK || lost.len == 0)
+    if (code != ERR_OK || lost.len == 0 || old->major < UPGRADE_KEEPS_SLOTS_FROM)
         return code;
     if (lost_slots != NULL)
         return slots_set_aside(old->data, &lost, lost_slots, err);

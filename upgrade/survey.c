@@ -163,7 +163,7 @@ enum err_code survey_databases(struct survey *survey, const char *bin, int to,
         code = tool_query(bin, library_needs_sql, &libraries, err);
     add_to_needs(survey, &libraries, NULL);
     if (code == ERR_OK)
-        code = slots_predict_losses(bin, survey->major, findings, err);
+        code = slots_predict_losses(bin, survey->major, findings, &survey->slow_consumer, err);
     if (code == ERR_OK)
         code = tool_list_databases(bin, &names, err);
     for (const char *name = NULL;

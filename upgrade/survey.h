@@ -16,6 +16,7 @@ struct survey {
     /* INSERT statements for the tables used_extension (database, name, version),
      * used_collation (provider, locale, version) and used_library (used_by, name) */
     struct text needs;
+    bool slow_consumer;
     long tables, databases;
 };
 

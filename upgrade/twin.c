@@ -73,42 +73,23 @@ enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
 
 /* ---- the new version ---- */
 
-/* Leaves out the references to the temporary file. */
-static int collect_complaint(void *arg, const char *line)
-{
-    struct text *complaints = arg;
-    const char *level = strstr(line, ":  ");
-    const char *message = level != NULL ? level + strlen(":  ") : line;
-    const char *place = strstr(message, " in file \"");
-    if (!text_starts_with(message, "configuration file \"") || complaints->len == 0)
-        text_addf(complaints, "%s%.*s", complaints->len > 0 ? "; " : "",
-                  place != NULL ? (int)(place - message) : (int)strlen(message), message);
-    return 0;
-}
-
-/* postgres -C starts no server. For this parameter, it first checks the others against each other
- * and loads shared_preload_libraries. */
+/* Before postgres prints this parameter, it checks the others against each other and loads
+ * shared_preload_libraries. */
 static enum err_code check_parameters(const struct twin *twin, struct err *err)
 {
-    auto_command struct command_line command = { .n = 0 };
-    auto_text struct text complaints = text_new(LIMIT_FILE);
-    const struct subprocess_spec spec = { &command, NULL, NULL, collect_complaint, &complaints };
-    int status = 0;
-    command_add(&command, "%s/postgres", twin->step.new_bin);
-    command_add(&command, "-Cshared_memory_size");
-    command_add(&command, "-D%s", twin->step.new_data);
-    command_add(&command, "--config-file=%s/parameters", twin->private_dir);
-    command_add(&command, "--log-line-prefix=");
-    command_add(&command, "--log-destination=stderr");
+    char path[LIMIT_PATH];
     enum err_code code = write_file(twin->private_dir, "parameters", twin->survey->parameters, err);
     if (code == ERR_OK)
-        code = subprocess_run(&spec, &status, err);
-    if (code == ERR_OK && status != 0)
-        findings_add(twin->findings, "obstacle",
-                     "PostgreSQL %d rejects the configuration: %s. Remove or correct that; "
-                     "pg_file_settings shows where it is set.",
-                     twin->step.to, text_str(&complaints));
-    return code;
+        code = servers_check_parameters(twin->step.new_bin, twin->step.new_data,
+                                        path_join(path, twin->private_dir, "parameters"),
+                                        "shared_memory_size", err);
+    if (code != ERR_REFUSED)
+        return code;
+    findings_add(twin->findings, "obstacle",
+                 "PostgreSQL %d rejects the configuration: %s. Remove or correct that; "
+                 "pg_file_settings shows where it is set.",
+                 twin->step.to, err->text);
+    return ERR_OK;
 }
 
 static const char needs_tables_sql[] =

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 
@@ -33,12 +34,23 @@ static int data_major(const struct rollout_view *view)
     return view->leader_major;
 }
 
+static const char *short_name(const char *image)
+{
+    image += text_starts_with(image, "docker.io/") ? strlen("docker.io/") : 0;
+    return image + (text_starts_with(image, "library/") ? strlen("library/") : 0);
+}
+
+static bool is_same_image(const char *a, const char *b)
+{
+    return strcmp(short_name(a), short_name(b)) == 0;
+}
+
 bool major_upgrade_is_rolled_back(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
         if (pod->from < pod->to && pod->to <= data_major(view) &&
-            strcmp(pod->old_image, view->image) == 0)
+            is_same_image(pod->old_image, view->image))
             return true;
     }
     return false;
@@ -63,7 +75,7 @@ static bool lacks_old_programs(const struct rollout_view *view)
     for (size_t i = 0; view->upgrade.attempt == 0 && i < view->pods->n; i++) {
         const struct pod_upgrade *pod = &view->pods->pod[i].upgrade;
         if (pod->from < pod->to && (major == 0 || major == pod->from) &&
-            strcmp(pod->new_image, view->image) == 0)
+            is_same_image(pod->new_image, view->image))
             return true;
     }
     return false;

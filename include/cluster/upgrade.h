@@ -23,6 +23,7 @@ enum upgrade_phase { UPGRADE_PHASES(UPGRADE_PHASE_ENUM) };
 enum {
     UPGRADE_KEEPS_SLOTS_FROM = 17
 }; /* from an older version, pg_upgrade ignores logical slots */
+enum { UPGRADE_CONSUMERS_MS = 5000 }; /* how long the stop waits for WAL consumers */
 
 struct upgrade {
     enum upgrade_phase phase;
@@ -46,7 +47,8 @@ struct upgrade {
     X(NO_PROGRAMS, "programs")                                                                     \
     X(NO_FILE, "file")                                                                             \
     X(UNCHECKED, "unchecked")                                                                      \
-    X(BAD_SSL, "ssl")                                                                              \
+    X(BAD_CONFIG, "config")                                                                        \
+    X(UNREADABLE, "unreadable")                                                                    \
     X(BIN_DIR, "bin_dir")                                                                          \
     X(LAYOUT, "layout")                                                                            \
     X(TABLESPACES, "tablespaces")                                                                  \

@@ -5,3 +5,5 @@
 #include "base/err.h"
 
 enum err_code carry_other_files(const char *old_data, const char *new_data, struct err *err);
+/* Fails with the path of an entry that could be neither linked nor copied. */
+enum err_code carry_check(const char *old_data, struct err *err);

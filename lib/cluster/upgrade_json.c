@@ -70,16 +70,19 @@ struct upgrade_report upgrade_report_from_json(const json_t *member)
         if (text_equal(json_string_at(json, "finding"), finding_names[i]))
             report.finding = (enum upgrade_finding)i;
     (void)text_copy(report.detail, sizeof(report.detail), json_string_or_empty(json, "detail"));
+    /* Release 0.5.0 neither checks its extensions nor keeps its own files. */
+    if (json_string_at(json, "detail") == NULL)
+        report.finding = UPGRADE_FOUND_UNKNOWN;
     return report;
 }
 
 void upgrade_report_to_json(const struct upgrade_report *report, json_t *member)
 {
     if (report->survey != 0 || report->superseded || report->unfinished)
-        json_object_set_new(
-            member, "pgvigil_upgrade",
-            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s*}", "survey", (json_int_t)report->survey, "finding",
-                      finding_names[report->finding], "superseded", report->superseded,
-                      "unfinished", report->unfinished, "own_slots", report->own_slots, "detail",
-                      report->detail[0] != '\0' ? report->detail : NULL));
+        json_object_set_new(member, "pgvigil_upgrade",
+                            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s}", "survey",
+                                      (json_int_t)report->survey, "finding",
+                                      finding_names[report->finding], "superseded",
+                                      report->superseded, "unfinished", report->unfinished,
+                                      "own_slots", report->own_slots, "detail", report->detail));
 }

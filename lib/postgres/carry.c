@@ -102,3 +102,29 @@ enum err_code carry_other_files(const char *old_data, const char *new_data, stru
     (void)fts_close(tree);
     return code;
 }
+
+static bool can_carry(const FTSENT *entry)
+{
+    if (entry->fts_info != FTS_F)
+        return entry->fts_errno == 0 || entry->fts_errno == ENOENT;
+    return entry->fts_statp->st_uid == geteuid() ||
+           (access(entry->fts_path, R_OK) == 0 && entry->fts_statp->st_size <= CONF_FILE_MAX);
+}
+
+enum err_code carry_check(const char *old_data, struct err *err)
+{
+    char from[LIMIT_PATH];
+    (void)text_copy(from, sizeof(from), old_data);
+    FTS *tree = fts_open((char *[]){ from, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    if (tree == NULL)
+        return err_errno(err, errno, "%s", from);
+    enum err_code code = ERR_OK;
+    for (FTSENT *entry; code == ERR_OK && (entry = fts_read(tree)) != NULL;) {
+        if (entry->fts_level == 1 && is_left_behind(entry, ""))
+            (void)fts_set(tree, entry, FTS_SKIP);
+        else if (!can_carry(entry))
+            code = err_set(err, ERR_REFUSED, "%s", entry->fts_path);
+    }
+    (void)fts_close(tree);
+    return code;
+}

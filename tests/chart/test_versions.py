@@ -83,7 +83,7 @@ def test_major_upgrade(release):
     assert (first["attempt"], request(attempt=2)["attempt"]) == (1, 2)
     rehearsing = render(release, {"upgrade": {"check": {"image": new}}})
     job = one(rehearsing, "Job", "shop-upgrade-check")["spec"]["template"]["spec"]
-    assert (job["initContainers"][1]["image"], job["containers"][0]["image"]) == (old, new)
+    assert (job["initContainers"][1]["image"], job["containers"][0]["image"]) == (f"docker.io/{old}", new)
     assert one(rehearsing, "StatefulSet", "shop") == one(render(release, {"upgrade": None}), "StatefulSet", "shop")
     refused(release, {"upgrade": {"from": old}, "postgres": {"image": new, "binDir": "/opt/bin"}}, "postgres.binDir")
     refused(release, {"upgrade": {"accept": ["all"]}}, "accept")

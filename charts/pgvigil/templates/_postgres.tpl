@@ -77,7 +77,7 @@ export PATH="$pg_bin:$PATH"
 {{- /* The data of a pod with two versions may still be that of its old image. The controller knows. */}}
 {{- $from := ($.Values.upgrade).from | default "" }}
 {{- $old := dig "metadata" "annotations" "pgvigil/upgrade-from" "" $pod }}
-{{- $keepsOld := eq $old (include "pgvigil.image" (dict "root" $ "image" (ternary (default $.Values.postgres.image $from) $.Values.postgres.image (lt $running $wanted)))) }}
+{{- $keepsOld := eq (include "pgvigil.shortImage" $old) (include "pgvigil.image" (dict "root" $ "image" (ternary (default $.Values.postgres.image $from) $.Values.postgres.image (lt $running $wanted))) | include "pgvigil.shortImage") }}
 {{- $consent := and $from (lt $running $wanted) (has (include "pgvigil.certainMajor" $from) (list "" $running)) }}
 {{- if and $running (ne $running $wanted) (not (or $consent $keepsOld)) }}
 {{- fail (printf "postgres.image=%s: %s runs PostgreSQL %s, whose data PostgreSQL %s cannot read. Keep an image of version %s; to upgrade the data to a newer one, also set upgrade.from=%s (docs/operate/major-upgrade.md)" $.Values.postgres.image $pod.metadata.name $running $wanted $running .image) }}

@@ -39,15 +39,19 @@
 {{- end }}
 {{- end }}
 
+{{- define "pgvigil.shortImage" -}}
+{{ trimPrefix "docker.io/" . | trimPrefix "library/" }}
+{{- end }}
+
 {{/* After a timeout or Ctrl-C, Helm reuses the values from before that command, although it has applied the new ones. */}}
 {{- define "pgvigil.refuseOldImage" -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
-{{- $image := include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
+{{- $image := include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) | include "pgvigil.shortImage" }}
 {{- $repeat := "After a failed helm upgrade, --reuse-values has the earlier values; set the new postgres.image and upgrade.from again" }}
-{{- if eq $image (dig "metadata" "annotations" "pgvigil/superseded-image" "" $set) }}
+{{- if eq $image (dig "metadata" "annotations" "pgvigil/superseded-image" "" $set | include "pgvigil.shortImage") }}
 {{- fail (printf "postgres.image=%s: the data is upgraded, or being upgraded, to a version that this image cannot read. %s (docs/operate/major-upgrade.md)" .Values.postgres.image $repeat) }}
 {{- end }}
-{{- $abandons := and (not (.Values.upgrade).from) (eq $image (dig "spec" "template" "metadata" "annotations" "pgvigil/upgrade-from" "" $set)) }}
+{{- $abandons := and (not (.Values.upgrade).from) (eq $image (dig "spec" "template" "metadata" "annotations" "pgvigil/upgrade-from" "" $set | include "pgvigil.shortImage")) }}
 {{- if and $abandons (gt (int (.Values.upgrade).attempt) 1) }}
 {{- fail (printf "upgrade.attempt: these values would give the upgrade up instead of retrying it. %s. To give up, set upgrade.attempt=1" $repeat) }}
 {{- end }}

@@ -9,7 +9,7 @@ static const struct {
     const char *text; /* follows the member's name */
 } findings[] = {
     [UPGRADE_FOUND_UNKNOWN] = { UPGRADE_UNANSWERED,
-                                "has not reported whether it can be upgraded; it must run pgvigil 0.5.0 or later" },
+                                "has not reported whether it can be upgraded; it must run pgvigil 0.6.0 or later, and check its databases within 15 s" },
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
@@ -17,8 +17,10 @@ static const struct {
                                 "lacks a file for the new version; install its package there, or stop using it" },
     [UPGRADE_FOUND_UNCHECKED] = { UPGRADE_NOT_YET,
                                   "could not check the extensions of its databases" },
-    [UPGRADE_FOUND_BAD_SSL] = { UPGRADE_REFUSED,
-                                "would not start again; correct its SSL configuration" },
+    [UPGRADE_FOUND_BAD_CONFIG] = { UPGRADE_REFUSED,
+                                   "would not start with the new version; correct its own configuration" },
+    [UPGRADE_FOUND_UNREADABLE] = { UPGRADE_REFUSED,
+                                   "has a file in its data directory that it could not keep; move it away, or change its owner" },
     [UPGRADE_FOUND_BIN_DIR] = { UPGRADE_REFUSED,
                                 "is tied to one version by postgresql.bin_dir or bin_name; remove that setting, put both versions in PATH or the usual directories, and restart its sidecar" },
     [UPGRADE_FOUND_LAYOUT] = { UPGRADE_REFUSED,

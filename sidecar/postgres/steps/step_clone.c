@@ -511,8 +511,11 @@ static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct
 {
     const struct remove_job *job = arg;
     bool kept = false;
-    if (job->predecessor != 0 && upgrade_read_system_id(paths->data) == job->predecessor &&
-        !paths->fixed && own_files_save(paths, err) != ERR_OK)
+    uint64_t found = upgrade_read_system_id(paths->data);
+    if (found == job->system_id) /* a crash just after the upgrade's clone can leave them */
+        (void)own_files_forget(paths, NULL);
+    if (job->predecessor != 0 && found == job->predecessor && !paths->fixed &&
+        own_files_save(paths, err) != ERR_OK)
         return err->code;
     enum err_code code = populate_discard_data(paths, job->by == POPULATE_BY_DELTA, &kept, err);
     if (code == ERR_OK && kept)

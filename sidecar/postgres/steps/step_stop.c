@@ -29,9 +29,8 @@ struct stop {
  * files. */
 
 enum {
-    SENDERS_MS = 400,    /* delay before WAL senders are terminated; healthy ones finish sooner */
-    ARCHIVER_MS = 800,   /* delay before the archiver is killed; a healthy one finishes sooner */
-    CONSUMERS_MS = 5000, /* replaces SENDERS_MS with step.ends_consumers */
+    SENDERS_MS = 400,  /* delay before WAL senders are terminated; healthy ones finish sooner */
+    ARCHIVER_MS = 800, /* delay before the archiver is killed; a healthy one finishes sooner */
     ROUND_MS = 100,
     ARCHIVER_ROUNDS = 3, /* rounds that the archiver still gets after a long checkpoint */
 };
@@ -161,7 +160,7 @@ static void wait_until_stopped(struct pg_op *op)
         op_done(op);
         return;
     }
-    if (op->step.urgent || (op->step.ends_consumers && op_elapsed_ms(op) >= CONSUMERS_MS))
+    if (op->step.urgent || (op->step.ends_consumers && op_elapsed_ms(op) >= UPGRADE_CONSUMERS_MS))
         expedite_stop(op);
     if (op->step.until_no_commits && op->step.kind == STEP_STOP_FAST)
         watch_shutdown(op);

@@ -15,15 +15,17 @@ enum {
 
 static void find_next_database(struct upgrade_analyze *analyze);
 
-/* A plain ANALYZE ends at the first table that fails. This one leaves its failures in a setting,
- * without the values that they quote. */
+/* A plain ANALYZE ends at the first table that fails. This one leaves its failures in a setting.
+ * Warnings are public, and only a message about names or syntax is sure to quote no row. */
 static const char each_table_sql[] =
     "DO $$DECLARE name text; failures text[] := '{}'; BEGIN"
     " FOR name IN SELECT oid::regclass FROM pg_class"
     "  WHERE relkind IN ('r', 'm', 'p') AND relpersistence <> 't' LOOP"
     "  BEGIN EXECUTE 'ANALYZE ' || name; EXCEPTION WHEN OTHERS THEN"
     "   IF to_regclass(name) IS NOT NULL THEN"
-    "    failures := failures || (name || ': ' || split_part(sqlerrm, ': \"', 1)); END IF; END;"
+    "    failures := failures || (name || ': ' || CASE WHEN sqlstate ~ '^(42|3F)' THEN sqlerrm"
+    "     ELSE 'SQLSTATE ' || sqlstate || ', whose message is in the PostgreSQL log' END);"
+    "    RAISE LOG 'ANALYZE % failed: %', name, sqlerrm; END IF; END;"
     "  COMMIT;"
     " END LOOP;"
     " PERFORM set_config('pgvigil.failures', failures::text, false); END$$";

@@ -21,7 +21,9 @@ static enum err_code carry_durably(const char *from, const char *to, struct err 
 enum err_code own_files_save(const struct pg_paths *paths, struct err *err)
 {
     char saved[LIMIT_PATH];
-    enum err_code code = dir_make(saved_path(saved, paths), 0700, err);
+    enum err_code code = own_files_forget(paths, err);
+    if (code == ERR_OK)
+        code = dir_make(saved_path(saved, paths), 0700, err);
     return code == ERR_OK ? carry_durably(paths->data, saved, err) : code;
 }
 

@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "postgres/carry.h"
 #include "settings/slots.h"
 #include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/storage/aside.h"
@@ -37,6 +38,7 @@ struct job {
     struct upgrade_survey *survey;
     struct pg_paths paths;
     enum upgrade_finding finding;
+    struct err err;
 };
 
 static void inspect(void *arg)
@@ -45,6 +47,8 @@ static void inspect(void *arg)
     job->finding = upgrade_files_read(&job->paths).stage != STAGE_NONE
                        ? UPGRADE_FOUND_LEFTOVERS
                        : upgrade_files_obstacle(&job->paths);
+    if (job->finding == UPGRADE_FOUND_NOTHING && carry_check(job->paths.data, &job->err) != ERR_OK)
+        job->finding = UPGRADE_FOUND_UNREADABLE;
     if (job->finding == UPGRADE_FOUND_NOTHING &&
         check_space_beside_old_data(&job->paths, 0, NULL) != ERR_OK)
         job->finding = UPGRADE_FOUND_NO_SPACE;
@@ -54,7 +58,10 @@ static void on_inspected(void *arg)
 {
     auto_free struct job *job = arg;
     job->survey->work = source_free(job->survey->work);
-    answer(job->survey, job->finding);
+    if (job->err.code != ERR_OK)
+        answer_with_detail(job->survey, job->finding, job->err.text);
+    else
+        answer(job->survey, job->finding);
 }
 
 static void inspect_directories(struct upgrade_survey *survey)
@@ -67,11 +74,14 @@ static void inspect_directories(struct upgrade_survey *survey)
 static void on_files_checked(void *arg, const struct tool_result *result)
 {
     struct upgrade_survey *survey = arg;
+    static const char missing[] = "error: missing: ", rejected[] = "error: rejected: ";
     struct err err;
     if (tool_check_result(result, "pgvigil-upgrade", &err) == ERR_OK)
         inspect_directories(survey);
-    else if (result->exit_code == 1 && text_starts_with(result->output, "error: /"))
-        answer_with_detail(survey, UPGRADE_FOUND_NO_FILE, result->output + strlen("error: "));
+    else if (result->exit_code == 1 && text_starts_with(result->output, missing))
+        answer_with_detail(survey, UPGRADE_FOUND_NO_FILE, result->output + strlen(missing));
+    else if (result->exit_code == 1 && text_starts_with(result->output, rejected))
+        answer_with_detail(survey, UPGRADE_FOUND_BAD_CONFIG, result->output + strlen(rejected));
     else
         answer_with_detail(survey, UPGRADE_FOUND_UNCHECKED, err.text);
     survey->tool = tool_call_free(survey->tool);
@@ -86,6 +96,8 @@ static void on_files_listed(void *arg, const char *lines, const char *error)
     const char *const args[] = { text_str(&files),
                                  program != NULL ? program : "pgvigil-upgrade",
                                  "files",
+                                 "--old-data",
+                                 server->paths.data,
                                  "--old-bin",
                                  tools_bin_dir(server->tools),
                                  "--new-bin",
@@ -157,7 +169,7 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
     if (tools_is_configured(server->tools))
         answer(survey, UPGRADE_FOUND_BIN_DIR);
     else if (ssl_check_error(survey->ssl)[0] != '\0')
-        answer_with_detail(survey, UPGRADE_FOUND_BAD_SSL, ssl_check_error(survey->ssl));
+        answer_with_detail(survey, UPGRADE_FOUND_BAD_CONFIG, ssl_check_error(survey->ssl));
     else if (shares_archive(survey, view))
         answer(survey, UPGRADE_FOUND_SHARED_ARCHIVE);
     else if (server->settings->archive_ignore_before != NULL)

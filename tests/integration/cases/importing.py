@@ -166,7 +166,7 @@ ALTER TABLE ONLY public.orders ALTER COLUMN note SET (pg_attver=1);
 
 
 def keep_writing(source, database):
-    source.psql("create table jobs(n int default 1); grant select on jobs to public", user="postgres", database=database)
+    source.psql("create table jobs(n int default 1); grant select on jobs to shop", user="postgres", database=database)
     source.exec("sh", "-c", f"echo 'insert into jobs default values' >/tmp/job; pgbench -n -f /tmp/job -R 5 -T 600"
                 f" {database} >/dev/null 2>&1 &")
     wait_for("the worker", lambda: source.psql("table jobs", database=database), 30, 0.3)

@@ -45,6 +45,7 @@ def give_own_files(node, work_mem):
     node.exec("sh", "-ec", f"""cd {PGDATA}; openssl req -x509 -nodes -subj /CN={node.name} \\
         -keyout server.key -out server.crt 2>&1""")
     node.sql(f"alter system set work_mem = '{work_mem}'")
+    node.sql("alter system set ssl = on")
     node.sql("select pg_reload_conf()")
     return node.exec("cat", f"{PGDATA}/server.key"), [(work_mem,)]
 
@@ -97,11 +98,16 @@ def unready(context):
         standby.exec("mv", path, "/tmp", user="root")
         assert standby.name in upgrade.wait_refusal(cluster, 17, path)
         standby.exec("mv", f"/tmp/{name}", path, user="root")
+    standby.sql("alter system set trace_recovery_messages = log")
+    upgrade.wait_refusal(cluster, 17, "trace_recovery_messages")
+    standby.sql("alter system reset trace_recovery_messages")
+    standby.exec("install", "-m", "600", "/dev/null", f"{PGDATA}/key.bak", user="root")
+    upgrade.wait_refusal(cluster, 17, "key.bak")
+    standby.exec("rm", "-f", f"{PGDATA}/key.bak")
     standby.sql("select pg_create_physical_replication_slot('barman')")
     upgrade.wait_refusal(cluster, 17, "slots of its own")
     standby.sql("select pg_drop_replication_slot('barman')")
 
-    primary.sql("alter system set ssl = on")
     give_own_files(primary, "5MB")
     wait_for("TLS", lambda: primary.sql("show ssl") == [("on",)], 30)
     primary.exec("chmod", "644", f"{PGDATA}/server.key")

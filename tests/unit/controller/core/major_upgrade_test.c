@@ -39,7 +39,7 @@ END_TEST
 START_TEST(a_rollback_proceeds_only_if_the_upgrade_was_undone)
 {
     view.revision[0] = 'x';
-    (void)text_copy(view.image, sizeof(view.image), "old");
+    (void)text_copy(view.image, sizeof(view.image), "docker.io/library/old");
     enter(UPGRADE_FAILED);
     ck_assert_int_eq(action(), ROLLOUT_DELETE);
     enter(UPGRADE_PREPARING);
@@ -48,8 +48,10 @@ START_TEST(a_rollback_proceeds_only_if_the_upgrade_was_undone)
     ck_assert_str_eq(after(0).step.event, "UpgradeIrreversible");
     enter(UPGRADE_DONE);
     ck_assert_str_eq(after(0).step.event, "UpgradeIrreversible");
+    ck_assert_str_eq(major_upgrade_superseded_image(&view), "old");
     enter(UPGRADE_REVERTED);
     ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    ck_assert_str_eq(major_upgrade_superseded_image(&view), "");
 }
 END_TEST
 

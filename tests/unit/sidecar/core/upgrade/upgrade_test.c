@@ -71,7 +71,7 @@ START_TEST(a_request_is_judged_until_the_stop)
     view_ask_failover(&view, "a", "b");
     fails("switchover");
     other()->upgrade.own_slots = true;
-    fails("logical slots");
+    fails("slots of its own");
     other()->upgrade.own_slots = false;
     view.upgrade.major = 16;
     fails("logical slots");
