@@ -32,6 +32,7 @@ const char upgrade_usage[] =
     "  --json                print the result as JSON, and the report on standard error\n"
     "prepare and run:\n"
     "  --new-wal=DIR         an empty directory for the new pg_wal\n"
+    "  --warning=TEXT        store this with the upgrade's own warnings\n"
     "  --lost-slots=DIR      move the logical slots that cannot be kept there, instead of failing\n";
 
 enum { CHECK = 1 << COMMAND_CHECK, STEPS = 1 << COMMAND_PREPARE | 1 << COMMAND_RUN };
@@ -55,6 +56,7 @@ static const struct row {
     { "--hold", AT(hold_s), VALUE_NUMBER, CHECK },
     { "--accept", AT(accept), VALUE_LIST, CHECK },
     { "--member-slots", AT(member_slots), VALUE_LIST, CHECK | STEPS },
+    { "--warning", AT(warning), VALUE_TEXT, STEPS },
     { "--lost-slots", AT(lost_slots), VALUE_PATH, STEPS },
     { "--json", AT(json), VALUE_FLAG, CHECK },
     { "--old-data", AT(old_data), VALUE_PATH, STEPS | FILES },

@@ -11,6 +11,7 @@ struct upgrade_options {
     const char *old_data, *new_data, *old_bin, *new_bin;
     const char *new_wal; /* NULL: inside new_data */
     const char *member_slots;
+    const char *warning;    /* may be NULL */
     const char *lost_slots; /* NULL: a logical slot that cannot be kept fails the upgrade */
     const char *user, *scratch, *accept;
     int to, hold_s, timeout_s; /* 0: not given */

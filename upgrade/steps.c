@@ -303,6 +303,8 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
     tool_use_private_server(private_dir, options->user, old.major);
     auto_inventory struct inventory inventory = inventory_new(
         (struct inventory_scope){ INVENTORY_UPGRADE, old.major, new.major, options->member_slots });
+    if (options->warning != NULL)
+        inventory_warn(&inventory, "%s", options->warning);
     if (code == ERR_OK)
         code = add_side(&old, old.data, private_dir, &command, err);
     if (code == ERR_OK)

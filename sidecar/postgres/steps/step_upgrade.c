@@ -16,6 +16,7 @@ struct upgrading {
     const struct upgrade_survey *survey;
     struct upgrade record;
     bool archives;
+    bool standby_slots; /* a standby has slots that its clone will lack */
     char last_line[ERR_TEXT_MAX];
 };
 
@@ -28,6 +29,9 @@ void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey, cons
 {
     *op_state(op, struct upgrading) =
         (struct upgrading){ survey, view->dcs.upgrade, view->pg.has_archived };
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        op_state(op, struct upgrading)->standby_slots |=
+            view->dcs.peers[i].member.upgrade.own_slots;
 }
 
 static void on_line(struct pg_op *op, const char *line)
@@ -77,6 +81,10 @@ static void run_program(struct pg_op *op, enum err_code code, const struct err *
                           mono_diff(loop_now(server->loop), op->memory->upgrade_began);
         arguments_add(&arguments, "--timeout=%d", left_ms > 1000 ? (int)(left_ms / 1000) : 1);
         arguments_add(&arguments, "--member-slots=%s", text_str(&state->survey->member_slots));
+        if (state->standby_slots)
+            arguments_add(
+                &arguments,
+                "--warning=the slots that existed only on a standby did not survive the upgrade; create them again");
         if (state->record.accepts_slots)
             arguments_add(&arguments, "--lost-slots=%s",
                           upgrade_path(path, server->paths.data, "slots"));

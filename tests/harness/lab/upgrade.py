@@ -48,7 +48,7 @@ def wait_refusal(cluster: Cluster, to: int, words: str) -> str:
 
 def warnings(node: Node) -> list[str]:
     """What doctor lists as left behind by an upgrade or import."""
-    checks = json.loads(node.ctl("doctor", "-f", "json", ok=None))["checks"]
+    checks = json.loads(node.exec("pgvigilctl", "-c", node.config_path, "doctor", "-f", "json", check=False))["checks"]
     return [found["message"] for check in checks for found in check["findings"] if found["code"] == "left-behind"]
 
 

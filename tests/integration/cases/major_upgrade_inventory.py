@@ -57,19 +57,19 @@ def inventory(context):
     primary, standby = up(context, majors.DEBIAN_15_TO_17, track_commit_timestamp="on")
     for statement in (CARRIED, UNANALYZABLE, *NAMED.values()):
         primary.sql(statement, timeout=30)
+    standby.sql("select pg_create_physical_replication_slot('own')")
     state = primary.sql(STATE)
     own = {primary: give_own_files(primary, "5MB"), standby: give_own_files(standby, "6MB")}
 
-    said = primary.ctl("upgrade", "--to", "17", "--force", timeout=280)
-    print(said)
+    said = primary.ctl("upgrade", "--to", "17", "--force", "--accept=slots", timeout=280)
     assert "Success" not in said and "All standbys stop" in said
     for name in NAMED:
-        assert re.search(f"^Afterwards: .*{name}", said, re.M) and re.search(f"^Warning: .*{name}", said, re.M), name
-    assert re.search(r"^Warning: ANALYZE .*public.bad: function one\(\) does not exist", said, re.M)
+        assert re.search(f"(?m)^Afterwards: .*{name}", said) and re.search(f"(?m)^Warning: .*{name}", said), name
+    assert re.search(r"(?m)^Warning: ANALYZE .*public.bad: function one\(\) does not exist", said)
     pause = float(re.search(r"Predicted pause: (\S+)", said)[1])
     assert pause == 7 or ("the 7 s" in said) == (pause > 7)
-    warnings = re.findall("^Warning: (.*)", said, re.M)
-    assert len(warnings) == len(NAMED) + 1 and upgrade.warnings(primary) == warnings
+    warnings = re.findall("(?m)^Warning: (.*)", said)
+    assert len(warnings) == len(NAMED) + 2 and "only on a standby" in said and upgrade.warnings(primary) == warnings
     assert primary.sql("select count(*) from pg_stats where tablename = 'good'") == [(1,)]
     primary.sql("drop table bad")
     upgrade.wait_whole(context.cluster, 17)
