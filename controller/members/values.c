@@ -39,7 +39,8 @@ struct values {
     json_t *owner;
     enum tls_mode tls_mode;
     json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
-    bool promotes;   /* standbyCluster.enabled is false, and not merely absent */
+    bool latest;   /* that restore has no fixed target, so each installation asks for other data */
+    bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
 };
@@ -97,10 +98,10 @@ void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applie
         (void)json_object_del(patch, "standby_cluster");
 }
 
-bool values_omit_standby_cluster(const json_t *before, const json_t *now, const json_t *config)
+bool values_omit_standby_cluster(const json_t *before, const json_t *now)
 {
-    return standby_cluster_is_set(before) && standby_cluster_is_set(config) &&
-           !standby_cluster_is_set(now) && !json_is_null(json_object_get(now, "standby_cluster"));
+    return standby_cluster_is_set(before) && !standby_cluster_is_set(now) &&
+           !json_is_null(json_object_get(now, "standby_cluster"));
 }
 
 static json_t *parameters_of(const json_t *settings)
@@ -205,6 +206,7 @@ static void on_config_map(void *arg, const json_t *object)
     values->tls_mode = tls_mode_of(object);
     json_decref(values->restore);
     values->restore = json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore"));
+    values->latest = json_at_path(object, "metadata.annotations.pgvigil/restore-latest") != NULL;
     values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
     values->modified = modification_time(object);
     json_decref(values->now);
@@ -283,7 +285,9 @@ const char *values_restore_wait_reason(const struct values *values)
     auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
     if (origin == NULL)
         return "the restore has not been recorded yet";
-    if (json_equal(json_object_get(origin, "restore"), values->restore))
+    if (json_equal(json_object_get(origin, "restore"), values->restore) &&
+        (!values->latest ||
+         text_equal(json_string_at(origin, "installation"), json_string_at(values->owner, "uid"))))
         return NULL;
     return "the restore was not run, because the volumes already had other data. To restore, "
            "install under another name; to keep this data, set restore.enabled=false";
@@ -292,7 +296,8 @@ const char *values_restore_wait_reason(const struct values *values)
 /* A restore runs only on empty volumes, so the values of a new cluster are those that made it. */
 static void record_origin(struct values *values)
 {
-    auto_json json_t *origin = json_pack("{s:O}", "restore", values->restore);
+    auto_json json_t *origin = json_pack("{s:O,s:s*}", "restore", values->restore, "installation",
+                                         json_string_at(values->owner, "uid"));
     if (dcs_get(values->dcs, KEY_ORIGIN) != NULL)
         warn_once(values, &values->restore_reported, "RestoreIgnored",
                   values_restore_wait_reason(values));
@@ -300,15 +305,19 @@ static void record_origin(struct values *values)
         values->write = dcs_put(values->dcs, KEY_ORIGIN, origin, on_applied_values_written, values);
 }
 
-/* An omission is never a request. The section stays recorded, so that a later false removes it. */
+/* An omission is never a request. The section stays recorded, so that a later false removes it,
+ * and so that its return does not demote a cluster that an administrator has promoted. */
 static void keep_omitted_standby_cluster(struct values *values, const json_t *before,
                                          const json_t *config, json_t *patch, json_t *recorded)
 {
-    bool omitted = !values->promotes && values_omit_standby_cluster(before, values->now, config);
-    warn_once(values, &values->omission_reported, "PromotionNotRequested",
-              omitted ? "the values no longer describe a standby cluster, but it stays one. Put "
-                        "them back or, to promote it, set standbyCluster.enabled=false"
-                      : NULL);
+    bool omitted = !values->promotes && values_omit_standby_cluster(before, values->now);
+    warn_once(
+        values, &values->omission_reported, "PromotionNotRequested",
+        omitted && standby_cluster_is_set(config)
+            ? "the values no longer describe a standby cluster. It stays one, but may lack the "
+              "remote's login. Put "
+              "them back or, to promote it, set standbyCluster.enabled=false"
+            : NULL);
     if (!omitted)
         return;
     (void)json_object_del(patch, "standby_cluster");

@@ -60,8 +60,8 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
 void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
                                              const json_t *config);
 
-/* True if `now` merely lacks the standby_cluster that the values `before` have put into `config`. */
-bool values_omit_standby_cluster(const json_t *before, const json_t *now, const json_t *config);
+/* True if `now` merely lacks the standby_cluster of the values `before`. */
+bool values_omit_standby_cluster(const json_t *before, const json_t *now);
 
 /* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each
  * PostgreSQL parameter that the values removed and that has not been set again. New reference. */

@@ -31,7 +31,7 @@ struct job {
 };
 
 /* "imported" and "bootstrap-source" are release 0.5.0's. */
-static uint32_t read_facts(const char *directory)
+uint32_t origin_read_facts(const char *directory)
 {
     char path[LIMIT_PATH];
     auto_text struct text former = text_new(LIMIT_NAME);
@@ -55,9 +55,9 @@ static void update_files(void *arg)
         (void)file_replace(path_join(path, job->state_dir, SOURCE_FILE), "", 0, 0600, NULL);
     if ((job->wanted & ORIGIN_HAD_DATA) != 0)
         (void)file_replace(path_join(path, job->state_dir, DATA_FILE), "", 0, 0600, NULL);
-    job->found = job->stored = read_facts(job->state_dir);
+    job->found = job->stored = origin_read_facts(job->state_dir);
     if (job->roles_file[0] != '\0')
-        job->found |= read_facts(dirname(job->roles_file));
+        job->found |= origin_read_facts(dirname(job->roles_file));
 }
 
 static void on_files_updated(void *arg)
@@ -103,7 +103,7 @@ void origin_update(struct origin *origin, const struct config *config,
     const char *method = method_for_bootstrap(config).name;
     bool empty = view->dcs.initialize == 0, standby = view->policy.standby_cluster;
     uint32_t facts = !empty && view->dcs.config_exists ? ORIGIN_HAD_DATA : 0;
-    if (standby || text_equal(method, "restore") || text_equal(method, "import"))
+    if (standby || !text_equal(method, "initdb"))
         facts |= ORIGIN_SOURCE;
     const char *value = cluster_value(cluster, KEY_EXPECTED);
     uint32_t shared = value != NULL ? (uint32_t)strtoul(value, NULL, 10) : 0;

@@ -3,12 +3,16 @@
  * neither a forgotten setting nor lost volumes start an empty database.
  *
  * Each fact is a file in the state directory. On Kubernetes, Secrets that outlive the volumes put
- * the same files beside pgvigil.roles_file. An empty member tells the others through etcd. */
+ * the same files beside pgvigil.roles_file. An empty member tells the others through etcd and,
+ * as a managed etcd may be new, in the report that it has no data (E4). */
 #include "etcd/kv.h"
 #include "settings/config.h"
 #include "sidecar/observe/cluster.h"
 
 struct origin;
+
+/* Returns the ORIGIN_ facts whose files are in the directory. Blocks. */
+uint32_t origin_read_facts(const char *directory);
 
 /* `changed` is called when the files have shown something new. */
 struct origin *origin_new(struct loop *loop, struct etcd *etcd, loop_fn *changed, void *arg);

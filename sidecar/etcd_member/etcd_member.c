@@ -93,6 +93,15 @@ static const char *find_peer_by_pgdata_report(const struct member_view *view, bo
     return "";
 }
 
+static uint32_t origin_of_peers(const struct member_view *view)
+{
+    uint32_t facts = 0;
+    for (size_t at = 0; at < view->n; at++)
+        if (view->peers[at].answered)
+            facts |= view->peers[at].status.origin;
+    return facts;
+}
+
 static void publish_status(struct etcd_member *member)
 {
     const struct member_view *view = &member->view;
@@ -119,6 +128,7 @@ static void publish_status(struct etcd_member *member)
         .no_space = view->me.no_space,
         .with_data = find_peer_by_pgdata_report(view, true),
         .unreported = find_peer_by_pgdata_report(view, false),
+        .origin = origin_of_peers(view),
         .voters = count_voters(view),
         .db_bytes = observer_status(member->observer)->db_bytes,
         .accepts_tls =

@@ -48,7 +48,8 @@ struct etcd_member_status {
      * and may have one (E1); "" if there is none. Never NULL, and valid as long as peer_status. */
     const char *with_data;
     const char *unreported;
-    int voters; /* number of voters, as last seen */
+    uint32_t origin; /* the ORIGIN_ facts that peers without data report */
+    int voters;      /* number of voters, as last seen */
     int64_t db_bytes;
     bool accepts_tls; /* our etcd has accepted our own certificate, or is started for TLS alone */
     bool secure;      /* the whole etcd cluster refuses plaintext (E6) */

@@ -15,6 +15,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/config/origin.h"
 #include "sidecar/etcd_member/etcd_argv.h"
 #include "sidecar/etcd_member/stored_members.h"
 #include "json/json.h"
@@ -201,6 +202,8 @@ static void scan_disk(const struct paths *paths, struct member_disk_facts *facts
         stored_members_are_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
         (void)text_copy(facts->last_error, sizeof(facts->last_error), err.text);
     facts->pgdata = has_pgdata(paths);
+    facts->origin =
+        paths->pgdata[0] != '\0' && !facts->pgdata ? origin_read_facts(paths->dir[1]) : 0;
     scan_markers(paths, facts);
 }
 

@@ -19,8 +19,9 @@ struct member_disk_facts {
     bool data;  /* etcd has a write-ahead log, or that cannot be ruled out; likewise pgdata */
     bool plain; /* with pgvigil.tls: the data belongs to a member without TLS */
     bool pgdata;
-    bool marker;   /* a marker file exists on some volume, readable or not */
-    bool complete; /* every volume has the same marker file */
+    uint32_t origin; /* see member_peer_status */
+    bool marker;     /* a marker file exists on some volume, readable or not */
+    bool complete;   /* every volume has the same marker file */
     /* The first readable marker; etcd's volume comes before PostgreSQL's. */
     struct member_marker contents;
     char last_error[LIMIT_REASON]; /* "": none */

@@ -567,6 +567,7 @@ static void fill_own_status(const struct observer *observer, struct member_view 
     view->markers_complete = facts->complete;
     status->data = facts->data;
     status->pgdata = facts->pgdata;
+    status->origin = facts->origin;
     status->marker = facts->marker;
     status->cluster_id = facts->contents.cluster_id;
     status->member_id = facts->contents.member_id;

@@ -24,6 +24,9 @@ metadata:
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
     pgvigil/restore: {{ include "pgvigil.restoreDigest" . | quote }}
+    {{- if and (include "pgvigil.restore" .) (not (pick (include "pgvigil.restoreTarget" . | fromYaml) "time" "lsn" "name")) }}
+    pgvigil/restore-latest: "true"
+    {{- end }}
     {{- if eq (toString (.Values.standbyCluster).enabled) "false" }}
     pgvigil/promote: "true"
     {{- end }}

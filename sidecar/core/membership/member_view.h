@@ -23,6 +23,7 @@ struct member_marker {
 struct member_peer_status {
     bool data; /* it has etcd data */
     bool pgdata;
+    uint32_t origin; /* without pgdata: the ORIGIN_ facts of its state directory */
     bool marker;
     uint64_t cluster_id; /* from the marker; 0: none, or not readable */
     uint64_t member_id;  /* from the marker: the member that the data belongs to */

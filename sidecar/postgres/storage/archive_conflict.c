@@ -138,7 +138,7 @@ void archive_conflict_update(struct archive_conflict *conflict, const struct vie
         clear_alarm(conflict);
         conflict->began = conflict->next;
     }
-    conflict->erasable &= !stuck && !view->pg.repository;
+    conflict->erasable &= !view->pg.repository;
     if (conflict->next.tli == 0 || conflict->n > 0)
         return;
     if (changed || stuck || conflict->raised_for != NULL) {

@@ -16,7 +16,8 @@ def restoring(node, config):
 
 @case("source-forgotten")
 def source_forgotten(context):
-    """The restore is dropped before it has succeeded. Even a member with a new volume starts empty only on request."""
+    """The restore is dropped before it has succeeded. Even a member with a new volume starts empty only on request.
+    Later all is lost but one member's record, which holds both members."""
     cluster = context.make(edit=restoring)
     first, second = cluster.data
     cluster.start()
@@ -37,6 +38,15 @@ def source_forgotten(context):
     context.settle()
     wait_quiet(first, second)
     first.exec("ls", f"{DATA}/pg/pgvigil/had-data")
+    lose_everything(context)
+    for node in cluster.nodes:
+        node.create()
+        node.configure(cluster.config_of(node))
+    second.on_volume(f"mkdir -p {DATA}/pg/pgvigil; touch {DATA}/pg/pgvigil/had-data")
+    cluster.start()
+    for node in cluster.data:
+        wait_alarm(node, "operation-failed", "has had data")
+    assert not cluster.key("initialize")
 
 
 @case("restore-keeps-second-repository")

@@ -51,11 +51,10 @@ START_TEST(only_an_absent_section_is_an_omission)
     auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "remote");
     auto_json json_t *removed = json_pack("{s:n}", "standby_cluster");
     auto_json json_t *plain = json_object();
-    ck_assert(values_omit_standby_cluster(standby, plain, standby));
-    ck_assert(!values_omit_standby_cluster(standby, removed, standby));
-    ck_assert(!values_omit_standby_cluster(standby, standby, standby));
-    ck_assert(!values_omit_standby_cluster(standby, plain, plain)); /* promote-cluster */
-    ck_assert(!values_omit_standby_cluster(plain, plain, standby)); /* demote-cluster */
+    ck_assert(values_omit_standby_cluster(standby, plain));
+    ck_assert(!values_omit_standby_cluster(standby, removed));
+    ck_assert(!values_omit_standby_cluster(standby, standby));
+    ck_assert(!values_omit_standby_cluster(plain, plain));
 }
 END_TEST
 
