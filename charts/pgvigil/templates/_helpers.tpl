@@ -422,5 +422,5 @@ pgvigil/config: {{ .config | sha256sum | trunc 16 | quote }}
      between the objects that carry it. */}}
 {{- define "pgvigil.revision" -}}
 {{ printf "%s\n%s\n%s" (include "pgvigil.dataTemplate" .) (include "pgvigil.witnessTemplate" .) (include "pgvigil.settings" .)
-    | print (int .Values.replicas) (include "pgvigil.declared" .) (include "pgvigil.restoreDigest" .) | sha256sum | trunc 16 }}
+    | print (int .Values.replicas) (include "pgvigil.declared" .) (include "pgvigil.restoreRevision" .) | sha256sum | trunc 16 }}
 {{- end }}

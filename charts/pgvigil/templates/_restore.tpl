@@ -103,6 +103,14 @@ restore:
 {{- else }}none{{ end }}
 {{- end }}
 
+{{/* Remaining claims still record the earlier installation's revision as complete, so this one needs another. */}}
+{{- define "pgvigil.restoreRevision" -}}
+{{- include "pgvigil.restoreDigest" . }}
+{{- if and .Release.IsInstall (include "pgvigil.restore" .) }}
+{{- if lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" (include "pgvigil.fullname" .)) }} again{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.restoreNotes" -}}
 {{- if include "pgvigil.restore" . }}
 {{- $name := include "pgvigil.fullname" . }}
