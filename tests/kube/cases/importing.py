@@ -77,6 +77,29 @@ def abandoned(context):
         context.installed = None
 
 
+@case("import-warnings", own=True)
+def warnings(context):
+    """With import.databases, an Event and doctor say that the Secret does not lead to the data. The remedy works."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    context.installed = None
+    address = start_source(release, postgres_image())
+    release.kubectl("create", "secret", "generic", "old",
+                    f"--from-literal=uri=postgresql://shop:{PASSWORD}@{address}/shop")
+    release.install(**{"import.secret": "old", "import.databases[0]": "shop"})
+    primary = release.wait_healthy(300)
+    wait_event(release, "LeftBehind", "names database app")
+    release.upgrade(**{"roles[0].name": "shop", "roles[0].login": True, "databases[0].name": "shop",
+                       "databases[0].owner": "shop"})
+
+    def rows():
+        uri = release.secret(f"{release.name}-role-shop", "uri")
+        return release.in_container(primary, "postgres", "psql", "-XAt", uri, "-c", "table pgbench_branches")
+    wait_for("the imported rows", rows, 180, 2)
+    wait_finding(release, "left-behind", "names database app")
+
+
 @case("import", own=True)
 def imported(context):
     """A wrong password is an Event, helm upgrade corrects it, and the value can stay without its Secret.
