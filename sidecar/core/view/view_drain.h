@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/instant.h"
 #include "cluster/lsn.h"
 #include "sidecar/core/view/view_struct.h"
 
