@@ -118,7 +118,7 @@ def cannot_tell(context):
     """A lock, paused replay and a commit that only a standby shows are "not checked"; a switchover stops it."""
     primary, standby = up(context, data=3, ttl=60)  # the paused standby must stay synchronous
     other = next(node for node in context.cluster.data if node not in (primary, standby))
-    primary.sql("create table t as select 1 n; create table large as select generate_series(1, 1000000)", timeout=60)
+    primary.sql("create table t as select 1 n; create table large as select generate_series(1, 700000)", timeout=60)
     assert compare(primary, "--table", "t")[0] == EQUAL
 
     def reason(member):
@@ -145,7 +145,7 @@ def cannot_tell(context):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         slow = pool.submit(compare, other, "--table", "large", "--rate", "1")
         wait_for("the scan", lambda: primary.sql("select from pg_stat_activity where application_name = 'pgvigilctl'"
-                                                 " and query ~ 'pg_table_size'"), 20)
+                                                 " and query ~ 'public.large'"), 20)
         primary.ctl("switchover", "--force")
         status, report = slow.result()
     assert status == FAILED and "no longer the leader" in report["summary"]["error"], report
