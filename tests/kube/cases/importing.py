@@ -2,6 +2,9 @@
 import re
 
 from kubelab.cluster import wait_for
+from kubelab.findings import wait_finding
+from kubelab.poolers import postgres_image
+from kubelab.rollouts import wait_event
 
 from . import case
 
@@ -87,11 +90,10 @@ def warnings(context):
     address = start_source(release, postgres_image())
     release.kubectl("create", "secret", "generic", "old",
                     f"--from-literal=uri=postgresql://shop:{PASSWORD}@{address}/shop")
-    release.install(**{"import.secret": "old", "import.databases[0]": "shop"})
+    release.install(**{"import.secret": "old", "import.databases": ["shop"]})
     primary = release.wait_healthy(300)
     wait_event(release, "LeftBehind", "names database app")
-    release.upgrade(**{"roles[0].name": "shop", "roles[0].login": True, "databases[0].name": "shop",
-                       "databases[0].owner": "shop"})
+    release.upgrade(roles=[{"name": "shop", "login": True}], databases=[{"name": "shop", "owner": "shop"}])
 
     def rows():
         uri = release.secret(f"{release.name}-role-shop", "uri")
