@@ -28,7 +28,7 @@ static const struct known_alarm {
     { "postgres-stalled", "alarms", LEVEL_CRITICAL, "Check the member's node and its storage" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "login-failing", "alarms", LEVEL_WARNING, "Correct the cause before the next restart" },
-    { "database-unavailable", "alarms", LEVEL_WARNING, "Run the SQL command in the message" },
+    { "database-unavailable", "alarms", LEVEL_WARNING, "Follow the message" },
     { "peer-login-failing", "alarms", LEVEL_WARNING, "Correct the cause before the next failover" },
     { "watchdog-failed", "alarms", LEVEL_CRITICAL,
       "Make the watchdog device usable, or change watchdog.mode" },

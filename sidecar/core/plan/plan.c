@@ -577,7 +577,8 @@ static void plan_rewind(struct plan_builder *plan)
     if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
     /* pg_rewind changes nothing unless there is WAL past the fork, which this writes (W3). */
-    else if (view->pg.uncompared && view->pg.position <= history_fork_lsn(view))
+    else if (view->pg.uncompared &&
+             (history_fork_lsn(view) == LSN_NONE || view->pg.position <= history_fork_lsn(view)))
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);

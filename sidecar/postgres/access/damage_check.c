@@ -8,6 +8,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/session_settings.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/postgres/access/damage_file.h"
 
@@ -23,7 +24,7 @@ enum {
 };
 
 /* CREATE and DROP DATABASE wait 5 s for a session to leave. */
-#define SETTINGS "-c statement_timeout=4000"
+#define SETTINGS "-c statement_timeout=4000" SESSION_NO_LOADER
 
 /* Changes with the databases that seem closed to this login. A search then finds out if they are. */
 static const char access_sql[] =

@@ -32,6 +32,7 @@ struct login_check {
         char error[ERR_TEXT_MAX];
         enum login_fault suspected; /* while the other sessions find out how far it reaches */
         bool logged_in;             /* only the statement has failed, and not without libraries */
+        bool own_file;              /* the error names a damaged file of that database */
         bool detoured;
     } run;
 };
@@ -120,7 +121,10 @@ static void record_login(struct login_check *check, const PGresult *row)
 static void on_login_to_spare(void *arg, const struct session_answer *answer)
 {
     struct login_check *check = arg;
-    bool works = answer->code == ERR_OK, confined = works || check->run.logged_in;
+    bool works = answer->code == ERR_OK;
+    bool closed = login_fault_classify(answer->code, answer->sqlstate, answer->source_file,
+                                       answer->err->text) == LOGIN_FAULT_ACCESS;
+    bool confined = works || check->run.logged_in || (closed && check->run.own_file);
     session_close(check->in_spare);
     check->database->unavailable = works;
     if (session_busy(check->as_client))
@@ -158,9 +162,13 @@ static void on_login(void *arg, const struct session_answer *answer)
     (void)text_copy(run->error, sizeof(run->error), answer->err->text);
     run->suspected = login_fault_classify(answer->code, answer->sqlstate, answer->source_file,
                                           answer->err->text);
-    run->logged_in = answer->sent && answer->code == ERR_REFUSED;
+    run->logged_in = answer->sent && answer->code == ERR_REFUSED && !answer->damage;
+    run->own_file = answer->damage && strstr(run->error, "global/") == NULL;
     bool refused = run->suspected == LOGIN_FAULT_ACCESS && answer->code == ERR_REFUSED &&
                    !text_equal(answer->sqlstate, "28P01"); /* a wrong password */
+    check->database->unavailable &= refused || answer->damage ||
+                                    run->suspected == LOGIN_FAULT_SERVER ||
+                                    run->suspected == LOGIN_FAULT_SLOW;
     if (refused || answer->damage)
         log_in(check, check->in_spare, on_login_to_spare);
     else if (run->suspected == LOGIN_FAULT_SERVER)

@@ -346,7 +346,7 @@ static char *render_conf(const struct conf_input *input)
              "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
         add_upstream_comment(&conf, input);
-    if (input->role->standby && input->role->uncompared != 0)
+    if (input->role->uncompared != 0)
         text_addf(&conf, CONF_UNCOMPARED "%u\n", input->role->uncompared);
     text_addf(&conf, "# reached at: %s %d\n", input->paths->local_host, input->paths->port);
     text_add(&conf, "include ");

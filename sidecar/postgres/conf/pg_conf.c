@@ -190,6 +190,20 @@ static void update_recycling(struct pg_conf *conf, const struct view *view)
     conf_compare_with_disk(conf);
 }
 
+/* A crashed primary can be compared only on its own timeline (W3). */
+static void track_comparison(struct conf_role *role, struct pg_view *pg)
+{
+    if (role->uncompared != 0 && pg->state == PG_UP && pg->standby.streaming &&
+        pg->timeline.tli > role->uncompared) {
+        log_warn(
+            "this member crashed as the primary, and has replayed a later timeline before its files were compared; run \"pgvigilctl compare\"");
+        role->uncompared = 0;
+    }
+    pg->uncompared = role->uncompared != 0 && !pg->in_backup &&
+                     (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared) &&
+                     (pg->state == PG_DOWN ? !pg->down.was_primary : pg->in_recovery);
+}
+
 void conf_fill_view(struct pg_conf *conf, struct view *view)
 {
     struct pg_view *pg = &view->pg;
@@ -198,9 +212,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->sync_names_disk_list = conf->sync_names_disk_list;
     pg->sync_names_disk_any = conf->sync_names_disk_any;
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
-    pg->uncompared = conf->role.uncompared != 0 && !pg->in_backup &&
-                     (pg->timeline.tli == 0 || pg->timeline.tli == conf->role.uncompared) &&
-                     (pg->state == PG_DOWN ? !pg->down.was_primary : pg->in_recovery);
+    track_comparison(&conf->role, pg);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);

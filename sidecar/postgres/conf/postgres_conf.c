@@ -291,6 +291,7 @@ void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery)
                            ? SYNC_NAMES_PLACEHOLDER
                            : conf_sync_names_kind(role);
     role->standby = in_recovery;
+    role->uncompared = in_recovery ? role->uncompared : 0;
     if (!role->standby) {
         role->upstream[0] = '\0';
         role->upstream_host[0] = '\0';

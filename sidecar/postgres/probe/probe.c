@@ -260,9 +260,9 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
         state->queryable = false;
     state->view.crashed |= state->answered && state->starting;
     state->facts.queryable = state->queryable;
-    /* Classes 57 and 53, a shutdown, timeout or lack of resources, are the same in every database. */
+    /* A shutdown, a timeout, a lack of resources and a recovery conflict are no fault of a database. */
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57") &&
-        !text_starts_with(answer->sqlstate, "53"))
+        !text_starts_with(answer->sqlstate, "53") && !text_starts_with(answer->sqlstate, "40"))
         session_switch_database(probe->session);
     probe->failures++;
     record_error(probe, answer->err->text);

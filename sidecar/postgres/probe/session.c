@@ -42,6 +42,7 @@ struct session {
     bool replication, creates_objects, preloads, audited;
     const bool *database_fails;
     bool spare_is_next;
+    bool worked; /* the last query has succeeded, so an open connection is worth keeping */
     bool use_spare_database;    /* by this attempt or connection */
     bool as_walsender;          /* max_connections is exhausted: connect as a WAL sender */
     bool use_previous_password; /* this attempt logs in with the previous password */
@@ -425,6 +426,7 @@ static void complete_query(struct session *session, struct session_answer *answe
     PGresult *result = session->result;
     session->result = NULL;
     answer->sent = session->sent;
+    session->worked = answer->code == ERR_OK;
     reset_query(session);
     if (session->use_spare_database && session->state == SESSION_IDLE)
         source_arm_at(session->deadline,
@@ -648,7 +650,8 @@ void session_query(struct session *session, const struct session_query *query)
     session->use_spare_database &= session->state != SESSION_CLOSED;
     bool avoided =
         session->spare_is_next || (session->database_fails != NULL && *session->database_fails);
-    if (avoided && works_in_any_database(session) && !session->use_spare_database) {
+    if (avoided && (session->state == SESSION_CLOSED || !session->worked) &&
+        works_in_any_database(session) && !session->use_spare_database) {
         disconnect(session);
         session->use_spare_database = true;
     }

@@ -19,7 +19,7 @@
 
 #define SESSION_SPARE_DATABASE "template1"
 /* Begins a routine query of an audited session. */
-#define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none';"
+#define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none'; SET LOCAL pgaudit.role = '';"
 /* For a session that sends verifiers, which pg_stat_activity would show to pg_monitor. */
 #define SESSION_SECRET " -c track_activities=off"
 

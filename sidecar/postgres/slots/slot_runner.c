@@ -248,7 +248,7 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     slot_sql_add_batch(&sql, &lane->batch, facts);
     const struct session_options options = {
         .database = slow ? task->slot.database : NULL,
-        .audited = true,
+        .audited = task->action != SLOT_ADVANCE && task->action != SLOT_WAKE_SYNC,
         .replication = task->action == SLOT_ENABLE_FAILOVER,
         .settings = slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500",
     };

@@ -40,7 +40,8 @@ static void add_drop_slot_sql(struct text *sql, const struct slot_spec *slot)
 static void add_advance_slots_sql(struct text *sql, const struct slot_tasks *tasks)
 {
     char lsn[LSN_TEXT_MAX];
-    text_add(sql, "SELECT pg_replication_slot_advance(slot_name, target) FROM (VALUES ");
+    text_add(sql, SESSION_UNAUDITED
+             "SELECT pg_replication_slot_advance(slot_name, target) FROM (VALUES ");
     for (size_t i = 0; i < tasks->n; i++)
         text_addf(sql, "%s('%s'::name, '%s'::pg_lsn)", i > 0 ? ", " : "", tasks->item[i].slot.name,
                   lsn_format(tasks->item[i].lsn, lsn));

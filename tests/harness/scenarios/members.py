@@ -53,7 +53,8 @@ def wait_renewals(primary: Node, count: int) -> None:
     wait_for(f"{count} lease renewals on {primary}", renewed, count * primary.cluster.ttl, 0.2)
 
 
-def psql(node: Node, sql: str, database: str = "postgres", password: str = PASSWORDS["postgres"]) -> str:
+def psql(node: Node, sql: str, database: str = "postgres", password: str = "") -> str:
+    password = password or PASSWORDS["postgres"]
     return node.exec("psql", "-At", f"host=/tmp dbname={database} password={password}", "-c", sql)
 
 

@@ -34,7 +34,9 @@ def image():
 def reload(cluster):
     for node in cluster.data:
         node.configure(cluster.config_of(node))
+        before = node.logs().count("configuration reloaded")
         node.signal(SIDECAR, signal.SIGHUP)
+        wait_for("the reload", lambda n=node, b=before: n.logs().count("configuration reloaded") > b, 60, 0.5)
 
 
 def rotate_passwords(context):

@@ -484,8 +484,8 @@ static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struc
     lsn_t former = status_slot_position(input->status, spec->name);
     if (slot == NULL)
         return was_lost_in_failover(input, spec->name) ? former : LSN_NONE;
-    if (!slot_matches_declaration(spec, slot))
-        return LSN_NONE;
+    if (!slot_matches_declaration(spec, slot)) /* its database may be about to be renamed */
+        return !slot->physical && strcmp(spec->plugin, slot->plugin) == 0 ? former : LSN_NONE;
     bool awaits_adoption = input->facts->server_version >= SLOT_SYNC_MIN_VERSION && !slot->failover;
     return awaits_adoption ? former : slot->confirmed_lsn;
 }

@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/list.h"
+#include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -313,6 +314,27 @@ START_TEST(standby_copies)
 }
 END_TEST
 
+START_TEST(only_a_changed_declaration_moves_a_slot)
+{
+    struct slot_spec old = { .name = "cdc", .declared_database = "d" };
+    const struct slot_specs before = { .n = 1, .item = &old };
+    lead();
+    struct slot_spec *spec = declare("cdc", true);
+    struct pg_slot_fact *slot = add_slot("cdc", true);
+    slot->failover = true;
+    slots_start_managing(managed, "cdc");
+    text_copy(_i == 0 ? slot->database : spec->database, LIMIT_NAME, "e");
+    slot_tracking_redeclare(&specs, &before);
+    ck_assert((slot_tracking_follow_renames(&specs, &scene) != NULL) == (_i == 0));
+    PLANS(_i == 0 ? "" : "drop cdc");
+    text_copy(slot->database, LIMIT_NAME, "e");
+    (void)slot_tracking_follow_renames(&specs, &scene);
+    text_copy(slot->database, LIMIT_NAME, "d"); /* renamed back */
+    (void)slot_tracking_follow_renames(&specs, &scene);
+    PLANS("");
+}
+END_TEST
+
 /* Not while somebody reads it, or before another member is primary. */
 START_TEST(stale_failover_slot)
 {
@@ -397,6 +419,7 @@ int main(void)
     tcase_add_test(tcase, lost_logical_slot_is_not_replaced);
     tcase_add_test(tcase, standby_synchronizes);
     tcase_add_loop_test(tcase, standby_copies, 0, 2);
+    tcase_add_loop_test(tcase, only_a_changed_declaration_moves_a_slot, 0, 2);
     tcase_add_test(tcase, stale_failover_slot);
     tcase_add_test(tcase, standby_leader_has_physical_slots_only);
     tcase_add_test(tcase, status_has_patronis_form);
