@@ -50,8 +50,8 @@ def second_archive(context):
     cluster = with_own_archive(context)
     primary = cluster.wait_leader()
     client = f"-d 'host={primary.ip} user=replicator password=demo-replication'"
-    primary.exec("sh", "-ec", f"mkdir /shared/wal; pg_receivewal {client} -S barman --create-slot;"
-                 f" pg_basebackup {client} -D /shared/base -c fast -X none")
+    primary.sql("select pg_create_physical_replication_slot('barman', true)")
+    primary.exec("sh", "-ec", f"mkdir /shared/wal; pg_basebackup {client} -D /shared/base -c fast -X none")
     restart_cleanly(cluster, "echo 0 >/shared/away")
     primary.exec("rm", "/shared/away")
     context.writer.wait_writes(30)

@@ -1,6 +1,7 @@
 """A new release with the data of a plain PostgreSQL pod, as docs/install/import.md describes."""
 import re
 
+from kubelab.backups import wait_backup
 from kubelab.cluster import wait_for
 from kubelab.findings import wait_finding
 from kubelab.poolers import postgres_image
@@ -62,11 +63,12 @@ def abandoned(context):
         release.install(**NO_SOURCE)
         release.uninstall()
         wait_for("the pods to end", lambda: not release.pods(), 150, 1)
-        release.install()
+        release.install(backup={"enabled": True, "volume": {"size": "1Gi"}})
         wait_for("the refusal", lambda: "Configure that source" in release.kubectl("get", "events"), 300, 2)
         assert release.primary() is None
         allow_new_database(release)
         release.wait_healthy(300)
+        wait_backup(release)
         release.uninstall()
         wait_for("the pods to end", lambda: not release.pods(), 150, 1)
         release.install(**NO_SOURCE)
