@@ -99,6 +99,19 @@ def power_loss(context):
     after_commit(context, fail, f"{WORK}/linking", None)
 
 
+@case("major-upgrade-long-pause")
+def long_pause(context):
+    """The standby raises no alarm, although it does not stream for longer than the 15 s that it otherwise allows."""
+    up(context)
+    cluster = context.cluster
+    primary = cluster.wait_healthy()
+    primary.exec("tee", "/tmp/upgrade", stdin='#!/bin/sh\n[ "$1" != run ] || sleep 22\nexec pgvigil-upgrade "$@"\n')
+    upgrade.request(cluster, PAIR.new)
+    upgrade.wait_end(cluster, "done")
+    assert not [line for node in cluster.data for line in node.logs().splitlines() if "alarm operation-failed" in line]
+    context.settle()
+
+
 @case("major-upgrade-reverted")
 def reverted(context):
     """The primary is lost while the standby is cloned. The alarm's command loses only the commits since the upgrade."""
