@@ -1,11 +1,13 @@
 #include "upgrade/import_writes.h"
 
+#include <poll.h>
+
 #include "base/clean.h"
 #include "program/progress.h"
 #include "upgrade/tool.h"
 #include "json/json.h"
 
-enum { STATISTICS_DELAY_S = 11 }; /* a session that has become idle reports within 10 s */
+enum { STATISTICS_DELAY_MS = 11000 }; /* a session that has become idle reports within 10 s */
 
 #define REMEDY "stop its writers and import again; see docs/install/import.md#writes-to-the-source"
 
@@ -90,7 +92,7 @@ static enum err_code judge_database(const struct import *import, const json_t *d
     if (code == ERR_OK && !*waited && json_true_at(now, "counted") &&
         differs(database, now, "transactions") && !was_written(database, now)) {
         *waited = true;
-        (void)sleep(STATISTICS_DELAY_S);
+        (void)poll(NULL, 0, STATISTICS_DELAY_MS);
         json_decref(take(now));
         code = import_read_source(import, name, state_sql, &now, err);
     }

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 
 #include "base/clean.h"
@@ -21,7 +22,7 @@ enum { COORDINATION_MS = 500 };
 enum {
     UNDO_S = 3
 }; /* the part of the hold that the sidecar keeps for a return to the old version */
-enum { HOOK_ATTEMPTS = 4, HOOK_RETRY_S = 2 };
+enum { HOOK_ATTEMPTS = 4, HOOK_RETRY_MS = 2000 };
 
 struct rehearsal {
     const struct upgrade_options *options;
@@ -193,7 +194,7 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
     enum err_code code = connect_to_primary(rehearsal, err);
     /* A NetworkPolicy can take a moment to admit a new pod. */
     for (int attempt = 1; code == ERR_REFUSED && attempt < HOOK_ATTEMPTS; attempt++) {
-        (void)sleep(HOOK_RETRY_S);
+        (void)poll(NULL, 0, HOOK_RETRY_MS);
         survey_done(&rehearsal->survey);
         code = connect_to_primary(rehearsal, err);
     }

@@ -25,8 +25,8 @@ struct roles *roles_free(struct roles *roles);
 /* Sets whether this controller holds the Lease. Secrets are read and written only while it does.
  * `roles` may be NULL. */
 void roles_set_active(struct roles *roles, bool active);
-/* Once a release with an import has data, the Secret gets the key "imported". It outlasts the
- * volumes, and keeps the members from importing an outdated source again. `roles` may be NULL. */
+/* Once a release has data, the Secret gets the key "had-data". It outlasts the volumes, and keeps
+ * the members from starting empty or importing an outdated source again. `roles` may be NULL. */
 void roles_set_has_data(struct roles *roles, bool has_data);
 /* Returns why the rollout of `revision` is not complete, or NULL if it is. The text is valid until
  * the next call. `roles` may be NULL. */

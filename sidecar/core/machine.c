@@ -140,7 +140,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     wal_end_fill_member(view, member);
     stall_fill_member(view, member);
-    damage_fill_member(view, member);
+    gate_fill_member(view, member);
     replay_adjust_published_lsns(view, member);
     upgrade_fill_member(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby

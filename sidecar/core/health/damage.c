@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "sidecar/core/plan/gate.h"
 
 enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
 
@@ -63,8 +62,6 @@ void damage_fill_member(const struct view *view, struct member *member)
     memcpy(member->lost, view->pg.lost, sizeof(member->lost));
     member->checking = view->pg.checking && leads;
     member->checked = view->lease.owns_key ? damage_last_copy_revision(view) + 1 : 0;
-    if (!view->lease.owns_key && gate_for_leading(view).verdict == GATE_CLOSED)
-        tags_forbid_failover(&member->tags);
 }
 
 void damage_raise_alarm(struct alarms *alarms, const struct view *view,

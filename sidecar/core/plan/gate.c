@@ -41,6 +41,13 @@ struct gate gate_for_leading(const struct view *view)
                   "are lost, accept the damage with \"pgvigilctl failover\"");
 }
 
+void gate_fill_member(const struct view *view, struct member *member)
+{
+    damage_fill_member(view, member);
+    if (!view->lease.owns_key && gate_for_leading(view).verdict == GATE_CLOSED)
+        tags_forbid_failover(&member->tags);
+}
+
 struct gate gate_for_survivor(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);

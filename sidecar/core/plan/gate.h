@@ -22,6 +22,8 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
 
 /* May this member's copy become the cluster's? */
 struct gate gate_for_leading(const struct view *view);
+/* Publishes that verdict, and the findings behind it. */
+void gate_fill_member(const struct view *view, struct member *member);
 /* May member `name` take over from this one? */
 struct gate gate_for_survivor(const struct view *view, const char *name);
 /* Replaces a decision to give up data for a damaged leader's by a wait. */

@@ -54,7 +54,7 @@ START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
     damage();
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked && alarm_has("reinit a"));
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_CLOSED);
-    damage_fill_member(&view, &member);
+    gate_fill_member(&view, &member);
     ck_assert(member.damaged && member.tags.nofailover && !member.checking);
     view_ask_failover(&view, "b", "a");
     DECIDES(&view, "race", ACT_WAIT);
@@ -130,7 +130,7 @@ START_TEST(a_damaged_last_primary_yields_only_to_a_complete_copy)
     struct member member = { .damaged = false };
     view_of_leader(&view);
     damage();
-    damage_fill_member(&view, &member);
+    gate_fill_member(&view, &member);
     ck_assert(alarm_has("switchover") && member.damaged && !member.tags.nofailover);
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_CLOSED);
     other()->tags.nofailover = true;
@@ -237,7 +237,7 @@ START_TEST(damage_that_the_leader_has_too_holds_nothing)
     damage();
     view.pg.damage_shared = damage_is_within("(7/0)", remembered);
     DECIDES(&view, "race", ACT_ACQUIRE);
-    damage_fill_member(&view, &member);
+    gate_fill_member(&view, &member);
     ck_assert(!member.damaged && !member.tags.nofailover && alarm_has("same damage"));
     view_of_leader(&view);
     ck_assert(damage_remember_leader(&view, remembered) && remembered[0] == '\0');
