@@ -16,6 +16,7 @@ enum {
     REPAIR_MS = 2000,  /* between searches of the damaged databases */
     REST_FACTOR = 20,  /* that pause is at least this many times such a search's duration */
     ACCESS_MS = 10000, /* between runs of access_sql, and before the first retry of a search */
+    HURRY_MS = 1000,   /* before a retry for which another member waits */
     RETRY_MAX_MS = 86400000,
     ATTEMPTS_MAX = 4,   /* for a database whose errors differ each time */
     START_MS = 5000,    /* how long the gate waits for a postmaster's first search */
@@ -51,6 +52,7 @@ struct damage_check {
 
     struct search {
         bool whole, found, failed; /* whole: not only the damaged databases */
+        bool overloaded;           /* it failed for lack of time or resources */
         struct mono began_at;
         int64_t done_oid, oid;
         unsigned attempts, skipped;
@@ -196,11 +198,12 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
         synchronize_file(check);
 }
 
-/* Class 28 is a refused login, and 55000 a closed database. */
+/* Class 28 is a refused login, 53 a lack of resources, 55000 a closed database and 57014 a timeout. */
 static void record_skip(struct damage_check *check, const char *sqlstate)
 {
     struct search *search = &check->search;
     search->failed |= !text_starts_with(sqlstate, "28") && !text_equal(sqlstate, "55000");
+    search->overloaded |= text_starts_with(sqlstate, "53") || text_equal(sqlstate, "57014");
     (void)snprintf(check->skipped, LIMIT_REASON, "%u of its databases, such as \"%.63s\": %.200s",
                    ++search->skipped, search->name, search->suspicion);
     text_make_printable(check->skipped);
@@ -310,8 +313,8 @@ static void search_if_due(struct damage_check *check, const struct view *view)
 {
     uint32_t occasions = damage_occasions(view);
     int64_t copy_revision = damage_last_copy_revision(view);
-    bool copied = copy_revision != check->copy_revision && view->lease.owns_key &&
-                  !view_needs_promotion(view);
+    bool leads = view->lease.owns_key && !view_needs_promotion(view);
+    bool copied = leads && copy_revision != check->copy_revision;
     if (copied || check->occasions == 0)
         check->awaited_until = mono_add(view->now, copied ? COPY_MS : START_MS);
     check->wanted |= copied || (occasions & ~check->occasions) != 0;
@@ -319,12 +322,13 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     check->copy_revision = copy_revision;
     if (is_searching(check))
         return;
-    if (!check->wanted)
+    bool hurry = leads && check->search.overloaded && mono_before(view->now, check->awaited_until);
+    if (!check->wanted && !hurry)
         check->awaited_until = view->now;
     int64_t interval_ms = check->server->settings->damage_check_interval_s * 1000;
     int64_t rest_ms = mono_diff(view->now, check->searched_at);
     check->wanted |= (interval_ms > 0 && rest_ms >= interval_ms) ||
-                     (check->retry_ms > 0 && rest_ms >= check->retry_ms);
+                     (check->retry_ms > 0 && rest_ms >= (hurry ? HURRY_MS : check->retry_ms));
     if (check->wanted || (check->damage.n_lost > 0 && !mono_before(view->now, check->repair_due))) {
         check->search =
             (struct search){ .whole = check->wanted, .began_at = view->now, .done_oid = -1 };
@@ -382,7 +386,8 @@ void damage_check_update(struct damage_check *check, struct view *view)
     memcpy(pg->damage, damage->text, sizeof(pg->damage));
     list_findings(damage, pg->lost);
     pg->damage_shared = damage_is_within(pg->lost, damage->leader_lost);
-    pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
+    pg->checking = (is_searching(check) || check->search.overloaded) &&
+                   mono_before(view->now, check->awaited_until);
     pg->followed = check->followed =
         pg->state == PG_UP &&
         (check->followed || (pg->standby.streaming && view_other_leads(view)));

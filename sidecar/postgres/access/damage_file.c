@@ -1,5 +1,8 @@
 #include "sidecar/postgres/access/damage_file.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -52,4 +55,18 @@ bool damage_file_write(const char *data, const struct damage *damage)
         return false;
     json_write(&text, json);
     return file_replace(path, text_str(&text), text.len, MODE_OF_PGDATA, NULL) == ERR_OK;
+}
+
+bool damage_file_inherit(const char *data, const char *source_lost)
+{
+    struct damage damage = { .text = "the member that it was cloned from had lost files" };
+    (void)text_copy(damage.leader_lost, sizeof(damage.leader_lost), source_lost);
+    for (char *at = damage.leader_lost;
+         damage.n_lost < LOST_FILES_MAX && (at = strchr(at, '(')) != NULL;) {
+        int64_t database = strtoll(at + 1, &at, 10);
+        if (*at == '/')
+            damage.lost[damage.n_lost++] =
+                (struct lost_file){ .database = database, .filenode = strtoll(at + 1, &at, 10) };
+    }
+    return damage.n_lost == 0 || damage_file_write(data, &damage);
 }

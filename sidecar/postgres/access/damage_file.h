@@ -23,6 +23,8 @@ struct damage {
     bool untracked; /* further files were lost, so no search can show that the data is sound */
 };
 
-/* Both return whether they have succeeded. A missing file is no damage. */
+/* All return whether they have succeeded. A missing file is no damage. */
 bool damage_file_read(const char *data, struct damage *ret_damage);
 bool damage_file_write(const char *data, const struct damage *damage);
+/* Gives a clone the findings in its source's member.lost. A digest names none. */
+bool damage_file_inherit(const char *data, const char *source_lost);

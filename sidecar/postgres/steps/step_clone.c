@@ -11,6 +11,7 @@
 #include "postgres/inherited.h"
 #include "settings/methods.h"
 #include "sidecar/core/health/login_fault.h"
+#include "sidecar/postgres/access/damage_file.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/populate.h"
@@ -127,6 +128,7 @@ static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const s
 struct install_job {
     char *hba;    /* pg_hba.conf for a clone of a standby cluster's remote; otherwise NULL */
     bool no_data; /* result: the method did not create a data directory */
+    char source_lost[LIMIT_REASON];
 };
 
 static void drop_install_job(void *arg)
@@ -152,6 +154,8 @@ static enum err_code install_clone(const struct pg_paths *paths, void *arg, stru
         code = own_files_restore(paths, populate_result_path(paths), err);
     if (code == ERR_OK)
         code = manual_restore_reset_to_standby(populate_result_path(paths), err);
+    if (code == ERR_OK && !damage_file_inherit(populate_result_path(paths), job->source_lost))
+        log_warn("clone: could not record that its source has lost files");
     if (code == ERR_OK)
         code = populate_finish_clone(paths, err);
     if (code == ERR_OK)
@@ -188,6 +192,8 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
                                     : command_check_result(result, "clone", &err);
     if (code == ERR_OK) {
         struct install_job *job = mem_struct(struct install_job);
+        if (basebackup)
+            memcpy(job->source_lost, op->source_lost, sizeof(job->source_lost));
         if (op->remote)
             job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
         op_work_with_job(op, job, drop_install_job, install_clone, after_install);

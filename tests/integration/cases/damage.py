@@ -268,6 +268,28 @@ def created_again(context):
     replace_damaged(context, primary, standby, "app")
 
 
+@case("damaged-clone-inherits")
+def clone_inherits(context):
+    """A standby that cannot go on moves its data aside, and clones a leader whose lost file exists again."""
+    primary, standby = up(context, dcs=OFTEN)
+    path = table_file(primary, standby, "app")
+    primary.exec("rm", path)
+    wait_alarm(primary, DAMAGED)
+    standby.stop()
+    primary.stop()
+    primary.on_volume(f"touch {path}")
+    primary.start()
+    standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
+    standby.start()
+    wait_alarm(standby, DAMAGED, "same damage")
+    assert old_directories(standby)
+    context.cluster.wait_sync(120, standby=standby)
+    holds("the alarm", 5, lambda: DAMAGED in standby.alarms())
+    psql(primary, "drop table kept", "app")
+    wait_for("the repair", lambda: all(DAMAGED not in node.alarms() for node in (primary, standby)), 60, 0.5)
+    assert context.settle() is primary
+
+
 @case("damaged-leader-is-not-copied")
 def leader_is_not_copied(context):
     """After a failover to unnoticed damage, the sound copy is kept, and its alarm's command makes it lead."""

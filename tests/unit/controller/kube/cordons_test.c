@@ -25,7 +25,7 @@ static void setup(void)
                                    { .component = COMPONENT_WITNESS, .node = "n2" } } };
     cordon("/api/v1/nodes/n0", true);
     cordon("/api/v1/nodes/n1", false);
-    cordons = cordons_new(world.kube, &pods);
+    cordons = cordons_new(world.kube, &pods, "");
 }
 
 static void teardown(void)

@@ -150,8 +150,10 @@ START_TEST(data_is_given_up_only_for_a_sound_running_leader)
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_OPEN);
     other()->checking = true;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_PENDING);
+    other()->checking = false;
     other()->damaged = true;
-    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]),
+                     kinds[_i] == STEP_SET_ASIDE ? GATE_OPEN : GATE_CLOSED);
     view_of_stopped(&view);
     other()->state = MEMBER_STOPPING;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
