@@ -243,6 +243,8 @@ int ctl_cmd_compare(struct ctl *ctl)
         .leader_checked_at = clock_mono(),
     };
     const char *first = login.database != NULL ? login.database : getenv("PGDATABASE");
+    if (args->databases.count > 0) /* the default database may be the faulty one */
+        first = args->databases.items[0];
     run.readers[SIDE_LEADER] = (struct reader){
         .login = &login,
         .member = leader,
