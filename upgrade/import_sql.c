@@ -137,6 +137,7 @@ const char import_finish_database_sql[] =
 /* pg_roles shows asterisks for every password. Memberships have options from version 16 on. */
 const char import_finish_roles_sql[] =
     "SET session_replication_role = replica; SET pg_stat_statements.track_utility = off;"
+    "SET track_activities = off;"
     "SELECT format('ALTER ROLE %I NOSUPERUSER %s', rolname,"
     " CASE WHEN rolname = :'plan'::jsonb->>'owner' THEN 'LOGIN' END)"
     " FROM pg_roles WHERE rolsuper AND rolname <> session_user \\gexec\n"

@@ -177,6 +177,26 @@ static const struct item database_items[] = {
       " WHERE id >= 16384 AND NOT EXISTS (SELECT FROM pg_depend"
       "  WHERE classid = class AND objid = id AND deptype = 'e') HAVING count(*) > 0" },
     { ONE, 0,
+      "SELECT format('the privileges of PUBLIC on %s return to the defaults; grant or revoke them"
+      " again, or use import.databases', string_agg(name, ', ')), NULL FROM ("
+      " SELECT 'the database' WHERE NOT (has_database_privilege('public', current_database(), 'CONNECT')"
+      "  AND has_database_privilege('public', current_database(), 'TEMP'))"
+      " UNION SELECT format('schema %I', nspname) FROM pg_namespace"
+      "  WHERE nspname !~ '^(pg_|information_schema$)'"
+      "  AND has_schema_privilege('public', oid, 'USAGE') <> (nspname = 'public')"
+      "  AND oid NOT IN (SELECT objoid FROM pg_init_privs WHERE privtype = 'e')"
+      " UNION SELECT 'new objects' FROM pg_default_acl WHERE (defaclacl::text ~ '[{,]\"?=')"
+      "  <> (defaclnamespace = 0 AND defaclobjtype IN ('f', 'T'))) o (name) HAVING count(*) > 0" },
+    /* import_sql.c copies those of the new owner's namesake, or else of the former owner. */
+    { ONE, 0,
+      "WITH settings AS (SELECT rolname, r.oid = datdba AS owns, split_part(s, '=', 1) AS name"
+      " FROM pg_db_role_setting JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) s, pg_database d"
+      " WHERE datname = current_database() AND setdatabase IN (0, d.oid))"
+      " SELECT format('role %I does not get the settings of role %I (%s); set those that it needs',"
+      " :'owner', rolname, string_agg(DISTINCT name, ', ')), NULL FROM settings"
+      " WHERE rolname = session_user AND rolname <> :'owner' AND name !~ '^pgvigil[.]|_read_only$'"
+      " AND (NOT owns OR :'owner' IN (SELECT rolname FROM settings)) GROUP BY rolname" },
+    { ONE, 0,
       "SELECT format('role %I does not get the memberships, attributes or privileges on parameters"
       " that role %I had; declare or grant what it needs', :'owner', rolname), NULL"
       " FROM pg_roles r, pg_database WHERE datname = current_database() AND NOT rolsuper"

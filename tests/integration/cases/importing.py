@@ -245,6 +245,9 @@ def meaning(context):
     source.psql(SCHEMA)
     source.psql("""create role tenants; create role app in role tenants; alter system set TimeZone = 'Asia/Tokyo';
         alter system set DateStyle = 'ISO, DMY'; select pg_reload_conf(); set DateStyle = 'ISO, DMY';
+        alter role postgres set lock_timeout = '1h'; revoke temporary on database shop from public;
+        create schema common; grant usage on schema common to public;
+        alter default privileges revoke execute on functions from public;
         create table days as select '03/04/2020' as written;
         create materialized view months as select extract(month from written::date) from days;
         alter table days enable row level security, force row level security;
@@ -260,6 +263,9 @@ def meaning(context):
     wait_failure(cluster, "WITH NO DATA")
     source.psql("refresh materialized view fetched with no data", user="postgres")
     primary = finish(context, source, "app")
+    named = "\n".join(wait_for("the warnings", lambda: upgrade.warnings(primary), 30, 1))
+    for subject in ("postgres (lock_timeout)", "the database", "schema common", "new objects"):
+        assert subject in named, named
     assert value(primary, "app", "table months") == 4
     assert value(primary, "app", "select extract(month from written::date) from days") == 4
     assert "had TimeZone=Asia/Tokyo" in primary.logs() and "had lc_monetary" not in primary.logs()
