@@ -332,6 +332,7 @@ data:
     SET log_min_duration_statement = -1;
     SET log_min_error_statement = 'panic';
     SET pg_stat_statements.track_utility = off;
+    SET track_activities = off;
     SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
     \password :"name"
     ALTER ROLE :"name" LOGIN;
@@ -390,6 +391,7 @@ data:
     SET log_min_duration_statement = -1;
     SET log_min_error_statement = 'panic';
     SET pg_stat_statements.track_utility = off;
+    SET track_activities = off;
     \ir /etc/pgvigil/superuser.sql
     RESET SESSION AUTHORIZATION;
     RESET ROLE;

@@ -67,7 +67,7 @@ def test_members_can_be_forced_into_separate_zones(release):
 def test_only_voters_count_for_the_required_spread(release):
     found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True, "spreadMinDomains": 3}))
     for part in ("data", "witness"):
-        required = found[part]["spec"]["topologySpreadConstraints"][0]
+        required, = found[part]["spec"]["topologySpreadConstraints"]
         assert required["minDomains"] == 3
         assert required["labelSelector"]["matchExpressions"][1]["values"] == [f"shop-{n}" for n in range(2, 9)]
 
@@ -81,3 +81,13 @@ def test_gcs_does_not_resume_unless_asked(release):
     gcs = {"repo1-type": "gcs", "repo1-gcs-bucket": "b"}
     for options, line in ((gcs, "resume=n"), ({**gcs, "resume": True}, "resume=y")):
         assert line in json.dumps(render(release, {"backup": {"enabled": True, "options": options}}))
+
+
+def test_images_of_0_5_0_keep_their_guard_against_a_second_import(release):
+    values = {"import": {"secret": "source", "databases": ["one"]}}
+    earlier = render(release, values | {part: {"image": f"pgvigil/{part}:0.5.0"} for part in ("sidecar", "controller")})
+    assert one(earlier, "ConfigMap", "shop-roles")["data"]["import"] == "true"
+    for objects, has, lacks in ((earlier, "done_file:", "application:"),
+                                (render(release, values), "application:", "done_file:")):
+        config = one(objects, "ConfigMap", "shop-config")["data"]["data.yml"]
+        assert has in config and lacks not in config

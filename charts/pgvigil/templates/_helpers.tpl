@@ -212,6 +212,7 @@ without `avoid` come first. */}}
 {{- define "pgvigil.chartAffinity" -}}
 {{- $apart := default (include "pgvigil.components" .) .apart -}}
 {{- $kind := default (ternary "preferred" "required" (eq .root.Values.topology "laptop")) .root.Values.antiAffinity -}}
+{{- $voters := and .root.Values.spreadOver .root.Values.spreadRequired (has "data" .components) -}}
 {{- if ne $kind "none" }}
 affinity:
   podAntiAffinity:
@@ -222,9 +223,15 @@ affinity:
     {{- end }}
     {{- $soft := ternary (list $apart) list (eq $kind "preferred") }}
     {{- with .avoid }}{{ $soft = append $soft . }}{{ end }}
-    {{- with $soft }}
+    {{- if or $soft $voters }}
     preferredDuringSchedulingIgnoredDuringExecution:
-      {{- range . }}
+      {{- if $voters }}
+      - weight: 50
+        podAffinityTerm:
+          topologyKey: {{ .root.Values.spreadOver }}
+          labelSelector: {{ include "pgvigil.components" . | nindent 12 }}
+      {{- end }}
+      {{- range $soft }}
       - weight: {{ ternary 100 50 (eq . $apart) }}
         podAffinityTerm:
           topologyKey: kubernetes.io/hostname
@@ -241,8 +248,9 @@ affinity:
   {{- end }}
 {{- end }}
 {{- with .root.Values.spreadOver }}
+{{- /* A client-side apply would merge two constraints with the same key. */}}
 topologySpreadConstraints:
-  {{- if and $.root.Values.spreadRequired (has "data" $.components) }}
+  {{- if $voters }}
   - topologyKey: {{ . }}
     maxSkew: 1
     whenUnsatisfiable: DoNotSchedule
@@ -259,11 +267,12 @@ topologySpreadConstraints:
             - {{ include "pgvigil.fullname" $.root }}-{{ . }}
             {{- end }}
       {{- end }}
-  {{- end }}
+  {{- else }}
   - topologyKey: {{ . }}
     maxSkew: 1
     whenUnsatisfiable: ScheduleAnyway
     labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

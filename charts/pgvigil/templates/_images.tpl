@@ -50,3 +50,8 @@
 imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
+
+{{/* Non-empty for the image of a release before 0.6.0, which `--reuse-values` keeps. */}}
+{{- define "pgvigil.isEarlierImage" -}}
+{{- regexFind `:v?0\.[1-5]\.[0-9]+` . }}
+{{- end }}

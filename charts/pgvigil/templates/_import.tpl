@@ -9,9 +9,13 @@
 method: import
 import:
   uri_file: {{ printf "/etc/pgvigil-import/%s" (.Values.import.key | default "uri") | quote }}
+  {{- $earlier := include "pgvigil.isEarlierImage" .Values.sidecar.image }}
+  {{- if $earlier }}
+  done_file: /etc/pgvigil/roles/imported
+  {{- end }}
   {{- with .Values.import.databases }}
   databases: {{ toJson . }}
-  {{- with $.Values.postgresql.database }}
+  {{- with and (not $earlier) $.Values.postgresql.database }}
   application: {{ dict "database" . "role" (include "pgvigil.appRole" $) | toJson }}
   {{- end }}
   {{- else }}

@@ -83,6 +83,11 @@ spec:
               read -r _ HOOK_OLD_SYSTEM <version
               read -r new HOOK_NEW_SYSTEM <new-version
               HOOK_CLUSTER=$(cat cluster.json)
+              {{- if include "pgvigil.isEarlierImage" .Values.sidecar.image }}
+              [ "$HOOK_WANTED" != "${HOOK_INSTALLED:-}" ] || exit 0
+              echo "sidecar.image is older than this chart, and cannot run its checks. Upgrade pgvigil's images first; see docs/upgrading.md"
+              exit 1
+              {{- end }}
               exec /run/pgvigil/pgvigil-upgrade check --to="$new" "$@"
             - rehearse
             - --user=postgres
