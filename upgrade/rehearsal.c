@@ -77,7 +77,7 @@ static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
         measured_ms += UPGRADE_CONSUMERS_MS;
     rehearsal->pause_s = (double)(measured_ms + COORDINATION_MS) / 1000;
     progress_print("Predicted pause: %.1f s", rehearsal->pause_s);
-    if (rehearsal->pause_s > ADVISED_TIMEOUT_S)
+    if (rehearsal->pause_s > (double)ADVISED_TIMEOUT_S)
         progress_print(
             "Clients with shorter timeouts fail meanwhile, even behind a pooler. That includes "
             "the %d s that are advised for switchovers, so raise them first.",
