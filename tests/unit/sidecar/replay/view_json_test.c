@@ -136,6 +136,7 @@ static struct view *full_view(void)
     text_copy(view->self, LIMIT_NAME, "a");
     fill_member(&member, "a");
     view->tags = member.tags;
+    memset(view->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
     fill_pg(&view->pg);
     fill_dcs(&view->dcs);
     fill_memory(&view->memory);

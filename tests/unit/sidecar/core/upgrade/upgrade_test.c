@@ -57,7 +57,7 @@ START_TEST(a_request_is_judged_until_the_stop)
         &view, &(struct ended){ .action = ACT_PREPARE_UPGRADE, .plan = OUTCOME_COMPLETED });
     PLANS(
         &view, ACT_UPGRADE,
-        "checkpoint?, begin upgrade, fast stop?, kill, pg_upgrade, commit upgrade, install upgraded data, guard deadline, start primary=empty, await primary, await statistics?");
+        "checkpoint?, begin upgrade, fast stop {b}?, kill, pg_upgrade, commit upgrade, install upgraded data, guard deadline, start primary=empty, await primary, await statistics?");
     other()->upgrade.finding = UPGRADE_FOUND_NO_SPACE;
     fails("b has no room");
     ck_assert_int_eq(upgrade_build_txn(&view, STEP_BEGIN_UPGRADE, &txn, NULL), ERR_REFUSED);
