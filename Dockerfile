@@ -1,6 +1,6 @@
 # pgvigil's images. Build one with "docker build --target STAGE .", or the chart's with "make images".
 #
-#   sidecar     our programs, pgBackRest, PgBouncer and postgres_exporter; no PostgreSQL
+#   sidecar     our programs, pgBackRest (PGBACKREST=testing: a newer one), PgBouncer and postgres_exporter; no PostgreSQL
 #   controller  the controller
 #   etcd        etcd, etcdctl and etcdutl in the version that deploy/etcd pins (3.5; ETCD=3.6)
 #   postgres    Debian's PostgreSQL 17, nothing of ours
@@ -76,6 +76,10 @@ RUN apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold pgbackrest ca-certificates \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 COPY deploy/pgbackrest /src/deploy/pgbackrest
+# A newer one is not the default, because a suite such as testing serves only its current version.
+ARG PGBACKREST=
+ARG SNAPSHOT=
+RUN [ -z "$PGBACKREST" ] || /src/deploy/pgbackrest/update.sh "$PGBACKREST"
 RUN /src/deploy/pgbackrest/bundle.sh /opt/pgbackrest
 RUN mkdir /records && for package in $(ls /opt/pgbackrest/licenses) pgbackrest; do dpkg --status "$package" >"/records/$package"; done
 

@@ -40,7 +40,7 @@ INNER     = $(PORTABLE) images
 # These compile nothing.
 OUTER    := help clean push release helm docs
 # The variables that are passed on to the container.
-HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD DEB_VERSION SOURCE_DATE_EPOCH
+HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST SNAPSHOT DEB_VERSION SOURCE_DATE_EPOCH
 
 # ---- which compiler, which flags --------------------------------------------------
 
@@ -230,7 +230,7 @@ help:
 # ---- packages and images ----------------------------------------------------------
 
 ## deb: build the Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
-## images: build the images that the chart runs (ETCD=3.6)
+## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing)
 ## push: build them on fresh base layers, and push them to REGISTRY=host/folder
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
 ## manifests: regenerate deploy/kubernetes/pgvigil.yaml from the chart
@@ -252,7 +252,7 @@ include deploy/debian/deb.mk
 images: all
 	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
-	@scripts/setup/stage_image.sh sidecar pgvigil/tools pgvigil/sidecar:$(VERSION) $(PROGRAMS)
+	@scripts/setup/stage_image.sh sidecar pgvigil/tools$(addprefix :,$(PGBACKREST)) pgvigil/sidecar:$(VERSION) $(PROGRAMS)
 	@scripts/setup/stage_image.sh controller pgvigil/runtime pgvigil/controller:$(VERSION) $(PROGRAMS)
 
 manifests:

@@ -57,6 +57,7 @@ def suite_name(config):
     variants = (
         pg and pg != "17" and f"pg{pg}",
         etcd and etcd != "3.5" and f"etcd{etcd}",
+        os.environ.get("PGBACKREST") and "pgbackrest",
         (config.option.processes or os.environ.get("PGVIGIL_NATIVE") == "1") and "processes",
         config.option.sanitized and "sanitized",
         config.option.timed and "timed",

@@ -5,6 +5,7 @@
 #   check-packages, check   what "make check" needs
 #   dev                     everything that lint and the other tests need
 #   deb                     Debian's packaging tools
+#   node-pgbackrest         node-base with the pgBackRest of the suite in PGBACKREST
 #   registry                the registry into which the release is tested
 
 # The demo's cluster is never upgraded, so it need not wait for etcd to be compiled.
@@ -64,3 +65,11 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && echo '{version: 0.1, storage: {filesystem: {rootdirectory: /registry}}}' >/etc/registry.yml
 CMD ["docker-registry", "serve", "/etc/registry.yml"]
+
+FROM node-base AS node-pgbackrest
+ARG PGBACKREST
+ARG SNAPSHOT=
+USER root
+COPY --from=pgbackrest /src/deploy/pgbackrest/update.sh /tmp/
+RUN /tmp/update.sh "$PGBACKREST"
+USER postgres

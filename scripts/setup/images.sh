@@ -4,7 +4,7 @@
 # the engine's cache. PG=15, 16 or 18 in the environment: node-base with that PostgreSQL, as
 # pgvigil/node-base:pg15. ETCD=3.6: node-base and etcd with that etcd, tagged etcd3.6
 # (with both: pg15-etcd3.6). REFRESH=word: upgrades the base image's packages, reuses only layers that were built
-# with the same word, and tags the image "release".
+# with the same word, and tags the image "release". PGBACKREST=testing: images with that suite's pgBackRest, tagged so.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -47,7 +47,7 @@ checksum() {
 	{
 		recipe
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
-		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/bundle.sh deploy/pgbackrest/bin/*
+		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/*.sh deploy/pgbackrest/bin/*
 		! recipe | grep -q ' AS pgbouncer$' || cat deploy/pgbouncer/*
 	} | sha256sum | cut -c1-16
 }
@@ -65,7 +65,7 @@ prepare_etcd() {
 
 build() {
 	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
-		${pg:+--build-arg "PG=$pg"} "$@" .
+		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite" --build-arg SNAPSHOT} "$@" .
 }
 
 for stage; do
@@ -75,6 +75,9 @@ for stage; do
 	case $stage in node-base | etcd) etcd=${ETCD:-3.5} ;; esac
 	tag=${pg:+pg$pg}
 	[ "$etcd" = 3.5 ] || tag=${tag:+$tag-}etcd$etcd
+	suite=
+	! recipe | grep -q ' AS pgbackrest$' || suite=${PGBACKREST:-}
+	tag=${suite:-$tag}
 	[ -z "${REFRESH:-}" ] || tag=release
 	image=pgvigil/$stage${tag:+:$tag}
 	# Debian has neither of these versions.
