@@ -84,7 +84,7 @@ def failure_in_a_file(context):
     primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "1"})
     label = backup.wait_backups(primary, ["full"])["last"]["label"]
     result = {"time": int(time.time()), "ok": False, "backup": label, "duration_seconds": 7, "message": "damaged"}
-    backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
+    primary.exec("tee", "/shared/repository/demo.verify.json", stdin=json.dumps(result))
     backup.take(cluster, "full")
     backup.wait_backups(primary, ["full", "full"], 20)
     wait_alarm(primary, "backup-verify-failed")

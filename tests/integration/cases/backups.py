@@ -55,11 +55,11 @@ def volume(context):
     assert standby.rest("/pgvigil/backup", "POST", {})[0] == 503
 
     result = {"time": int(time.time()), "ok": False, "backup": second, "duration_seconds": 7, "message": "damaged"}
-    backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
+    primary.exec("tee", "/shared/repository/demo.verify.json", stdin=json.dumps(result))
     backup.take(cluster)  # reads the repository
     wait_for("the verification's alarm", lambda: "backup-verify-failed" in primary.alarms(), 20, 0.3)
     assert primary.metric("pgvigil_backup_verify_duration_seconds") == 7 and doctor(primary)["status"] == "critical"
-    backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps({**result, "ok": True}))
+    primary.exec("tee", "/shared/repository/demo.verify.json", stdin=json.dumps({**result, "ok": True}))
     backup.take(cluster)
     restores_every_row(context)
 
@@ -281,7 +281,7 @@ def status_page(context):
 
     for ok, level, word in ((False, "critical", "Failed"), (True, "ok", "Passed")):
         result = {"time": int(time.time()), "ok": ok, "backup": label, "duration_seconds": 7, "message": "<b>"}
-        backup.pgbackrest(primary, "repo-put", "--raw", "demo.verify.json", stdin=json.dumps(result))
+        primary.exec("tee", "/shared/repository/demo.verify.json", stdin=json.dumps(result))
         backup.take(cluster)
         wait_page(browser, f"the level {level}", lambda page, wanted=level: page["level"] == wanted)
         wait_for(f"the tiles with {word}", lambda w=word: "(incr)" in tiles()[0] and tiles()[3].startswith(w), 20, 0.3)
