@@ -177,6 +177,9 @@ static enum err_code serve_backup_request(struct agent *agent, json_t *request, 
     enum err_code code = refresh_catalog(agent, err);
     if (code == ERR_OK && find_backup(agent, type, since_s) == NULL) {
         since_s = 0;
+        if (json_object_get(agent->instructions, "restore") != NULL &&
+            find_backup(agent, BACKUP_FULL, 0) == NULL)
+            type = BACKUP_FULL;
         code = run_backup(agent, type, "it was requested", err);
     }
     if (code == ERR_CANCELLED)

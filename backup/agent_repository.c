@@ -155,9 +155,14 @@ static enum err_code read_catalog_of(struct agent *agent, const char *owner, jso
                                 json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
+/* After a restore in place, no backup builds on an earlier one, so a full one is due. */
 static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
 {
-    return read_catalog_of(agent, "role.system_id", ret_catalog, err);
+    enum err_code code = read_catalog_of(agent, "role.system_id", ret_catalog, err);
+    if (code == ERR_OK && strtoll(json_text_at_path(*ret_catalog, "latest.timeline"), NULL, 16) <
+                              json_int_at_path(agent->instructions, "restore.timeline"))
+        json_object_clear(json_object_get(*ret_catalog, "newest"));
+    return code;
 }
 
 /* A restored copy had the system identifier of its source. */
@@ -299,7 +304,9 @@ static enum err_code expire_backups(struct agent *agent, const json_t *catalog, 
 {
     int repo = (int)json_int_at(catalog, "repo");
     json_object_del(agent->status, "expiry_held");
+    auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
     if (output_must_keep_backups(catalog) ||
+        json_true_at_path(latest != NULL ? latest : agent->instructions, "restore.unfinished") ||
         json_is_false(json_at_path(agent->status, "verification.ok")))
         return ERR_OK;
     auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);

@@ -271,11 +271,11 @@ static int poll_backup_request(struct backup_progress *progress)
     return ONGOING;
 }
 
-static int take_backup(struct ctl *ctl)
+int ctl_take_backup(struct ctl *ctl, const char *type, int64_t since_s)
 {
     const char *timeout = ctl->args.timeout;
     auto_json json_t *body =
-        json_pack("{s:s}", "type", ctl->args.type != NULL ? ctl->args.type : "incr");
+        json_pack("{s:s,s:o*}", "type", type, "since", since_s != 0 ? json_integer(since_s) : NULL);
     struct backup_progress progress = { .ctl = ctl, .body = body, .answered_at = clock_mono() };
     struct mono deadline =
         timeout != NULL ? mono_add(clock_mono(), strtol(timeout, NULL, 10) * 1000) : MONO_NEVER;
@@ -314,5 +314,6 @@ int ctl_cmd_backup(struct ctl *ctl)
         ctl_fail("only backup list supports --format");
         return CTL_USAGE;
     }
-    return lists ? list_backups(ctl) : take_backup(ctl);
+    return lists ? list_backups(ctl)
+                 : ctl_take_backup(ctl, args->type != NULL ? args->type : "incr", 0);
 }

@@ -16,13 +16,13 @@
 #include "cluster/upgrade_json.h"
 #include "ctl/alarms.h"
 #include "ctl/operation.h"
-#include "postgres/warnings.h"
+#include "ctl/upgrade_request.h"
 #include "program/subprocess.h"
 #include "settings/config.h"
 #include "settings/password.h"
 
-enum { METRICS_MS = 5000, CALL_MS = 30000, NOT_READY_MS = 30000, RETRY_MS = 500 };
-enum { DEFAULT_HOLD_S = 30, DEFAULT_WAIT_S = 7 * 86400, DIGITS_MAX = 6 };
+enum { METRICS_MS = 5000, CALL_MS = 30000 };
+enum { DEFAULT_HOLD_S = 30, DIGITS_MAX = 6 };
 /* Where no hold limits the pause, an upgrade is undone only if it is far slower than predicted. */
 enum { SLOW_FACTOR = 5, SLOW_EXTRA_S = 300 };
 
@@ -206,22 +206,6 @@ static json_t *request_body(const struct ctl_args *args, const json_t *rehearsal
                      true);
 }
 
-/* The ID in the body makes a repetition harmless. */
-static struct ctl_answer ask_leader(struct ctl *ctl, const char *api_url, const json_t *body)
-{
-    struct mono deadline = mono_add(clock_mono(), NOT_READY_MS);
-    for (bool first = true;; first = false) {
-        struct ctl_answer answer =
-            ctl_rest_request(ctl, "POST", api_url, REST_UPGRADE, body, CALL_MS);
-        if ((answer.code == ERR_OK && answer.status != 503) || !mono_before(clock_mono(), deadline))
-            return answer;
-        if (first)
-            fprintf(stderr, "Waiting: %s\n", answer.code == ERR_OK ? answer.body : answer.error);
-        ctl_answer_done(&answer);
-        loop_run_for(ctl->loop, RETRY_MS);
-    }
-}
-
 static struct text describe_refusal(const struct ctl_answer *answer)
 {
     if (answer->code != ERR_OK)
@@ -245,48 +229,6 @@ static int report_refusal(const struct ctl_answer *answer)
     return ctl_fail("%s", text_str(&refusal));
 }
 
-static bool has_line(const json_t *lines, const json_t *line)
-{
-    for (size_t i = 0; i < json_array_size(lines); i++)
-        if (json_equal(json_array_get(lines, i), line))
-            return true;
-    return false;
-}
-
-/* Reports success only if the leader states that nothing was left behind. */
-static void print_outcome(struct ctl *ctl, const struct operation *operation,
-                          const json_t *afterwards)
-{
-    auto_cluster struct ctl_cluster cluster = { 0 };
-    auto_json json_t *status = NULL;
-    if (ctl_cluster_load(ctl, &cluster, &(struct err){ ERR_OK }) == ERR_OK &&
-        cluster.leader != NULL)
-        status = ctl_get_json(ctl, ctl_member_url(ctl_cluster_leader(&cluster)),
-                              REST_PATRONI "?details=1", CALL_MS);
-    const json_t *warnings = json_at_path(status, "details.warnings");
-    printf("%s: %s\n", status != NULL && warnings == NULL ? "Success" : "Finished",
-           operation->reason);
-    for (size_t i = 0; i < json_array_size(afterwards); i++)
-        if (!has_line(warnings, json_array_get(afterwards, i)))
-            printf("To do: %s\n", json_string_value(json_array_get(afterwards, i)));
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        printf("Warning: %s\n", json_string_value(json_array_get(warnings, i)));
-    if (warnings != NULL)
-        puts(WARNINGS_REMEDY ".");
-}
-
-static int wait_for_upgrade(struct ctl *ctl, const struct ctl_cluster *cluster,
-                            struct operation *operation, const json_t *afterwards)
-{
-    const struct ctl_wait wait = { .api_url = ctl_member_url(ctl_cluster_leader(cluster)),
-                                   .cluster = cluster,
-                                   .timeout_ms = ctl_timeout_ms(&ctl->args, DEFAULT_WAIT_S) };
-    if (!ctl_operation_wait(ctl, &wait, operation))
-        return ctl_fail("%s", operation->reason);
-    print_outcome(ctl, operation, afterwards);
-    return CTL_OK;
-}
-
 /* A repeated command must not succeed while the standbys are still being cloned. */
 static bool find_unfinished_upgrade(struct ctl *ctl, const char *api_url,
                                     struct operation *ret_operation)
@@ -307,10 +249,11 @@ static int request_and_wait(struct ctl *ctl, const struct ctl_cluster *cluster, 
     struct operation operation;
     json_object_del(body, "check");
     auto_answer struct ctl_answer answer =
-        ask_leader(ctl, ctl_member_url(ctl_cluster_leader(cluster)), body);
+        ctl_upgrade_ask(ctl, ctl_member_url(ctl_cluster_leader(cluster)), REST_UPGRADE, body);
     if (!ctl_operation_from_answer(&answer, &operation))
         return report_refusal(&answer);
-    return wait_for_upgrade(ctl, cluster, &operation, afterwards);
+    return ctl_upgrade_wait(ctl, cluster, ctl_member_url(ctl_cluster_leader(cluster)), &operation,
+                            afterwards);
 }
 
 static bool is_number(const char *text, long least)
@@ -366,7 +309,8 @@ static struct text find_cluster_obstacle(struct ctl *ctl, const struct ctl_clust
         return text_newf(LIMIT_FILE, NO_LEADER);
     auto_json json_t *body = request_body(&ctl->args, NULL, 0);
     json_object_set_new(body, "programs", json_false());
-    auto_answer struct ctl_answer answer = ask_leader(ctl, ctl_member_url(leader), body);
+    auto_answer struct ctl_answer answer =
+        ctl_upgrade_ask(ctl, ctl_member_url(leader), REST_UPGRADE, body);
     return answer.code == ERR_OK && answer.status == 200 ? text_new(LIMIT_FILE)
                                                          : describe_refusal(&answer);
 }
@@ -389,7 +333,7 @@ static bool is_upgraded(struct ctl *ctl)
     const struct etcd_options options = { .timeout_ms = CALL_MS, .endpoint = ETCD_ANY };
     (void)ctl_etcd_range(ctl, (struct etcd_range){ .key = text_str(&key) }, options, on_record,
                          &record, &err);
-    return upgrade_is_committed(&record) && record.to == strtol(ctl->args.to, NULL, 10);
+    return upgrade_known_major(&record) == strtol(ctl->args.to, NULL, 10);
 }
 
 static int check_cluster_only(struct ctl *ctl, const struct ctl_cluster *cluster)
@@ -425,13 +369,14 @@ int ctl_cmd_upgrade(struct ctl *ctl)
         return ctl_fail(NO_LEADER);
     struct operation unfinished;
     if (!ctl->args.check && find_unfinished_upgrade(ctl, ctl_member_url(leader), &unfinished))
-        return wait_for_upgrade(ctl, &cluster, &unfinished, NULL);
+        return ctl_upgrade_wait(ctl, &cluster, ctl_member_url(leader), &unfinished, NULL);
     long hold_s = find_hold_s(ctl, ctl_member_url(leader));
     int status = rehearse(ctl, &cluster, hold_s, &rehearsal);
     if (rehearsal == NULL || json_int_at(rehearsal, "from") == json_int_at(rehearsal, "to"))
         return status;
     auto_json json_t *body = request_body(&ctl->args, rehearsal, hold_s);
-    auto_answer struct ctl_answer answer = ask_leader(ctl, ctl_member_url(leader), body);
+    auto_answer struct ctl_answer answer =
+        ctl_upgrade_ask(ctl, ctl_member_url(leader), REST_UPGRADE, body);
     if (answer.code != ERR_OK || answer.status != 200)
         return report_refusal(&answer);
     if (status != CTL_OK)

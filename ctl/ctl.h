@@ -55,6 +55,8 @@ struct ctl_args {
     const char *rate;
     const char *to, *accept, *hold; /* options of "upgrade" */
     bool check, cluster_only;
+    const char *time, *lsn, *name, *timeline, *backup; /* options of "restore" */
+    bool latest, exclusive, cancel, finish;
     double watch_s; /* repeat interval; 0 to run once */
     uint64_t given; /* one bit for each option in the table of usage.c */
 };
@@ -209,6 +211,10 @@ void ctl_move_leader_last(json_t *members);
 /* Returns the body for "pgvigilctl accept", with the members of --dead (new reference). */
 json_t *ctl_accept_request_body(const struct ctl_args *args);
 
+/* Waits for a backup of this type that began at `since_s` or later (0: from now on), and has it
+ * taken if there is none. Returns the exit status. */
+int ctl_take_backup(struct ctl *ctl, const char *type, int64_t since_s);
+
 typedef int ctl_cmd_fn(struct ctl *ctl);
 ctl_cmd_fn ctl_cmd_list;
 ctl_cmd_fn ctl_cmd_dsn;
@@ -238,6 +244,7 @@ ctl_cmd_fn ctl_cmd_get;
 ctl_cmd_fn ctl_cmd_reconnect;
 ctl_cmd_fn ctl_cmd_rollout;
 ctl_cmd_fn ctl_cmd_upgrade;
+ctl_cmd_fn ctl_cmd_restore;
 ctl_cmd_fn ctl_cmd_version;
 
 /* Prints "Error: …" as patronictl does, and returns CTL_FAILED. */

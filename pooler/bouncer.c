@@ -56,6 +56,7 @@ struct bouncer {
     struct trial trial;
     bool trial_due; /* with the next RELOAD */
     bool releasing, stopping;
+    unsigned restores; /* as in struct follow, when this PgBouncer was started */
     struct mono start_at, connect_at, totals_at, resize_at, remaining_at, close_idle_at;
     struct source *timer;      /* runs reconcile_pgbouncer() */
     struct source *kill_timer; /* fires if PgBouncer hangs or stop_timeout passes */
@@ -379,7 +380,9 @@ static void send_pending_commands(struct bouncer *bouncer)
 static void on_exited(void *arg)
 {
     struct bouncer *bouncer = arg;
-    if (!bouncer->stopping)
+    if (bouncer->restores != bouncer->spec.follow->restores)
+        log_warn("pgbouncer: disconnected all clients, because the database is being restored");
+    else if (!bouncer->stopping)
         log_error("pgbouncer: exited, which disconnects its clients; its own log lines give the "
                   "cause; starting it again");
     close_consoles(bouncer);
@@ -422,6 +425,7 @@ static void start_pgbouncer(struct bouncer *bouncer)
         if (!adopt_pgbouncer(bouncer) && write_pgbouncer_files(bouncer)) {
             bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
             bouncer->status.starts++;
+            bouncer->restores = bouncer->spec.follow->restores;
             bouncer->trial.rejected = bouncer->trial_due = false;
             if (pooler_child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
                                    &bouncer->child, &err) != ERR_OK)
@@ -440,6 +444,10 @@ static void reconcile_pgbouncer(void *arg)
         start_pgbouncer(bouncer);
     if (bouncer->child == NULL)
         return;
+    if (bouncer->restores != bouncer->spec.follow->restores) {
+        pooler_child_signal(bouncer->child, SIGKILL);
+        return;
+    }
     bouncer->drive.intent = bouncer->spec.follow->intent;
     bouncer->drive.planned = follow_pause_to_acknowledge(bouncer->spec.follow) != 0;
     int64_t reconnect = bouncer->spec.follow->reconnect;

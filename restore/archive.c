@@ -88,7 +88,7 @@ static enum err_code check_all_repositories(const struct repository *repository,
     return restore_source_check(source, &stanza, err); /* an unreadable one takes no WAL either */
 }
 
-static enum err_code check_owner(const struct options *options, struct err *err)
+enum err_code archive_check_owner(const struct options *options, struct err *err)
 {
     struct restore_source source;
     auto_json json_t *found = NULL;
@@ -136,7 +136,7 @@ static enum err_code push_file(const struct options *options, struct err *err)
     auto_command struct command_line command = { .n = 0 };
     bool needed = true;
     int status = 0;
-    enum err_code code = check_owner(options, err);
+    enum err_code code = archive_check_owner(options, err);
     if (code == ERR_OK && file_is(options, ".history"))
         code = check_history(options, &needed, err);
     if (code != ERR_OK || !needed)

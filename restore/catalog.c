@@ -44,6 +44,7 @@ static json_int_t nested_int(const json_t *object, const char *part, const char 
 static bool parse_backup(const json_t *json, struct backup *backup)
 {
     *backup = (struct backup){ .damaged = stanza_backup_is_damaged(json),
+                               .size = (uint64_t)nested_int(json, "info", "size"),
                                .began = { nested_int(json, "timestamp", "start") * 1000 },
                                .ended = { (nested_int(json, "timestamp", "stop") + 1) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
@@ -145,6 +146,7 @@ enum err_code catalog_parse(const char *json, const struct generation_wish *wish
     *ret_catalog = (struct catalog){ .exists = stanza.missing < stanza.repositories };
     const struct generation generation = choose_generation(&stanza, wish);
     ret_catalog->system_id = generation.system_id;
+    ret_catalog->outdated = !generation.current;
     read_generation(&stanza, generation, ret_catalog);
     return ERR_OK;
 }

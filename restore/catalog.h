@@ -16,11 +16,13 @@ struct backup {
     struct wall began;
     struct wall ended; /* rounded up, since pgBackRest records whole seconds */
     bool damaged;      /* it has page checksum errors, or lacks a file that the primary had lost */
+    uint64_t size;     /* of the restored files */
 };
 
 /* The backups and WAL of one generation of a stanza (pgbackrest/stanza.h). */
 struct catalog {
-    bool exists; /* the stanza exists */
+    bool exists;   /* the stanza exists */
+    bool outdated; /* a major upgrade has begun a later generation */
     char version[16];
     /* The newest backup of an earlier generation, and its version; "": none. */
     char earlier_label[LIMIT_NAME], earlier_version[16];

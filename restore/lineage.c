@@ -22,6 +22,25 @@ const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32
     return NULL;
 }
 
+const struct branch *lineage_find_abandoned(const struct lineage *lineage, uint32_t tli)
+{
+    const struct branch *branch = lineage_find_timeline(lineage, tli);
+    return branch != NULL && branch->restore.left < tli
+               ? lineage_find_timeline(lineage, branch->restore.left)
+               : NULL;
+}
+
+uint32_t lineage_timeline_at(const struct lineage *lineage, uint32_t tli, struct wall time)
+{
+    for (size_t i = lineage->n; i-- > 0;) {
+        const struct branch *branch = &lineage->branches[i];
+        if (branch->history.tli == tli && time.ms < branch->restore.at.ms &&
+            lineage_find_abandoned(lineage, tli) != NULL)
+            tli = branch->restore.left;
+    }
+    return tli;
+}
+
 static const struct timeline_entry *find_fork_from(const struct branch *branch, uint32_t tli)
 {
     for (uint32_t i = 0; i < branch->history.n; i++)
@@ -98,7 +117,9 @@ static struct suspicion find_copy_evidence(const struct lineage *lineage,
     if (branch->created.ms == 0 || branch->history.n == 0)
         return (struct suspicion){ NULL, NULL };
     bool recorded = catalog_records_promotion(catalog, &branch->history);
-    for (size_t i = index; i-- > 0;) {
+    /* What a restore in place has abandoned is no rival. */
+    for (size_t i = index;
+         i-- > 0 && lineage->branches[i].history.tli >= branch->restore.timeline;) {
         const struct branch *other = &lineage->branches[i];
         const struct timeline_entry *fork = find_fork_from(branch, other->history.tli);
         if (fork != NULL && suspicions[i].branch != NULL)
@@ -169,6 +190,7 @@ enum err_code lineage_choose_timeline(const struct lineage *lineage, const struc
             return report_ambiguous_timeline(branch, suspicions[i], err);
         /* Check the history too, because file times prove nothing in a copied repository. */
         if (!backup_leads_to_timeline(latest, &branch->history) &&
+            latest->tli >= branch->restore.timeline &&
             !(latest->began.ms < branch->created.ms &&
               catalog_records_promotion(catalog, &branch->history)))
             return err_set(

@@ -5,6 +5,7 @@
  * timeline into the same archive. The cluster therefore records its own promotions. Without a
  * record, a parent timeline that continues is the sign of a copy. All times that are compared for
  * this come from the repository. */
+#include "cluster/restore_mark.h"
 #include "restore/catalog.h"
 
 /* A timeline that has WAL in the archive. */
@@ -13,11 +14,13 @@ struct branch {
     struct wall created; /* when its history file was stored; 0: there is none */
     char last_segment[WAL_NAME_MAX];
     struct wall last_archived;
+    struct restore_mark restore; /* the last restore in place in its history */
 };
 
 struct lineage {
     size_t n;
     struct branch *branches; /* sorted by timeline ID */
+    uint32_t newest_history; /* the highest timeline with a history file */
 };
 
 /* Returns NULL if the archive has no WAL of this timeline. */
@@ -28,6 +31,11 @@ const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32
  * archive is ambiguous. */
 enum err_code lineage_choose_timeline(const struct lineage *lineage, const struct catalog *catalog,
                                       uint32_t *ret_tli, struct err *err);
+
+/* Returns the timeline that the last restore in place before `tli` has abandoned, or NULL. */
+const struct branch *lineage_find_abandoned(const struct lineage *lineage, uint32_t tli);
+/* Returns the timeline that has the cluster's data as it was at `time`: `tli`, or an abandoned one. */
+uint32_t lineage_timeline_at(const struct lineage *lineage, uint32_t tli, struct wall time);
 
 /* Returns ERR_CONFLICT if timeline `tli` may belong to a restored copy. */
 enum err_code lineage_check_timeline(const struct lineage *lineage, const struct catalog *catalog,

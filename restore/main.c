@@ -34,11 +34,13 @@ int main(int argc, char **argv)
     }
     json_setup();
     subprocess_catch_signals();
-    if (options.command != COMMAND_RESTORE && options.command != COMMAND_VERIFY)
+    if (options.command != COMMAND_RESTORE && options.command != COMMAND_VERIFY &&
+        options.command != COMMAND_IN_PLACE)
         return command_archive(&options);
     prepare_environment();
-    enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
-                                                           : command_restore(&options, &err);
+    enum err_code code = options.command == COMMAND_VERIFY     ? command_verify(&options, &err)
+                         : options.command == COMMAND_IN_PLACE ? command_in_place(&options, &err)
+                                                               : command_restore(&options, &err);
     if (code != ERR_OK)
         progress_print("error: %s", err.text);
     return code != ERR_OK;

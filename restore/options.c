@@ -1,6 +1,7 @@
 #include "restore/options.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/limits.h"
@@ -13,7 +14,7 @@ const char options_usage[] =
     "verify restores the latest pgBackRest backup below --scratch, checks it with pg_amcheck and\n"
     "stores the result in the repository. restore makes a recovered, cleanly shut down data\n"
     "directory; the sidecar runs it for bootstrap.method: restore. With backup.enabled,\n"
-    "PostgreSQL and the sidecar also run archive-push, archive-get and archive-list.\n"
+    "PostgreSQL and the sidecar also run archive-push, archive-get, archive-list and in-place.\n"
     "\n"
     "  --config-path=DIR     pgBackRest's configuration directory\n"
     "  --repo=N              the repository in that configuration (1)\n"
@@ -33,7 +34,12 @@ const char options_usage[] =
     "  --own-stanza=NAME, --own-config-path=DIR\n"
     "                        where the new cluster will archive; it must not be in use\n";
 
-enum { RESTORE = 1 << COMMAND_RESTORE, VERIFY = 1 << COMMAND_VERIFY, BOTH = RESTORE | VERIFY };
+enum {
+    IN_PLACE = 1 << COMMAND_IN_PLACE,
+    RESTORE = 1 << COMMAND_RESTORE | IN_PLACE,
+    VERIFY = 1 << COMMAND_VERIFY,
+    BOTH = RESTORE | VERIFY
+};
 enum {
     GET = 1 << COMMAND_GET,
     TRANSFER = GET | 1 << COMMAND_PUSH,
@@ -41,7 +47,8 @@ enum {
 };
 
 static const char *const command_names[] = { "restore",     "verify",       "archive-push",
-                                             "archive-get", "archive-list", NULL };
+                                             "archive-get", "archive-list", "in-place",
+                                             NULL };
 
 struct raw_options {
     struct options options;
@@ -76,10 +83,20 @@ static const struct row {
     { "exclusive", AT(target.exclusive), RESTORE },
     { "timeline", AT(target.timeline), RESTORE },
     { "backup", AT(target.backup), RESTORE },
-    { "file", AT(options.file), TRANSFER },
+    { "file", AT(options.file), TRANSFER | IN_PLACE },
     { "path", AT(options.path), TRANSFER },
     { "newest-timeline", AT(options.newest_timeline), GET },
     { "no-recovery", AT(options.no_recovery), GET },
+    { "old-data", AT(options.old_data), IN_PLACE, true },
+    { "check", AT(options.check), IN_PLACE },
+    { "database", AT(options.database), IN_PLACE },
+    { "prepared", AT(options.prepared), IN_PLACE },
+    { "system-id", AT(options.system_id), IN_PLACE },
+    { "own-timeline", AT(options.own_timeline), IN_PLACE },
+    { "used-timeline", AT(options.used_timeline), IN_PLACE },
+    { "first-timeline", AT(options.first_timeline), IN_PLACE },
+    { "max-wal-mb", AT(options.max_wal_mb), IN_PLACE },
+    { "repository-id", AT(options.repository_id), IN_PLACE },
 };
 
 static enum err_code parse_option(const char *argument, struct raw_options *raw_options,
@@ -107,6 +124,11 @@ static enum err_code parse_option(const char *argument, struct raw_options *raw_
                    (int)strcspn(argument, "="), argument);
 }
 
+uint64_t options_number(const char *value)
+{
+    return value != NULL ? strtoull(value, NULL, 10) : 0;
+}
+
 static bool is_from_1_to_999(const char *text)
 {
     return text[0] != '0' && strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0';
@@ -121,6 +143,8 @@ static enum err_code validate_options(struct raw_options *raw_options, struct er
         return err_set(err, ERR_INVALID, "--stanza is required");
     if ((verify ? options->scratch : options->datadir) == NULL)
         return err_set(err, ERR_INVALID, "--%s is required", verify ? "scratch" : "datadir");
+    if (options->command == COMMAND_IN_PLACE && options->old_data == NULL)
+        return err_set(err, ERR_INVALID, "--old-data is required");
     if ((TRANSFER & 1 << options->command) != 0 && (options->file == NULL || options->path == NULL))
         return err_set(err, ERR_INVALID, "--file and --path are required");
     if ((ARCHIVE & 1 << options->command) != 0) {
@@ -141,6 +165,8 @@ enum err_code options_parse(int argc, const char *const *argv, struct options *r
     struct raw_options raw_options = { .options = {
                                            .source = { .program = "pgbackrest", .number = "1" },
                                            .user = "postgres",
+                                           .database = "postgres",
+                                           .max_wal_mb = "1024",
                                            .preload = "",
                                            .jobs = "2" } };
     const char *const *name = command_names;

@@ -76,6 +76,7 @@ static enum err_code read_history(const struct archive_listing *listing, struct 
     branch->created = file_time(json_object_get(listing->top, name));
     enum err_code code =
         repository_read_history(listing->repository, listing->catalog, tli, &text, err);
+    branch->restore = restore_mark_find(text_str(&text));
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), &branch->history, err) : code;
 }
 
@@ -118,6 +119,13 @@ static enum err_code list_archive_timelines(const struct repository *repository,
         return code;
     const struct archive_listing listing = { repository, catalog, top };
     lineage->branches = mem_array(json_object_size(top) + 1, sizeof(struct branch));
+    const char *name;
+    json_t *entry;
+    struct wal_file file;
+    json_object_foreach (top, name, entry)
+        if (strstr(name, ".history") != NULL && wal_file_parse(name, 1, &file) &&
+            file.tli > lineage->newest_history)
+            lineage->newest_history = file.tli;
     code = read_timelines(&listing, lineage, err);
     qsort(lineage->branches, lineage->n, sizeof(struct branch), compare_timelines);
     return code;
@@ -133,6 +141,22 @@ enum err_code recovery_append_window_to_error(const struct recovery *recovery, c
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
+/* Just after a restore in place, the latest backup can be one that it has abandoned. */
+static enum err_code drop_abandoned_backups(struct catalog *catalog, const struct lineage *lineage,
+                                            struct err *err)
+{
+    uint32_t restored = 0;
+    for (size_t i = 0; i < lineage->n; i++)
+        if (lineage->branches[i].restore.timeline > restored)
+            restored = lineage->branches[i].restore.timeline;
+    const struct branch *branch = lineage_find_timeline(lineage, restored);
+    if (branch != NULL && catalog->backups[catalog->n - 1].tli < restored)
+        catalog_filter_by_timeline(catalog, &branch->history);
+    return catalog->n > 0
+               ? ERR_OK
+               : err_set(err, ERR_NOT_FOUND, "no backup has been taken since the restore");
+}
+
 /* Sets the timeline to recover along. recovery_target_timeline = 'latest' would stop at the first
  * missing history file, and would mistake a restored copy's timeline for the cluster's. */
 static enum err_code choose_timeline(struct recovery *recovery, const struct lineage *lineage,
@@ -142,11 +166,19 @@ static enum err_code choose_timeline(struct recovery *recovery, const struct lin
     const struct target *target = &recovery->options->target;
     uint32_t newest = segment_timeline(catalog->last_segment);
     if (target->kind == TARGET_CONSISTENT) {
+        if (drop_abandoned_backups(&recovery->catalog, lineage, err) != ERR_OK)
+            return ERR_NOT_FOUND;
         recovery->timeline = catalog->backups[catalog->n - 1].tli;
         return lineage_check_timeline(lineage, catalog, recovery->timeline, err);
     }
-    recovery->timeline = target->timeline;
-    if (target->timeline != 0)
+    uint32_t known = options_number(recovery->options->system_id) == catalog->system_id
+                         ? (uint32_t)options_number(recovery->options->own_timeline)
+                         : 0;
+    recovery->timeline = target->timeline != 0 ? target->timeline : known;
+    recovery->own_timeline = known != 0 ? known : target->timeline;
+    if (known == 0)
+        (void)lineage_choose_timeline(lineage, catalog, &recovery->own_timeline, NULL);
+    if (recovery->timeline != 0)
         return ERR_OK;
     enum err_code code = lineage_choose_timeline(lineage, catalog, &recovery->timeline, err);
     if (code == ERR_OK && recovery->timeline < newest)
@@ -187,16 +219,18 @@ static enum err_code restrict_to_timeline(struct recovery *recovery, const struc
 
 static enum err_code find_timeline(struct recovery *recovery, struct err *err)
 {
-    struct lineage lineage = { .n = 0 };
+    struct lineage *lineage = &recovery->lineage;
+    const struct target *target = &recovery->options->target;
     if (segment_timeline(recovery->catalog.last_segment) == 0)
         return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
     enum err_code code =
-        list_archive_timelines(&recovery->options->source, &recovery->catalog, &lineage, err);
+        list_archive_timelines(&recovery->options->source, &recovery->catalog, lineage, err);
     if (code == ERR_OK)
-        code = choose_timeline(recovery, &lineage, err);
+        code = choose_timeline(recovery, lineage, err);
+    if (code == ERR_OK && target->kind == TARGET_TIME && target->timeline == 0)
+        recovery->timeline = lineage_timeline_at(lineage, recovery->timeline, target->time);
     if (code == ERR_OK && recovery->options->target.kind != TARGET_CONSISTENT)
-        code = restrict_to_timeline(recovery, &lineage, err);
-    free(lineage.branches);
+        code = restrict_to_timeline(recovery, lineage, err);
     return code;
 }
 
@@ -221,6 +255,11 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
         return err_set(err, ERR_NOT_FOUND,
                        "the repository has no %s \"%s\"; check its bucket, path and stanza",
                        catalog->exists ? "backup of stanza" : "stanza", options->source.stanza);
+    if (catalog->outdated && options->command == COMMAND_IN_PLACE)
+        return err_set(
+            err, ERR_REFUSED,
+            "the target is from before a major upgrade; restore it into a new cluster of PostgreSQL %s (docs/backup/restore.md)",
+            catalog->version);
     if ((code = find_timeline(recovery, err)) != ERR_OK)
         return code;
     code = catalog_choose_backup(catalog, &options->target, clock_wall(), &recovery->chosen, err);
@@ -284,6 +323,28 @@ static void warn_if_damaged(const struct recovery *recovery)
         found ? backups[sound].label : "");
 }
 
+/* PostgreSQL takes the first number that has a history file in neither the archive nor pg_wal. These
+ * files are archived with the new timeline, where they yield to real ones (V3). */
+static enum err_code reserve_timelines(const struct recovery *recovery, struct err *err)
+{
+    static const char reserved[] = TIMELINE_RESERVED;
+    char name[WAL_NAME_MAX], path[LIMIT_PATH];
+    const char *data = recovery->destination.data;
+    enum err_code code = ERR_OK;
+    for (uint32_t tli = recovery->used_timeline; tli > recovery->timeline && code == ERR_OK;
+         tli--) {
+        (void)snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
+        code = file_replace(path_join(path, data, name), reserved, strlen(reserved), MODE_OF_PGDATA,
+                            err);
+        if (code == ERR_OK)
+            code = dir_make(path_join(path, data, "pg_wal/archive_status"), MODE_OF_PGDATA, err);
+        (void)snprintf(name, sizeof(name), "pg_wal/archive_status/%08X.history.ready", tli);
+        if (code == ERR_OK)
+            code = file_replace(path_join(path, data, name), "", 0, MODE_OF_PGDATA, err);
+    }
+    return code;
+}
+
 enum err_code recovery_run(struct recovery *recovery, struct err *err)
 {
     const struct backup *backup = &recovery->catalog.backups[recovery->chosen];
@@ -299,6 +360,8 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
     recovery->destination.is_retry = true;
     if (code == ERR_OK)
         code = remove_inherited_config(recovery->destination.data, &recovery->auto_conf, err);
+    if (code == ERR_OK)
+        code = reserve_timelines(recovery, err);
     if (code != ERR_OK)
         return code;
     progress_print("replaying WAL on timeline %u",
@@ -310,6 +373,7 @@ void recovery_done(struct recovery *recovery)
 {
     if (recovery->work[0] != '\0')
         (void)dir_remove(recovery->work, NULL);
+    free(recovery->lineage.branches);
     catalog_done(&recovery->catalog);
     text_done(&recovery->auto_conf);
 }

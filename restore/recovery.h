@@ -1,12 +1,16 @@
 #pragma once
 /* The steps shared by restore and verify, from reading the repository to running a server. */
+#include "restore/lineage.h"
 #include "restore/server.h"
 
 struct recovery {
     const struct options *options;
     struct catalog catalog; /* only the backups that lead to `timeline` */
-    uint32_t timeline;
-    size_t chosen; /* index in the catalog */
+    struct lineage lineage;
+    uint32_t own_timeline;  /* the source cluster's present one */
+    uint32_t timeline;      /* the one to follow */
+    uint32_t used_timeline; /* recovery must end on a later one; 0: PostgreSQL chooses */
+    size_t chosen;          /* index in the catalog */
     char work[LIMIT_PATH];
     struct destination destination;
     struct server server;

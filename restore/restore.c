@@ -1,6 +1,9 @@
 /* Creates the first data directory of a new cluster. Recovery finishes here, before the cluster
  * exists, so a missed target leaves nothing that could be started. */
+#include "restore/restore.h"
+
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #include "base/clean.h"
@@ -37,11 +40,12 @@ static enum err_code check_new_stanza_unused(const struct repository *own, struc
     bool used = catalog.exists;
     catalog_done(&catalog);
     if (used)
-        return err_set(err, ERR_REFUSED,
-                       "the new cluster would archive into stanza \"%s\" of a repository where it "
-                       "already exists, possibly the source's; give it an unused path or stanza "
-                       "(Helm: backup.path)",
-                       own->stanza);
+        return err_set(
+            err, ERR_REFUSED,
+            "the new cluster would archive into stanza \"%s\" of a repository where it "
+            "already exists, possibly the source's; give it an unused path or stanza "
+            "(Helm: backup.path). To bring back the cluster that was lost there, run \"pgvigilctl restore --latest --accept predecessor\"",
+            own->stanza);
     return ERR_OK;
 }
 
@@ -55,40 +59,47 @@ static int keep_first_line(void *arg, const char *line)
     return 0;
 }
 
+enum err_code restore_run_sql(const struct server *server, const char *sql, struct text *rows,
+                              struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    auto_text struct text input =
+        text_newf(2 * (size_t)LIMIT_FILE, "SET pg_stat_statements.track_utility = off;\n%s", sql);
+    auto_text struct text first_line = text_new(LIMIT_REASON);
+    int status = 0;
+    (void)setenv("PGDATABASE", server->options->database, 1);
+    server_begin_client_command(server, "psql", &command);
+    command_add(&command, "--no-psqlrc");
+    command_add(&command, "-qAt");
+    command_add(&command, "--set=ON_ERROR_STOP=1");
+    command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
+    const struct subprocess_spec spec = { &command,    text_str(&input),
+                                          rows,        keep_first_line,
+                                          &first_line, .background_child = server->postmaster };
+    enum err_code code = subprocess_run(&spec, &status, err);
+    return code == ERR_OK && status != 0 ? err_set(err, ERR_SYSTEM, "%s", text_str(&first_line))
+                                         : code;
+}
+
 /* Sets the superuser's password, which the sidecar needs to log in and set the other ones. */
 static enum err_code set_password(const struct server *server, struct err *err)
 {
-    auto_command struct command_line command = { .n = 0 };
     auto_text struct text password = text_new(LIMIT_PATH);
     auto_text struct text sql = text_new(LIMIT_FILE);
-    auto_text struct text first_line = text_new(LIMIT_REASON);
-    int status = 0;
     if (server->options->password_file == NULL)
         return ERR_OK;
     enum err_code code = file_read(server->options->password_file, &password, err);
     if (code != ERR_OK)
         return code;
-    text_add(&sql, "SET pg_stat_statements.track_utility = off;\n");
     text_add(&sql, "ALTER ROLE SESSION_USER VALID UNTIL 'infinity' PASSWORD E'");
     for (size_t i = 0; i < password.len; i++)
         text_addf(&sql, "\\x%02x", (unsigned char)password.data[i]);
     text_add(&sql, "';\n");
-    server_begin_client_command(server, "psql", &command);
-    command_add(&command, "--no-psqlrc");
-    command_add(&command, "--quiet");
-    command_add(&command, "--set=ON_ERROR_STOP=1");
-    command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
-    command_add(&command, "--dbname=postgres");
-    const struct subprocess_spec spec = { &command,    text_str(&sql),
-                                          NULL,        keep_first_line,
-                                          &first_line, .background_child = server->postmaster };
-    code = subprocess_run(&spec, &status, err);
-    if (code == ERR_OK && status != 0)
-        return err_set(err, ERR_SYSTEM,
-                       "could not set the password of \"%s\", which must be a superuser of the "
-                       "source: %s",
-                       server->options->user, text_str(&first_line));
-    return code;
+    if (restore_run_sql(server, text_str(&sql), NULL, err) != ERR_OK)
+        return err_wrap(
+            err, "could not set the password of \"%s\", which must be a superuser of the source",
+            server->options->user);
+    return ERR_OK;
 }
 
 /* True if recovery ended before the last archived segment, at a missing or damaged WAL file. */
@@ -108,11 +119,17 @@ static enum err_code report_wal_gap(const struct recovery *recovery, struct err 
                    log->segment, recovery->catalog.last_segment, log->end);
 }
 
-static enum err_code finish_after_promotion(const struct server *server, struct err *err)
+enum err_code restore_check_wal_end(const struct server *server, struct err *err)
 {
     if (server->options->target.kind == TARGET_LATEST && stopped_at_wal_gap(server->arg))
         return report_wal_gap(server->arg, err);
-    return set_password(server, err);
+    return ERR_OK;
+}
+
+static enum err_code finish_after_promotion(const struct server *server, struct err *err)
+{
+    enum err_code code = restore_check_wal_end(server, err);
+    return code == ERR_OK ? set_password(server, err) : code;
 }
 
 /* ---- recovery ---- */
@@ -188,7 +205,7 @@ static enum err_code fix_history_file(const char *data, uint32_t tli, struct err
     return file_replace(path, text_str(&corrected), corrected.len, MODE_OF_PGDATA, err);
 }
 
-static enum err_code finalize_data_dir(const struct recovery *recovery, struct err *err)
+static enum err_code record_source(const struct recovery *recovery, struct err *err)
 {
     char path[LIMIT_PATH];
     const char *data = recovery->destination.data;
@@ -199,15 +216,27 @@ static enum err_code finalize_data_dir(const struct recovery *recovery, struct e
     auto_text struct text identity =
         text_newf(LIMIT_NAME, "%llu %u\n", (unsigned long long)recovery->catalog.system_id,
                   log->new_timeline);
-    enum err_code code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
-    if (code == ERR_OK)
-        code = fix_history_file(data, log->new_timeline, err);
-    if (code == ERR_OK)
-        code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
-                            MODE_OF_PGDATA, err);
+    enum err_code code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest),
+                                      manifest.len, MODE_OF_PGDATA, err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, RESTORED_AS_FILE), text_str(&identity),
                             identity.len, MODE_OF_PGDATA, err);
+    return code;
+}
+
+enum err_code restore_to_target(struct recovery *recovery, server_use_fn *use, struct err *err)
+{
+    const struct server_log *log = &recovery->server.log;
+    const char *data = recovery->options->datadir;
+    recovery->destination.data = data;
+    recovery->destination.wal = recovery->options->waldir;
+    recovery->server.use = use;
+    enum err_code code = recover_to_target(recovery, err);
+    const char *label = recovery->catalog.backups[recovery->chosen].label;
+    if (code == ERR_OK)
+        code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
+    if (code == ERR_OK)
+        code = fix_history_file(data, log->new_timeline, err);
     if (code == ERR_OK)
         progress_print("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
                        log->committed[0] != '\0' ? "; the last transaction committed at " : "",
@@ -226,13 +255,10 @@ enum err_code command_restore(const struct options *options, struct err *err)
     if (code != ERR_OK)
         return code;
     code = recovery_prepare(&recovery, options, err);
-    recovery.destination.data = options->datadir;
-    recovery.destination.wal = options->waldir;
-    recovery.server.use = finish_after_promotion;
     if (code == ERR_OK)
-        code = recover_to_target(&recovery, err);
+        code = restore_to_target(&recovery, finish_after_promotion, err);
     if (code == ERR_OK)
-        code = finalize_data_dir(&recovery, err);
+        code = record_source(&recovery, err);
     recovery_done(&recovery);
     return code;
 }

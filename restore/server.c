@@ -133,6 +133,17 @@ static void add_recovery_target(const struct server *server, struct text *conf)
         text_addf(conf, "recovery_target_timeline = '%u'\n", server->timeline);
 }
 
+/* This server's WAL will be the cluster's. So it stays for the archiver, which has no command here,
+ * and must not make a standby that replays it need higher limits. */
+static void add_in_place_settings(const struct server *server, const struct controldata *control,
+                                  struct text *conf)
+{
+    long long now = (long long)options_number(server->options->prepared),
+              then = control->max_prepared_transactions;
+    text_addf(conf, "archive_mode = on\nmax_connections = %lld\nmax_prepared_transactions = %lld\n",
+              (long long)control->max_connections, now > then ? now : then);
+}
+
 /* Copies settings from pg_control. Prepared transactions need their slots and locks, and commit
  * timestamps are discarded if a server runs without track_commit_timestamp. */
 static enum err_code add_controldata_settings(const struct server *server, struct text *conf,
@@ -154,6 +165,8 @@ static enum err_code add_controldata_settings(const struct server *server, struc
     text_addf(conf, "max_prepared_transactions = %lld\nmax_locks_per_transaction = %lld\n",
               (long long)control.max_prepared_transactions + SPARE_PREPARED,
               (long long)control.max_locks_per_transaction);
+    if (server->options->command == COMMAND_IN_PLACE)
+        add_in_place_settings(server, &control, conf);
     return ERR_OK;
 }
 

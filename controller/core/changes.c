@@ -148,10 +148,21 @@ static void detect_upgrade_progress(struct changes *changes, const struct upgrad
         [UPGRADE_COMMITTED] = "UpgradeCommitted", [UPGRADE_DONE] = "UpgradeCompleted",
         [UPGRADE_FAILED] = "UpgradeFailed",       [UPGRADE_REVERTED] = "UpgradeReverted",
     };
+    static const char *const of_restore[] = {
+        [UPGRADE_PREPARING] = "RestoreStarted",   [UPGRADE_RUNNING] = "RestoreRunning",
+        [UPGRADE_COMMITTED] = "RestoreCommitted", [UPGRADE_DONE] = "RestoreCompleted",
+        [UPGRADE_FAILED] = "RestoreFailed",       [UPGRADE_REVERTED] = "RestoreFailed",
+    };
     bool changed = upgrade->phase != changes->upgrade_phase ||
                    upgrade->requested_ms != changes->upgrade_requested_ms;
     bool undone = upgrade->phase == UPGRADE_FAILED || upgrade->phase == UPGRADE_REVERTED;
-    if (changes->compared && changed && upgrade->phase != UPGRADE_NONE)
+    bool reports = changes->compared && changed && upgrade->phase != UPGRADE_NONE;
+    if (reports && upgrade_is_restore(upgrade))
+        set_change_text(
+            add_change(list, of_restore[upgrade->phase], undone, ""), "restore to %s: %s",
+            upgrade->restore.target[0] != '\0' ? upgrade->restore.target : "the end of the archive",
+            upgrade->reason);
+    else if (reports)
         set_change_text(add_change(list, reasons[upgrade->phase], undone, ""),
                         "PostgreSQL %d to %d: %s", upgrade->from, upgrade->to, upgrade->reason);
     changes->compared = true;

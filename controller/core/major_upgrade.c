@@ -12,7 +12,8 @@ bool major_upgrade_is_running(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     return cluster->known && upgrade_is_active(&cluster->upgrade) &&
-           strcmp(cluster->leader, cluster->upgrade.leader) == 0;
+           (strcmp(cluster->leader, cluster->upgrade.leader) == 0 ||
+            (cluster->upgrade.restore.leaderless && upgrade_is_pending(&cluster->upgrade)));
 }
 
 const struct pod_upgrade *major_upgrade_versions(const struct rollout_view *view)
@@ -29,7 +30,7 @@ const struct pod_upgrade *major_upgrade_versions(const struct rollout_view *view
 static int data_major(const struct rollout_view *view)
 {
     const struct upgrade *record = &view->cluster->upgrade;
-    if (upgrade_is_committed(record) && record->to > view->leader_major)
+    if (upgrade_known_major(record) > view->leader_major)
         return record->to;
     return view->leader_major;
 }
@@ -86,7 +87,7 @@ static bool was_attempted(const struct rollout_view *view, int major)
 {
     char prefix[LIMIT_NAME];
     size_t length = (size_t)snprintf(prefix, sizeof(prefix), MAJOR_UPGRADE_ID, major);
-    const char *id = view->cluster->upgrade.id;
+    const char *id = upgrade_last_id(&view->cluster->upgrade);
     return strncmp(id, prefix, length) == 0 &&
            strtol(id + length, NULL, 10) >= view->upgrade.attempt;
 }
@@ -165,7 +166,9 @@ struct rollout_decision major_upgrade_review(const struct rollout_view *view,
             "image now, for example with another helm rollback");
     if ((upgrade_is_active(&view->cluster->upgrade) && step.action == ROLLOUT_DONE) ||
         (major_upgrade_is_running(view) && (idle || disturbs_upgrade(view, &step))))
-        return wait_for(NULL, "a major upgrade is in progress");
+        return wait_for(NULL, upgrade_is_restore(&view->cluster->upgrade)
+                                  ? "a restore is in progress"
+                                  : "a major upgrade is in progress");
     bool incomplete = lacks_old_programs(view);
     if (incomplete && data_major(view) == 0 && recreates_data_pod(&step) && step.pod->was_ready &&
         step.pod->upgrade.to != 0)

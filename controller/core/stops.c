@@ -113,7 +113,8 @@ static const char *wait_reason(const struct rollout_view *view, const struct nam
     /* A leader that is held would stop PostgreSQL for the upgrade instead of handing over. */
     if (turn_of(view, pod) != TURN_LEADER && major_upgrade_is_running(view) &&
         upgrade_is_pending(&view->cluster->upgrade))
-        return "a major upgrade is in progress";
+        return upgrade_is_restore(&view->cluster->upgrade) ? "a restore is in progress"
+                                                           : "a major upgrade is in progress";
     if (mono_true_for(view->no_primary_since, view->now, STOPS_NO_PRIMARY_MS))
         return NULL;
     if (is_vote_needed(view, waiting, pod))

@@ -26,6 +26,13 @@ void check_backup(struct check *check)
     int64_t next_s = json_int_at_path(backup, "next.time");
     if (details == NULL)
         return;
+    if (json_true_at(backup, "restore_unfinished"))
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "restore-unfinished", NULL,
+                "When the restored data is right, run \"pgvigilctl restore --finish\"." },
+            "no backup expires and the old data directory is kept, so that the last restore can be undone");
     if (backup == NULL)
         check_skip(check, "backups are not enabled");
     else if (is_standby_leader(check->primary))

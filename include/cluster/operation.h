@@ -14,7 +14,8 @@
     X(SWITCHOVER, "switchover")                                                                    \
     X(FAILOVER, "failover")                                                                        \
     X(PROMOTE_CLUSTER, "promote-cluster")                                                          \
-    X(UPGRADE, "upgrade")
+    X(UPGRADE, "upgrade")                                                                          \
+    X(RESTORE, "restore")
 
 #define OPERATION_OUTCOMES(X)                                                                      \
     X(PENDING, "pending")                                                                          \
@@ -34,7 +35,7 @@ enum { OPERATION_ID_MAX = 80, OPERATION_PHASE_MAX = 64, OPERATION_REASON_MAX = 1
 struct operation {
     char id[OPERATION_ID_MAX];
     enum operation_kind kind;
-    char target[LIMIT_NAME];           /* a member, or an upgrade's major version; "": any member */
+    char target[LIMIT_NAME]; /* a member, a major version or a recovery target; "": any member */
     char phase[OPERATION_PHASE_MAX];   /* for display only; the last one stays after the outcome */
     enum operation_outcome outcome;    /* final unless it is OPERATION_PENDING */
     char reason[OPERATION_REASON_MAX]; /* for the outcome; until then, progress or an obstacle */

@@ -29,6 +29,7 @@ struct pooler_report {
     int64_t leader_revision; /* create_revision of the leader key if this member holds it; else 0 */
     int64_t reconnect;       /* identifies a request to renew the server connections; 0: none */
     int64_t share;           /* server connections that each pooler may use; 0: not known */
+    int64_t restore;         /* rises when the primary has stopped for a restore in place */
 };
 
 #define POOLER_NAME_RULE "1 to 255 letters, digits, dots, colons, hyphens or underscores"

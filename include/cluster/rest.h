@@ -21,6 +21,7 @@
 #define REST_UI "/ui"
 #define REST_PGVIGIL "/pgvigil"
 #define REST_UPGRADE REST_PGVIGIL "/upgrade"
+#define REST_RESTORE REST_PGVIGIL "/restore"
 #define REST_ACCEPT REST_PGVIGIL "/accept"
 #define REST_ACCEPT_LOSS REST_PGVIGIL "/accept-loss"
 #define REST_BACKUP REST_PGVIGIL "/backup"

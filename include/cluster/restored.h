@@ -5,3 +5,9 @@
 #define RESTORED_FILE "pgvigil.restored"
 /* Since release 0.6.0: the system identifier and the first timeline of the restored cluster. */
 #define RESTORED_AS_FILE RESTORED_FILE "_as"
+
+/* Files beside the new data directory of a restore in place. The sidecar writes the statements that
+ * set its roles' passwords. pgvigil-restore writes the new and the abandoned timeline, once the
+ * directory is complete and durable. */
+#define RESTORE_SQL_FILE "roles.sql"
+#define RESTORE_RESULT_FILE "timelines"

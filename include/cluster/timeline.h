@@ -11,6 +11,9 @@
 
 enum { TIMELINE_FILE_MAX = 1 << 24 }; /* bytes of a history file: about 300,000 timelines */
 
+/* The content of a history file that only reserves its number (V3). */
+#define TIMELINE_RESERVED "# Reserved by pgvigil: another server has archived this timeline.\n"
+
 struct timeline_entry {
     uint32_t tli;    /* a former timeline */
     lsn_t switch_at; /* the position where that timeline ended */

@@ -1,5 +1,6 @@
 #pragma once
-/* The record of the last major upgrade, pgvigil/upgrade (U1 to U6 in docs/internals/design.md). */
+/* The record of the last major upgrade, pgvigil/upgrade (U1 to U6 in docs/internals/design.md). A
+ * restore in place takes the same steps with the same record, so the two exclude each other (T1 to T3). */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -25,6 +26,32 @@ enum {
 }; /* from an older version, pg_upgrade ignores logical slots */
 enum { UPGRADE_CONSUMERS_MS = 5000 }; /* how long the stop waits for WAL consumers */
 
+enum { RESTORE_KIND_MAX = 8 };
+
+/* What an administrator has asked to restore. pgvigil-restore validates the target. */
+struct restore_request {
+    char kind[RESTORE_KIND_MAX]; /* "latest", "time", "lsn" or "name"; "": this is no restore */
+    char target[LIMIT_NAME], backup[LIMIT_NAME];
+    uint32_t timeline;
+    bool exclusive;
+    bool accepts_unarchived, accepts_predecessor;
+    bool leaderless; /* the cluster had no leader, so the member works without the key */
+    bool canceled;
+    uint64_t system_id; /* of the repository */
+};
+
+/* The last restore that was committed. Every later record inherits it (T2). */
+struct last_restore {
+    int64_t id; /* its requested_ms; 0: there was none */
+    uint64_t system_id;
+    uint32_t timeline; /* the one that it began */
+    uint32_t
+        original; /* the cluster's before the first unfinished restore; 0: not in the archive */
+    uint32_t
+        unarchived;   /* data from before this timeline may have commits that the archive lacks */
+    int64_t finished; /* the last ID whose abandoned data an administrator has released */
+};
+
 struct upgrade {
     enum upgrade_phase phase;
     char id[LIMIT_NAME];
@@ -37,6 +64,10 @@ struct upgrade {
     uint64_t old_system_id;
     uint64_t new_system_id; /* 0 before the commit */
     struct sync_state sync; /* /sync just before the commit */
+    struct restore_request restore;
+    struct last_restore restored;
+    char last_upgrade[LIMIT_NAME]; /* in the record of a restore: the ID of the last upgrade */
+    uint64_t predecessor;          /* likewise inherited; see upgrade_predecessor */
     int64_t mod_revision;
 };
 
@@ -56,6 +87,7 @@ struct upgrade {
     X(IGNORED_WAL, "ignored")                                                                      \
     X(UNARCHIVED, "unarchived")                                                                    \
     X(LEFTOVERS, "leftovers")                                                                      \
+    X(NO_RESTORE, "restore")                                                                       \
     X(NO_SPACE, "space")
 
 #define UPGRADE_FINDING_ENUM(name, text) UPGRADE_FOUND_##name,
@@ -76,6 +108,36 @@ struct upgrade_report {
 const char *upgrade_phase_name(enum upgrade_phase phase);
 struct operation upgrade_as_operation(const struct upgrade *upgrade);
 
+/* Copies to a new request what must outlast the record that it replaces. */
+void upgrade_inherit(struct upgrade *request, const struct upgrade *last);
+
+static inline bool upgrade_is_restore(const struct upgrade *upgrade)
+{
+    return upgrade->restore.kind[0] != '\0';
+}
+
+static inline const char *upgrade_noun(const struct upgrade *upgrade)
+{
+    return upgrade_is_restore(upgrade) ? "restore" : "upgrade";
+}
+
+static inline const char *upgrade_last_id(const struct upgrade *upgrade)
+{
+    return upgrade_is_restore(upgrade) ? upgrade->last_upgrade : upgrade->id;
+}
+
+/* The backups and the old data directory are kept for an undo. */
+static inline bool restore_is_unfinished(const struct upgrade *upgrade)
+{
+    return upgrade->restored.id != upgrade->restored.finished;
+}
+
+/* This system's earlier timelines are abandoned (T2). 0: it was never restored in place. */
+static inline uint32_t restore_first_timeline(const struct upgrade *upgrade, uint64_t system_id)
+{
+    return upgrade->restored.system_id == system_id ? upgrade->restored.timeline : 0;
+}
+
 /* The commit is still to come. */
 static inline bool upgrade_is_pending(const struct upgrade *upgrade)
 {
@@ -93,10 +155,18 @@ static inline bool upgrade_is_active(const struct upgrade *upgrade)
     return upgrade_is_pending(upgrade) || upgrade->phase == UPGRADE_COMMITTED;
 }
 
+/* The major version that the record proves the cluster to have; 0: none. */
+static inline int upgrade_known_major(const struct upgrade *upgrade)
+{
+    return upgrade_is_committed(upgrade) || upgrade_is_restore(upgrade) ? upgrade->to : 0;
+}
+
 /* The system identifier that the cluster had before its present one; 0: none is recorded. */
 static inline uint64_t upgrade_predecessor(const struct upgrade *upgrade)
 {
     if (upgrade->phase == UPGRADE_REVERTED)
         return upgrade->new_system_id;
-    return upgrade_is_committed(upgrade) ? upgrade->old_system_id : 0;
+    bool changed =
+        upgrade_is_committed(upgrade) && upgrade->old_system_id != upgrade->new_system_id;
+    return changed ? upgrade->old_system_id : upgrade->predecessor;
 }

@@ -11,6 +11,54 @@
 #define FINDING_NAME(name, text) [UPGRADE_FOUND_##name] = (text),
 static const char *const finding_names[] = { UPGRADE_FINDINGS(FINDING_NAME) };
 
+static struct restore_request request_from_json(const json_t *json)
+{
+    struct restore_request request = {
+        .timeline = (uint32_t)json_int_at(json, "timeline"),
+        .exclusive = json_true_at(json, "exclusive"),
+        .accepts_unarchived = json_true_at(json, "accepts_unarchived"),
+        .accepts_predecessor = json_true_at(json, "accepts_predecessor"),
+        .leaderless = json_true_at(json, "leaderless"),
+        .canceled = json_true_at(json, "canceled"),
+        .system_id = strtoull(json_string_or_empty(json, "system_id"), NULL, 10),
+    };
+    (void)text_copy(request.kind, RESTORE_KIND_MAX, json_string_or_empty(json, "kind"));
+    (void)text_copy(request.target, LIMIT_NAME, json_string_or_empty(json, "target"));
+    (void)text_copy(request.backup, LIMIT_NAME, json_string_or_empty(json, "backup"));
+    return request;
+}
+
+static json_t *request_to_json(const struct restore_request *request)
+{
+    return json_pack("{s:s,s:s,s:s,s:I,s:b,s:b,s:b,s:b,s:b,s:o}", "kind", request->kind, "target",
+                     request->target, "backup", request->backup, "timeline",
+                     (json_int_t)request->timeline, "exclusive", request->exclusive,
+                     "accepts_unarchived", request->accepts_unarchived, "accepts_predecessor",
+                     request->accepts_predecessor, "leaderless", request->leaderless, "canceled",
+                     request->canceled, "system_id", json_sprintf("%" PRIu64, request->system_id));
+}
+
+static struct last_restore restored_from_json(const json_t *json)
+{
+    return (struct last_restore){
+        .id = json_int_at(json, "id"),
+        .system_id = strtoull(json_string_or_empty(json, "system_id"), NULL, 10),
+        .timeline = (uint32_t)json_int_at(json, "timeline"),
+        .original = (uint32_t)json_int_at(json, "original"),
+        .unarchived = (uint32_t)json_int_at(json, "unarchived"),
+        .finished = json_int_at(json, "finished"),
+    };
+}
+
+static json_t *restored_to_json(const struct last_restore *last)
+{
+    return json_pack("{s:I,s:o,s:I,s:I,s:I,s:I}", "id", (json_int_t)last->id, "system_id",
+                     json_sprintf("%" PRIu64, last->system_id), "timeline",
+                     (json_int_t)last->timeline, "original", (json_int_t)last->original,
+                     "unarchived", (json_int_t)last->unarchived, "finished",
+                     (json_int_t)last->finished);
+}
+
 struct upgrade upgrade_from_json(const char *value, int64_t mod_revision)
 {
     auto_json json_t *json = json_loads(value, 0, NULL);
@@ -23,6 +71,9 @@ struct upgrade upgrade_from_json(const char *value, int64_t mod_revision)
         .accepts_space = json_true_at(json, "accepts_space"),
         .old_system_id = strtoull(json_string_or_empty(json, "old_system_id"), NULL, 10),
         .new_system_id = strtoull(json_string_or_empty(json, "new_system_id"), NULL, 10),
+        .restore = request_from_json(json_object_get(json, "restore")),
+        .restored = restored_from_json(json_object_get(json, "restored")),
+        .predecessor = strtoull(json_string_or_empty(json, "predecessor"), NULL, 10),
         .mod_revision = mod_revision,
     };
     for (enum upgrade_phase phase = UPGRADE_NONE; phase <= UPGRADE_REVERTED; phase++)
@@ -31,6 +82,7 @@ struct upgrade upgrade_from_json(const char *value, int64_t mod_revision)
     (void)text_copy(upgrade.id, LIMIT_NAME, json_string_or_empty(json, "id"));
     (void)text_copy(upgrade.reason, LIMIT_REASON, json_string_or_empty(json, "reason"));
     (void)text_copy(upgrade.leader, LIMIT_NAME, json_string_or_empty(json, "leader"));
+    (void)text_copy(upgrade.last_upgrade, LIMIT_NAME, json_string_or_empty(json, "last_upgrade"));
     const char *sync = json_string_at(json, "sync");
     if (sync != NULL)
         (void)sync_state_from_json(sync, strlen(sync), 0, &upgrade.sync, NULL);
@@ -56,6 +108,13 @@ void upgrade_write(struct text *to, const struct upgrade *upgrade)
     json_set_nonempty(json, "leader", upgrade->leader);
     json_set_nonempty(json, "reason", reason);
     json_set_nonempty(json, "sync", text_str(&sync));
+    json_set_nonempty(json, "last_upgrade", upgrade->last_upgrade);
+    if (upgrade_is_restore(upgrade))
+        json_object_set_new(json, "restore", request_to_json(&upgrade->restore));
+    if (upgrade->predecessor != 0)
+        json_object_set_new(json, "predecessor", json_sprintf("%" PRIu64, upgrade->predecessor));
+    if (upgrade->restored.id != 0)
+        json_object_set_new(json, "restored", restored_to_json(&upgrade->restored));
     json_write(to, json);
 }
 

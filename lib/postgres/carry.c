@@ -111,10 +111,12 @@ static bool can_carry(const FTSENT *entry)
            (access(entry->fts_path, R_OK) == 0 && entry->fts_statp->st_size <= CONF_FILE_MAX);
 }
 
-enum err_code carry_check(const char *old_data, struct err *err)
+typedef enum err_code visit_fn(const FTSENT *entry, struct err *err);
+
+static enum err_code visit_other_files(const char *data, visit_fn *visit, struct err *err)
 {
     char from[LIMIT_PATH];
-    (void)text_copy(from, sizeof(from), old_data);
+    (void)text_copy(from, sizeof(from), data);
     FTS *tree = fts_open((char *[]){ from, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (tree == NULL)
         return err_errno(err, errno, "%s", from);
@@ -122,9 +124,30 @@ enum err_code carry_check(const char *old_data, struct err *err)
     for (FTSENT *entry; code == ERR_OK && (entry = fts_read(tree)) != NULL;) {
         if (entry->fts_level == 1 && is_left_behind(entry, ""))
             (void)fts_set(tree, entry, FTS_SKIP);
-        else if (!can_carry(entry))
-            code = err_set(err, ERR_REFUSED, "%s", entry->fts_path);
+        else
+            code = visit(entry, err);
     }
     (void)fts_close(tree);
     return code;
+}
+
+static enum err_code check_entry(const FTSENT *entry, struct err *err)
+{
+    return can_carry(entry) ? ERR_OK : err_set(err, ERR_REFUSED, "%s", entry->fts_path);
+}
+
+enum err_code carry_check(const char *old_data, struct err *err)
+{
+    return visit_other_files(old_data, check_entry, err);
+}
+
+static enum err_code remove_conf_file(const FTSENT *entry, struct err *err)
+{
+    bool matches = entry->fts_info == FTS_F && fnmatch("*.conf", entry->fts_name, 0) == 0;
+    return matches ? file_remove(entry->fts_path, err) : ERR_OK;
+}
+
+enum err_code carry_remove_conf_files(const char *new_data, struct err *err)
+{
+    return visit_other_files(new_data, remove_conf_file, err);
 }

@@ -82,6 +82,10 @@ enum target_change follow_apply_member_reports(struct follow *follow,
 {
     const struct member_report *leader = find_leader(follow, sightings, n, now);
     enum target_change change = TARGET_SAME;
+    if (leader != NULL && leader->report.restore > follow->restore) {
+        follow->restore = leader->report.restore;
+        follow->restores += follow->confirmed_at.ms != 0;
+    }
     if (leader != NULL && leader->report.server == POOLER_SERVER_PRIMARY) {
         change = set_target(follow, leader);
         follow->reconnect = leader->report.reconnect;

@@ -39,6 +39,9 @@ struct follow {
     int64_t pause;     /* ID of the primary's last pause request; 0 once a primary serves again */
     int64_t reconnect; /* as in the primary's last report */
     int64_t share;     /* the last that a primary reported; 0: none yet */
+    int64_t restore;   /* the highest that a leader has reported */
+    unsigned
+        restores; /* how often it rose. Clients from before must not go on in the restored past. */
 };
 
 enum target_change {

@@ -195,7 +195,11 @@ json_t *operation_keys_list(const struct operation_keys *keys)
     }
     const struct upgrade *upgrade = &keys->machine->view->dcs.upgrade;
     if (upgrade->phase != UPGRADE_NONE) {
+        const char *progress = keys->machine->view->upgrade.answer;
         record = upgrade_as_operation(upgrade);
+        if (upgrade_is_restore(upgrade) && run_current_action(&keys->machine->run) == ACT_RESTORE &&
+            upgrade->phase == UPGRADE_RUNNING && progress[0] != '\0')
+            (void)text_copy(record.reason, sizeof(record.reason), progress);
         insert_by_time(list, &record);
     }
     return list;

@@ -459,6 +459,10 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
         return for_leader(state, request, API_POOLER_RECONNECT);
     if (strcmp(request->path, REST_UPGRADE) == 0)
         return for_leader(state, request, API_UPGRADE);
+    if (strcmp(request->path, REST_RESTORE) == 0)
+        return state->view != NULL && state->view->dcs.reachable
+                   ? reply_with_control_request(API_RESTORE)
+                   : reply_text(503, "this member has no data directory, or cannot reach etcd");
     return reply_html(501, "Unsupported method");
 }
 

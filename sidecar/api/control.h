@@ -35,6 +35,7 @@
     X(POOLER, "pooler poll")          /* GET /pgvigil/pooler */                                    \
     X(UNSENT_WAL, "unsent WAL")       /* POST /pgvigil/wal (W1) */                                 \
     X(UPGRADE, "upgrade")                                                                          \
+    X(RESTORE, "restore")                                                                          \
     X(POOLER_RECONNECT, "reconnect poolers")                                                       \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 

@@ -13,5 +13,6 @@ void control_dcs_install(struct control_dcs *control_dcs, struct api_control *co
     control->ops[API_SWITCHOVER_CANCEL] =
         (struct api_op){ .run = control_switchover_cancel, .arg = control_dcs };
     control->ops[API_UPGRADE] = (struct api_op){ .run = control_upgrade, .arg = control_dcs };
+    control->ops[API_RESTORE] = (struct api_op){ .run = control_restore, .arg = control_dcs };
     overview_install(control_dcs->overview, control);
 }

@@ -34,6 +34,9 @@ struct dcs_op {
 
     int64_t upgrade_revision, survey_revision; /* of an upgrade's keys */
 
+    int64_t replaces_ms;    /* identifies the request in the record that is replaced */
+    struct upgrade request; /* of an upgrade or a restore */
+
     /* switchover and failover */
     bool failover, async;
     char candidate[LIMIT_NAME]; /* also the member to remove */
@@ -81,3 +84,12 @@ api_op_fn control_member_remove;
 api_op_fn control_switchover;
 api_op_fn control_switchover_cancel;
 api_op_fn control_upgrade;
+api_op_fn control_restore;
+
+/* control_upgrade.c, for both of these */
+const struct view *dcs_op_view(const struct dcs_op *op);
+/* Gives the request its time, its ID and its consents. `id` and `accept` may be NULL. */
+enum err_code control_upgrade_complete(struct upgrade *request, const char *id,
+                                       const json_t *accept, struct err *err);
+/* Asks the members `question`, judges op->request, and records it unless the body is a check. */
+void control_upgrade_submit(struct dcs_op *op, const char *question);

@@ -1,5 +1,6 @@
 /* POST /pgvigil/upgrade. The leader surveys the members through etcd, judges the request and, unless
- * it is only a check, writes the record that the core then carries out. */
+ * it is only a check, writes the record that the core then carries out. A restore
+ * (control_restore.c) takes the same way. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -12,26 +13,44 @@
 #include "sidecar/core/upgrade/obstacles.h"
 #include "json/json.h"
 
+enum { RESTORE_SURVEY_MS = 115000 }; /* for the member that reads the repository */
 enum { SURVEY_MS = 15000, DEFAULT_PAUSE_S = 30, PAUSE_MAX_S = 86400, MAJOR_MAX = 99 };
 
-static const struct view *current_view(const struct dcs_op *op)
+const struct view *dcs_op_view(const struct dcs_op *op)
 {
     return op->dcs->spec.state(op->dcs->spec.arg)->view;
 }
 
 static enum err_code read_consents(const json_t *words, struct upgrade *request, struct err *err)
 {
+    bool restores = upgrade_is_restore(request);
     for (size_t i = 0; i < json_array_size(words); i++) {
         const char *word = json_string_value(json_array_get(words, i));
         if (text_equal(word, "slots"))
             request->accepts_slots = true;
         else if (text_equal(word, "space"))
             request->accepts_space = true;
-        else if (!text_equal(word, "pause"))
-            return err_set(err, ERR_INVALID,
-                           "accept may contain only \"pause\", \"slots\" and \"space\"");
+        else if (restores && text_equal(word, "unarchived"))
+            request->restore.accepts_unarchived = true;
+        else if (restores && text_equal(word, "predecessor"))
+            request->restore.accepts_predecessor = true;
+        else if (restores || !text_equal(word, "pause"))
+            return err_set(err, ERR_INVALID, "accept may contain only %s, \"slots\" and \"space\"",
+                           restores ? "\"predecessor\", \"unarchived\"" : "\"pause\"");
     }
     return ERR_OK;
+}
+
+enum err_code control_upgrade_complete(struct upgrade *request, const char *id,
+                                       const json_t *accept, struct err *err)
+{
+    request->requested_ms = clock_wall().ms;
+    if (id == NULL)
+        (void)snprintf(request->id, sizeof(request->id), "%s-%" PRId64, upgrade_noun(request),
+                       request->requested_ms);
+    else if (!operation_id_is_valid(id) || !text_copy(request->id, sizeof(request->id), id))
+        return err_set(err, ERR_INVALID, "id must be at most 63 letters, digits, '.', '_' or '-'");
+    return read_consents(accept, request, err);
 }
 
 static enum err_code read_request(json_t *body, struct upgrade *request, struct err *err)
@@ -57,13 +76,8 @@ static enum err_code read_request(json_t *body, struct upgrade *request, struct 
     *request = (struct upgrade){ .phase = UPGRADE_PREPARING,
                                  .reason = "creating the new data directory",
                                  .to = (int)to,
-                                 .requested_ms = clock_wall().ms,
                                  .max_pause_ms = pause_s * 1000 };
-    if (id == NULL)
-        (void)snprintf(request->id, sizeof(request->id), "upgrade-%" PRId64, request->requested_ms);
-    else if (!operation_id_is_valid(id) || !text_copy(request->id, sizeof(request->id), id))
-        return err_set(err, ERR_INVALID, "id must be at most 63 letters, digits, '.', '_' or '-'");
-    return read_consents(accept, request, err);
+    return control_upgrade_complete(request, id, accept, err);
 }
 
 static void end_with_record(struct dcs_op *op, const struct upgrade *record)
@@ -84,14 +98,26 @@ static void on_record_written(struct dcs_op *op, const struct etcd_outcome *outc
             outcome->code == ERR_OK ? "another came first" : outcome->error);
         return;
     }
-    log_info("rest: administrator requested an upgrade to PostgreSQL %d", record.to);
+    if (upgrade_is_restore(&record))
+        log_info("rest: administrator requested a restore to %s %s", record.restore.kind,
+                 record.restore.target);
+    else
+        log_info("rest: administrator requested an upgrade to PostgreSQL %d", record.to);
     end_with_record(op, &record);
 }
 
 static void write_record(struct dcs_op *op, const struct view *view, struct upgrade *request)
 {
     auto_text struct text value = text_new(LIMIT_FILE);
+    const struct upgrade *last = &view->dcs.upgrade;
+    if (last->requested_ms == op->replaces_ms &&
+        upgrade_is_restore(last)) /* it may have progressed */
+        op->upgrade_revision = last->mod_revision;
+    upgrade_inherit(request, last);
     request->from = view->upgrade.major;
+    if (upgrade_is_restore(request))
+        request->from = request->to =
+            request->restore.leaderless ? upgrade_known_major(last) : view->upgrade.major;
     request->old_system_id = view->dcs.initialize;
     (void)text_copy(request->leader, sizeof(request->leader), view->self);
     upgrade_write(&value, request);
@@ -99,24 +125,46 @@ static void write_record(struct dcs_op *op, const struct view *view, struct upgr
     dcs_op_write(op, KEY_UPGRADE, text_str(&value), op->upgrade_revision, on_record_written);
 }
 
+static void end_with_plan(struct dcs_op *op, const struct view *view)
+{
+    const struct upgrade *last = &view->dcs.upgrade;
+    bool repeated = restore_is_unfinished(last) && last->restored.system_id == view->dcs.initialize;
+    auto_json json_t *plan = json_loads(view->upgrade.answer, 0, NULL);
+    json_object_set_new(plan, "scope", json_string(op->dcs->spec.config->scope));
+    json_object_set_new(plan, "predecessor",
+                        json_boolean(op->request.restore.system_id != view->dcs.initialize));
+    json_object_set_new(plan, "original_timeline",
+                        json_integer(repeated ? last->restored.original : 0));
+    auto_text struct text body = json_to_text(plan, LIMIT_HTTP_BODY);
+    dcs_op_end(op, 200, text_str(&body));
+}
+
 static void judge_request(void *arg)
 {
     struct dcs_op *op = arg;
-    const struct view *view = current_view(op);
-    struct upgrade request = { .to = 0 };
+    const struct view *view = dcs_op_view(op);
+    struct upgrade *request = &op->request;
+    bool restores = upgrade_is_restore(request),
+         answered = view->upgrade.survey == op->survey_revision;
+    bool reads = restores && !answered && view->dcs.survey_revision <= op->survey_revision;
     char why[LIMIT_REASON] = "another request came at the same time; repeat this one";
-    (void)read_request(op->body, &request, NULL);
+    request->restore.system_id = answered ? view->upgrade.repository_id : 0;
     enum upgrade_verdict verdict = view->dcs.survey_revision == op->survey_revision
-                                       ? upgrade_judge(view, &request, why)
+                                       ? upgrade_judge(view, request, why)
                                        : UPGRADE_UNANSWERED;
-    if (verdict == UPGRADE_UNANSWERED && mono_before(clock_mono(), op->until))
+    if (verdict == UPGRADE_UNANSWERED &&
+        mono_before(clock_mono(), mono_add(op->until, reads ? RESTORE_SURVEY_MS - SURVEY_MS : 0)))
         source_arm_in(op->timer, POLL_MS);
+    else if (restores && answered && view->upgrade.finding == UPGRADE_FOUND_NO_RESTORE)
+        dcs_op_end(op, 409, view->upgrade.answer);
     else if (verdict != UPGRADE_POSSIBLE)
         dcs_op_end(op, verdict == UPGRADE_REFUSED ? 409 : 503, why);
+    else if (restores && json_true_at(op->body, "check"))
+        end_with_plan(op, view);
     else if (json_true_at(op->body, "check"))
         dcs_op_end(op, 200, "the members are ready for the upgrade");
     else
-        write_record(op, view, &request);
+        write_record(op, view, request);
 }
 
 static void on_survey_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
@@ -135,29 +183,39 @@ static void on_survey_written(struct dcs_op *op, const struct etcd_outcome *outc
 static bool has_rival(const struct dcs_op *op)
 {
     for (const struct dcs_op *other = op->dcs->ops; other != NULL; other = other->next)
-        if (other != op && other->kind == API_UPGRADE)
+        if (other != op && (other->kind == API_UPGRADE || other->kind == API_RESTORE))
             return true;
     return false;
+}
+
+/* A restore whose target was wrong need not wait for its clones. */
+void control_upgrade_submit(struct dcs_op *op, const char *question)
+{
+    const struct upgrade *last = &dcs_op_view(op)->dcs.upgrade;
+    bool repeats = upgrade_is_restore(&op->request) && upgrade_is_restore(last);
+    if (text_equal(op->request.id, last->id)) {
+        end_with_record(op, last);
+    } else if ((repeats ? upgrade_is_pending(last) : upgrade_is_active(last)) || has_rival(op)) {
+        dcs_op_end(op, 503,
+                   "an upgrade, a restore or a check is under way; see \"pgvigilctl operations\"");
+    } else {
+        op->upgrade_revision = last->mod_revision;
+        op->replaces_ms = last->requested_ms;
+        dcs_op_write(op, KEY_UPGRADE_SURVEY, question, ANY_REVISION, on_survey_written);
+    }
 }
 
 void control_upgrade(void *arg, const struct api_control_request *control,
                      struct api_pending *pending)
 {
     struct dcs_op *op = dcs_op_new(arg, control, pending);
-    const struct upgrade *last = &current_view(op)->dcs.upgrade;
-    struct upgrade request = { .to = 0 };
     struct err err = { .code = ERR_OK };
     char major[LIMIT_NAME];
-    if (read_request(op->body, &request, &err) != ERR_OK) {
+    if (read_request(op->body, &op->request, &err) != ERR_OK) {
         dcs_op_end(op, 400, err.text);
-    } else if (text_equal(request.id, last->id)) {
-        end_with_record(op, last);
-    } else if (upgrade_is_active(last) || has_rival(op)) {
-        dcs_op_end(op, 503, "an upgrade or its check is under way; see \"pgvigilctl operations\"");
-    } else {
-        op->upgrade_revision = last->mod_revision;
-        (void)snprintf(major, sizeof(major), "%d",
-                       json_is_false(json_object_get(op->body, "programs")) ? 0 : request.to);
-        dcs_op_write(op, KEY_UPGRADE_SURVEY, major, ANY_REVISION, on_survey_written);
+        return;
     }
+    (void)snprintf(major, sizeof(major), "%d",
+                   json_is_false(json_object_get(op->body, "programs")) ? 0 : op->request.to);
+    control_upgrade_submit(op, major);
 }

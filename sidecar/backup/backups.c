@@ -129,6 +129,8 @@ static void make_report(struct backups *backups)
     copy_field(report, "queued", backups->request, "id");
     if (message != NULL)
         json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
+    if (restore_is_unfinished(&backups->view->dcs.upgrade))
+        json_object_set_new(report, "restore_unfinished", json_true());
     add_recovery_window(backups, report);
     if (announces_backup(report) &&
         !announces_backup(backups->report)) /* it may expire others (H2) */
@@ -282,6 +284,18 @@ static json_t *predecessor_json(const struct backups *backups)
     return id != 0 ? json_sprintf("%" PRIu64, id) : NULL;
 }
 
+/* T3. NULL for a cluster that was never restored in place. */
+static json_t *restore_json(const struct backups *backups)
+{
+    const struct dcs_view *dcs = &backups->view->dcs;
+    bool pending = upgrade_is_restore(&dcs->upgrade) && upgrade_is_pending(&dcs->upgrade);
+    if (!pending && dcs->upgrade.restored.id == 0)
+        return NULL;
+    return json_pack("{s:I,s:b}", "timeline",
+                     (json_int_t)restore_first_timeline(&dcs->upgrade, dcs->initialize),
+                     "unfinished", pending || restore_is_unfinished(&dcs->upgrade));
+}
+
 static void send_instructions(struct backups *backups)
 {
     const struct pg_paths *paths = &backups->server->paths;
@@ -289,14 +303,14 @@ static void send_instructions(struct backups *backups)
         return;
     mailbox_set_instructions(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b}", "archive_stuck",
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*}", "archive_stuck",
                   archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role", backups->role,
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->server->config->postgresql.superuser.username, "request",
                   backups->request, "history", timeline_history_json(backups), "cluster",
                   identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
-                  backups->view->pg.damage[0] != '\0'));
+                  backups->view->pg.damage[0] != '\0', "restore", restore_json(backups)));
 }
 
 static void on_status_polled(void *arg)

@@ -46,6 +46,7 @@
     X(STOP_UNMANAGED, "stop unmanaged server")                                                     \
     X(PREPARE_UPGRADE, "prepare upgrade") /* initdb of the new version, beside the primary */      \
     X(UPGRADE, "upgrade")                                                                          \
+    X(RESTORE, "restore")               /* in place; it shares the other actions of an upgrade */  \
     X(SETTLE_UPGRADE, "settle upgrade") /* finish or undo its change of the directories */         \
     X(RECORD_UPGRADE, "record upgrade")                                                            \
     X(REVERT_UPGRADE, "revert upgrade")                                                            \

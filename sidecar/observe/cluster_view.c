@@ -313,7 +313,8 @@ static void read_reserved_timeline(const struct etcd_table *table, struct dcs_vi
     (void)text_copy(view->reserved_by, LIMIT_NAME, json_string_or_empty(json, "member"));
 }
 
-/* A record that is older than /initialize describes another cluster. */
+/* A record that is older than /initialize describes another cluster. A restore can also give
+ * an empty cluster its first data. */
 static void read_upgrade(const struct etcd_table *table, struct dcs_view *view)
 {
     const struct etcd_entry *entry = etcd_table_find(table, KEY_UPGRADE);
@@ -321,9 +322,17 @@ static void read_upgrade(const struct etcd_table *table, struct dcs_view *view)
     const struct etcd_entry *survey = etcd_table_find(table, KEY_UPGRADE_SURVEY);
     if (entry != NULL) {
         bool applies = initialize != NULL && initialize->mod_revision <= entry->mod_revision;
-        view->upgrade = upgrade_from_json(applies ? entry->value : NULL, entry->mod_revision);
+        struct upgrade *record = &view->upgrade;
+        *record = upgrade_from_json(entry->value, entry->mod_revision);
+        applies |= upgrade_is_restore(record) && view->initialize == 0 &&
+                   record->old_system_id == 0 && record->new_system_id == 0;
+        if (!applies)
+            *record = upgrade_from_json(NULL, entry->mod_revision);
     }
     if (survey != NULL) {
+        const struct upgrade asked = upgrade_from_json(survey->value, 0);
+        view->survey_restore = asked.restore;
+        (void)text_copy(view->survey_member, LIMIT_NAME, asked.leader);
         view->survey_revision = survey->mod_revision;
         view->survey_major = (int)strtol(survey->value, NULL, 10);
     }

@@ -334,7 +334,10 @@ static void fill_upgrade_view(struct postgres *postgres, struct view *view)
     view->upgrade = (struct upgrade_view){ .major = 0 };
     upgrade_survey_update(&postgres->survey, view);
     upgrade_sweep_update(&postgres->sweep, &datadir_scan_state(postgres->scan)->result, view);
+    if (view->dcs.upgrade.phase == UPGRADE_RUNNING)
+        (void)text_copy(view->upgrade.answer, RESTORE_ANSWER_MAX, postgres->activity.progress);
     upgrade_analyze_update(&postgres->analyze, view);
+    view->upgrade.analyzed |= upgrade_is_restore(&view->dcs.upgrade); /* it keeps its statistics */
     view->upgrade.analyzed &= upgrade_warnings_update(&postgres->warnings, view);
     view->upgrade.has_warnings = json_array_size(postgres->warnings.list) > 0;
 }

@@ -142,6 +142,24 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(struct names, standbys)                                                                  \
     FIELD(int, quorum)                                                                             \
     FIELD(int64_t, mod_revision)
+#define RESTORE_REQUEST_FIELDS(FIELD, TEXT, LIST)                                                  \
+    TEXT(kind, RESTORE_KIND_MAX)                                                                   \
+    TEXT(target, LIMIT_NAME)                                                                       \
+    TEXT(backup, LIMIT_NAME)                                                                       \
+    FIELD(uint32_t, timeline)                                                                      \
+    FIELD(bool, exclusive)                                                                         \
+    FIELD(bool, accepts_unarchived)                                                                \
+    FIELD(bool, accepts_predecessor)                                                               \
+    FIELD(bool, leaderless)                                                                        \
+    FIELD(bool, canceled)                                                                          \
+    FIELD(uint64_t, system_id)
+#define LAST_RESTORE_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(int64_t, id)                                                                             \
+    FIELD(uint64_t, system_id)                                                                     \
+    FIELD(uint32_t, timeline)                                                                      \
+    FIELD(uint32_t, original)                                                                      \
+    FIELD(uint32_t, unarchived)                                                                    \
+    FIELD(int64_t, finished)
 #define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
     FIELD(enum upgrade_phase, phase)                                                               \
     TEXT(id, LIMIT_NAME)                                                                           \
@@ -156,6 +174,10 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(uint64_t, old_system_id)                                                                 \
     FIELD(uint64_t, new_system_id)                                                                 \
     FIELD(struct sync_state, sync)                                                                 \
+    FIELD(struct restore_request, restore)                                                         \
+    FIELD(struct last_restore, restored)                                                           \
+    TEXT(last_upgrade, LIMIT_NAME)                                                                 \
+    FIELD(uint64_t, predecessor)                                                                   \
     FIELD(int64_t, mod_revision)
 #define UPGRADE_REPORT_FIELDS(FIELD, TEXT, LIST)                                                   \
     FIELD(int64_t, survey)                                                                         \
@@ -204,6 +226,12 @@ DESCRIBE_STRUCT(LEASE_HOLDER_FIELDS);
 #undef PARENT
 #define PARENT sync_state
 DESCRIBE_STRUCT(SYNC_STATE_FIELDS);
+#undef PARENT
+#define PARENT restore_request
+DESCRIBE_STRUCT(RESTORE_REQUEST_FIELDS);
+#undef PARENT
+#define PARENT last_restore
+DESCRIBE_STRUCT(LAST_RESTORE_FIELDS);
 #undef PARENT
 #define PARENT upgrade
 DESCRIBE_STRUCT(UPGRADE_FIELDS);

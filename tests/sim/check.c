@@ -97,6 +97,7 @@ static bool has(const struct sim *sim, int node, int branch, lsn_t lsn)
     const struct pg *pg = &sim->pg[node];
     bool kept = pg->dir == DATA_DIR_EMPTY && pg->upgrade.flush != LSN_NONE &&
                 pg->upgrade.files.stage != STAGE_NONE; /* U6 */
+    kept |= pg->upgrade.committed;                     /* T1 */
     return lsn == LSN_NONE || wal_contains(sim, kept ? pg->upgrade.branch : pg->branch,
                                            kept ? pg->upgrade.flush : pg->flush, branch, lsn);
 }

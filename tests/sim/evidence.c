@@ -1,5 +1,6 @@
 #include "tests/sim/evidence.h"
 
+#include "tests/sim/restore.h"
 #include "tests/sim/sim.h"
 
 #define WAL_END UINT64_MAX
@@ -193,7 +194,7 @@ static const char *objection_to_removal(const struct sim *sim, int node, bool de
 {
     const struct pg *pg = &sim->pg[node];
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
-    if (objection != NULL || sim->evidence[node].reinit)
+    if (objection != NULL || sim->evidence[node].reinit || restore_has_abandoned(sim, node))
         return objection;
     if (pg->dir != DATA_DIR_VALID ||
         !(pg->torn || has_diverged(sim, node) || evidence_has_leftovers(sim, node)))

@@ -176,6 +176,7 @@ static void reset(struct sim *sim)
     sim->tainted = false;
     sim->restored = false;
     sim->upgraded = false;
+    sim->restored_branch = 0;
     sim->restored_rev = 0;
     sim->quiet = false;
     sim->healed_us = 0;

@@ -67,6 +67,7 @@ struct sim {
     bool sync_on, quorum, strict, rewind, failsafe;
     bool restored;
     bool upgraded;         /* an upgrade was requested */
+    int restored_branch;   /* of the last restore in place; 0: none */
     int long_transactions; /* open, with too many subtransactions for a snapshot */
     int64_t restored_rev;  /* what stands in the store since before that, nobody holds */
     int64_t lost_rev; /* the last before etcd was restored; whatever follows is later than it */

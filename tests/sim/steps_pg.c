@@ -598,6 +598,7 @@ static const struct {
     [STEP_SLOTS] = { slots, 2, 20 },
     [STEP_PREPARE_UPGRADE] = { upgrade, 500, 3000 },
     [STEP_PG_UPGRADE] = { upgrade, 5, 100 },
+    [STEP_RESTORE] = { upgrade, 5, 100 },
     [STEP_INSTALL_UPGRADE] = { upgrade, 5, 100 },
     [STEP_UNDO_UPGRADE] = { upgrade, 5, 100 },
     [STEP_KEEP_OLD_DATA] = { upgrade, 5, 100 },

@@ -6,13 +6,15 @@
 #include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/restore.h"
 #include "tests/sim/sim.h"
 
 enum { FROM = 17, TO = 18, PAUSE_MS = 30000 }; /* every upgrade has these numbers */
 
 static bool has_upgrades(const struct sim *sim)
 {
-    return sim->focus != NULL ? sim->focus->upgrades : sim->seed % 10 == 7;
+    return sim->focus != NULL ? sim->focus->upgrades || sim->focus->restores
+                              : sim->seed % 10 == 7 || restore_is_simulated(sim);
 }
 
 void upgrade_put(struct kv *kv, const struct upgrade *record)
@@ -23,6 +25,9 @@ void upgrade_put(struct kv *kv, const struct upgrade *record)
     stored->old_id = record->old_system_id;
     stored->new_id = record->new_system_id;
     stored->leader = node_index(record->leader);
+    stored->restore = record->requested_ms;
+    stored->leaderless = record->restore.leaderless;
+    stored->restored = record->restored;
     stored->sync = record->sync.exists;
     stored->quorum = record->sync.quorum;
     stored->standbys = set_of(&record->sync.standbys);
@@ -42,6 +47,9 @@ void upgrade_get(const struct kv *kv, struct upgrade *ret_record)
                                     .new_system_id = stored->new_id,
                                     .sync = { .exists = stored->sync, .quorum = stored->quorum },
                                     .mod_revision = stored->mod };
+    ret_record->restored = stored->restored;
+    if (stored->restore != 0)
+        restore_fill_request(ret_record, stored->restore, stored->leaderless);
     put_name(ret_record->leader, stored->leader);
     put_set(&ret_record->sync.standbys, stored->standbys);
     (void)text_copy(ret_record->reason, LIMIT_REASON, stored->reason);
@@ -57,6 +65,7 @@ void upgrade_observe(struct sim *sim, int i)
                                            .finding = UPGRADE_FOUND_NOTHING,
                                            .has_statistics = true,
                                            .analyzed = true };
+    view->pg.repository |= restore_is_simulated(sim);
     if (view->pg.dir != DATA_DIR_UNKNOWN && upgrade_stage_is_unsettled(view->upgrade.files.stage)) {
         view->pg.dir = DATA_DIR_BROKEN;
         view->pg.system_id = 0;
@@ -121,6 +130,10 @@ void upgrade_after_cycle(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
     if (sim->healed_us != 0 || sim->restored || sim->quiet)
         return;
+    if (restore_is_simulated(sim)) {
+        restore_after_cycle(sim, i);
+        return;
+    }
     if (decision->race_blocked && sim->seed % 3 != 0 && upgrade_revert_objection(view) == NULL &&
         may_revert(sim))
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REVERT_UPGRADE });
@@ -185,15 +198,19 @@ static enum err_code move_directories(struct sim *sim, int i, enum step_kind kin
                                : kind == STEP_KEEP_OLD_DATA ? STAGE_KEEPING
                                                             : STAGE_RETURNING;
     bool begins = pg->upgrade.files.stage != stage;
-    if (begins && stage == STAGE_INSTALLING &&
-        dcs_now(sim)->upgrade.new_id != pg->upgrade.files.system_id)
+    if (begins && stage == STAGE_INSTALLING && pg->upgrade.files.restore != 0)
+        restore_check_outcome(sim, i, true);
+    else if (begins && stage == STAGE_INSTALLING &&
+             dcs_now(sim)->upgrade.new_id != pg->upgrade.files.system_id)
         check_broken(sim, "U1", "%s installs an upgrade that was not committed", node_name(i));
     if (begins && stage == STAGE_KEEPING)
         check_leader_lived(sim, i);
     pg->upgrade.files.stage = stage;
     if (rng_chance(&sim->rng, 950))
         return ERR_TIMEOUT;
-    if (stage == STAGE_INSTALLING)
+    if (stage == STAGE_INSTALLING && pg->upgrade.files.restore != 0)
+        restore_install(pg);
+    else if (stage == STAGE_INSTALLING)
         install(sim, pg);
     else if (stage == STAGE_KEEPING)
         keep(sim, i);
@@ -208,15 +225,20 @@ enum err_code upgrade_step(struct sim *sim, int i, enum step_kind kind)
     sim->node[i].seen_us = 0; /* each step ends with a new scan */
     if (kind == STEP_PREPARE_UPGRADE) {
         pg->upgrade = (struct upgrade_disk){ .files = { STAGE_PREPARED, rng_next(&sim->rng) | 1 } };
+        pg->upgrade.files.restore = sim->node[i].view.dcs.upgrade.requested_ms;
         return ERR_OK;
     }
     if (pg_tree_alive(pg))
         return ERR_REFUSED;
     if (kind == STEP_PG_UPGRADE)
         return run_pg_upgrade(sim, pg);
+    if (kind == STEP_RESTORE)
+        return restore_step(sim, i);
     if (kind != STEP_UNDO_UPGRADE)
         return move_directories(sim, i, kind);
-    if (dcs_now(sim)->initialize.system_id == pg->upgrade.files.system_id)
+    if (pg->upgrade.files.restore != 0)
+        restore_check_outcome(sim, i, false);
+    else if (dcs_now(sim)->initialize.system_id == pg->upgrade.files.system_id)
         check_broken(sim, "U2", "%s undoes a committed upgrade", node_name(i));
     pg->upgrade = (struct upgrade_disk){ .complete = false };
     return ERR_OK;
@@ -231,7 +253,12 @@ void upgrade_check_txn(struct sim *sim, const struct request *request, const str
         const struct upgrade_disk *disk = &sim->pg[request->node].upgrade;
         if (before->upgrade.phase != UPGRADE_RUNNING || disk->files.stage != STAGE_LINKING)
             check_broken(sim, "U2", "a commit follows the failure of its upgrade");
-        if (!disk->complete || !kv->leader.exists || kv->leader.owner != request->node)
+        if (kv->upgrade.restore != 0)
+            restore_committed(sim, request->node);
+        bool entitled = kv->upgrade.leaderless
+                            ? !kv->leader.exists
+                            : kv->leader.exists && kv->leader.owner == request->node;
+        if (!disk->complete || !entitled)
             check_broken(sim, "U3", "%s commits without the key or complete data",
                          node_name(request->node));
     }
@@ -247,6 +274,8 @@ void upgrade_check_start(struct sim *sim, int i, bool writable)
     if (upgrade_stage_is_unsettled(pg->upgrade.files.stage))
         check_broken(sim, "U1", "%s starts on data that the upgrade has half changed",
                      node_name(i));
+    if (writable)
+        restore_check_writable(sim, i);
     if (writable && sim->upgraded && pg->system_id != dcs_now(sim)->initialize.system_id)
         check_broken(sim, "U1", "%s accepts writes with the other version", node_name(i));
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* Major upgrades: the directories beside a member's data, an administrator who requests and reverts
- * upgrades in one run of ten, and U1 to U6. */
+ * upgrades in one run of ten, and U1 to U6. restore.h adds restores in place. */
 #include "sidecar/core/plan/plan.h"
 
 struct sim;
@@ -11,8 +11,9 @@ struct request;
 struct upgrade_disk {
     struct upgrade_files files;
     bool complete; /* pg_upgrade has finished */
-    int branch;    /* of the kept data, like the next two */
+    int branch;    /* of the kept or the restored data, like the next two */
     lsn_t flush, control;
+    bool committed; /* the restored data is the cluster's */
 };
 
 /* pgvigil/upgrade, kept small because every revision has a copy. */
@@ -23,7 +24,10 @@ struct kv_upgrade {
     int leader, quorum;
     bool sync;
     uint8_t standbys;
-    char reason[40];
+    char reason[96];
+    int64_t restore; /* its ID; 0: the record is an upgrade's */
+    bool leaderless;
+    struct last_restore restored;
 };
 
 void upgrade_put(struct kv *kv, const struct upgrade *record);

@@ -118,7 +118,7 @@ restore:
 {{- if or .Release.IsUpgrade $kept }}
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
-effect on it. To restore, install a release under another name, or follow "Reuse the release's name" in
+effect on it. To restore, install a release under another name, or run "kubectl pgvigil restore"; see
 docs/backup/restore.md. A restore that has not succeeded yet uses these values. If other values made the database,
 the release does not become ready.
 {{- end }}

@@ -71,7 +71,8 @@ static void advance(const struct operation_cycle *cycle, struct journal_entry *e
     case OPERATION_PROMOTE_CLUSTER:
         promotion_advance(cycle, entry);
         break;
-    case OPERATION_UPGRADE: /* it has a key of its own */
+    case OPERATION_UPGRADE: /* these have a key of their own */
+    case OPERATION_RESTORE:
     case OPERATION_KIND_MAX:
         break;
     }

@@ -217,7 +217,12 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
 {
     if (kind == STEP_AWAIT_STATISTICS)
         return done_if(view->upgrade.has_statistics);
-    if (kind == STEP_PG_UPGRADE && (view->guard.stop_requested || !view_holds_lease(view)))
+    const struct upgrade *record = &view->dcs.upgrade;
+    bool entitled = record->restore.leaderless ? !view->dcs.leader_exists : view_holds_lease(view);
+    if (kind == STEP_RESTORE && !upgrade_is_pending(record))
+        return AWAIT_FAILED;
+    if ((kind == STEP_PG_UPGRADE || kind == STEP_RESTORE) &&
+        (view->guard.stop_requested || !entitled))
         return AWAIT_FAILED;
     return done_if(view->pg.dir != DATA_DIR_UNKNOWN);
 }
@@ -319,6 +324,7 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_AWAIT_RECEIVED:
         return check_successor_has_wal(view, step);
     case STEP_PG_UPGRADE:
+    case STEP_RESTORE:
     case STEP_INSTALL_UPGRADE:
     case STEP_UNDO_UPGRADE:
     case STEP_KEEP_OLD_DATA:

@@ -395,6 +395,10 @@ static enum err_code write_upgrade(const struct build *b)
 
 static enum err_code write_upgrade_as_leader(const struct build *b)
 {
+    if (b->dcs->upgrade.restore.leaderless)
+        return write_upgrade(b);
+    if (!b->lease->owns_key)
+        return refuse_step(b, "this member does not hold the leader key");
     expect_own_leader_key(b);
     return write_upgrade(b);
 }
@@ -423,8 +427,8 @@ static const struct {
     [STEP_REQUEST_SYNC_REMOVAL] = { request_sync_removal, false },
     [STEP_RESERVE_TIMELINE] = { reserve_timeline, true },
     [STEP_WRITE_HISTORY] = { write_history, true },
-    [STEP_BEGIN_UPGRADE] = { write_upgrade_as_leader, true },
-    [STEP_COMMIT_UPGRADE] = { write_upgrade_as_leader, true },
+    [STEP_BEGIN_UPGRADE] = { write_upgrade_as_leader, false },
+    [STEP_COMMIT_UPGRADE] = { write_upgrade_as_leader, false },
     [STEP_RECORD_UPGRADE] = { write_upgrade, false },
     [STEP_REVERT_UPGRADE] = { write_upgrade, false },
 };

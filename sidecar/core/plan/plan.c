@@ -523,11 +523,9 @@ static void plan_reclone(struct plan_builder *plan)
     if (has_server) /* the stop and the archiving may have outlasted it */
         add_reach_leader(plan);
     if (keeps_data)
-        add_step_for_peer(plan,
-                          upgrade_data_is_superseded(view) && !view->pg.down.rewinding
-                              ? STEP_KEEP_OLD_DATA
-                              : STEP_SET_ASIDE,
-                          UNBOUNDED);
+        add_step_for_peer(
+            plan, upgrade_keeps_data_until_cloned(view) ? STEP_KEEP_OLD_DATA : STEP_SET_ASIDE,
+            UNBOUNDED);
     else /* the source selects the list of replica methods, and with it keep_data */
         add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan);
@@ -664,6 +662,7 @@ static plan_fn *const planners[] = {
     [ACT_STOP_UNMANAGED] = plan_one_step,
     [ACT_PREPARE_UPGRADE] = plan_one_step,
     [ACT_UPGRADE] = plan_upgrade,
+    [ACT_RESTORE] = plan_restore,
     [ACT_SETTLE_UPGRADE] = plan_settle_upgrade,
     [ACT_RECORD_UPGRADE] = plan_one_step,
     [ACT_REVERT_UPGRADE] = plan_one_step,

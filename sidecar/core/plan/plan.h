@@ -51,7 +51,8 @@
     X(RECORD_UPGRADE, "record upgrade")                                                            \
     X(REVERT_UPGRADE, "revert upgrade")                                                            \
     X(PREPARE_UPGRADE, "prepare upgrade")                                                          \
-    X(PG_UPGRADE, "pg_upgrade") /* leaves the new directory complete and durable */                \
+    X(PG_UPGRADE, "pg_upgrade")  /* leaves the new directory complete and durable */               \
+    X(RESTORE, "restore backup") /* takes its place in a restore */                                \
     X(INSTALL_UPGRADE, "install upgraded data")                                                    \
     X(UNDO_UPGRADE, "undo pg_upgrade")                                                             \
     X(KEEP_OLD_DATA, "keep old data") /* to clone step.name; "": finishes an interrupted move */   \

@@ -44,7 +44,7 @@ typedef void plan_fn(struct plan_builder *plan);
 /* Defined in plan_sync.c. */
 plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off;
 /* Defined in plan_upgrade.c. */
-plan_fn plan_upgrade, plan_settle_upgrade;
+plan_fn plan_upgrade, plan_restore, plan_settle_upgrade;
 /* Defined in plan_stop.c: what precedes a planned stop. */
 void add_checkpoint_before_stop(struct plan_builder *plan, int64_t deadline_ms);
 plan_fn add_before_stop_script, add_pause_poolers;

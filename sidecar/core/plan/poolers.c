@@ -79,7 +79,12 @@ struct pooler_report poolers_build_report(const struct view *view, const struct 
         report.leader_revision = view->lease.create_revision;
     if (report.server == POOLER_SERVER_PRIMARY && run->running)
         report.pause = run->memory.pause;
-    if (view->dcs.upgrade.phase == UPGRADE_COMMITTED) /* PgBouncer remembers server_version */
-        report.reconnect = view->dcs.upgrade.requested_ms;
+    const struct upgrade *record = &view->dcs.upgrade;
+    bool stopped = record->phase == UPGRADE_RUNNING && !view->guard.tree_alive;
+    report.restore =
+        upgrade_is_restore(record) && stopped ? record->requested_ms : record->restored.id;
+    if (record->phase == UPGRADE_COMMITTED &&
+        !upgrade_is_restore(record)) /* PgBouncer remembers server_version */
+        report.reconnect = record->requested_ms;
     return report;
 }

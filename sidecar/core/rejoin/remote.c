@@ -83,8 +83,9 @@ bool has_diverged_from_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct remote_view *remote = &view->remote;
-    if (!remote_history_is_needed(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
-        remote->system_id != pg->system_id ||
+    bool from_archive = is_running_standby_leader(view) && !view->policy.remote_streams;
+    if (!(remote_history_is_needed(view) || from_archive) || remote->timeline.tli == 0 ||
+        pg->timeline.tli == 0 || remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
     /* A stopped primary's last record begins at its position, and must lie before the fork. */

@@ -277,7 +277,7 @@ static bool wait_for_source(const struct view *view, struct decision *decision)
         decision, ACT_WAIT,
         "initdb refused: %s or, to create a new database without that data, run \"pgvigilctl accept %s\"",
         (facts & ORIGIN_HAD_DATA) != 0
-            ? "this cluster has had data before. Bring back its volumes, configure a restore"
+            ? "this cluster has had data before. Bring back its volumes, configure a restore, run \"pgvigilctl restore --latest --accept predecessor\""
             : "this cluster was to get its data from a restore, an import or a remote primary. "
               "Configure that source again",
         view->self);

@@ -1,4 +1,4 @@
-/* Rules of a major upgrade (core/upgrade/upgrade.h). */
+/* Rules of a major upgrade and of a restore in place (core/upgrade/upgrade.h). */
 #include "base/text.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
@@ -10,7 +10,7 @@ static bool decide_record(const struct view *view, struct decision *decision)
     struct upgrade next;
     if (!upgrade_next_record(view, &next))
         return false;
-    return set_decision(decision, ACT_RECORD_UPGRADE, "upgrade %s: %s",
+    return set_decision(decision, ACT_RECORD_UPGRADE, "%s %s: %s", upgrade_noun(&next),
                         upgrade_phase_name(next.phase), next.reason);
 }
 
@@ -18,6 +18,20 @@ static bool decide_move(struct decision *decision, enum upgrade_stage stage, con
 {
     decision->stage = stage;
     return set_decision(decision, ACT_SETTLE_UPGRADE, "%s", why);
+}
+
+/* Both directories can have one system identifier, so the record decides (T1). */
+static bool decide_restored_files(const struct view *view, struct decision *decision)
+{
+    int64_t id = view->upgrade.files.restore;
+    if (id < 0)
+        return set_decision(decision, ACT_WAIT,
+                            "<data_dir>.upgrade/restore cannot be read; repair the volume");
+    if (id == view->dcs.upgrade.restored.id)
+        return decide_move(decision, STAGE_INSTALLING, "the restore is committed");
+    return decide_record(view, decision) ||
+           decide_move(decision, STAGE_LINKING,
+                       "the restore has failed, so the old data is used again");
 }
 
 /* /initialize decides between the two directories (U1), once no commit can arrive any more (U2). */
@@ -30,6 +44,8 @@ static bool decide_unsettled(const struct view *view, struct decision *decision)
     if (files->stage != STAGE_LINKING)
         return decide_move(decision, files->stage,
                            "the upgrade has not finished moving its directories");
+    if (files->restore != 0)
+        return decide_restored_files(view, decision);
     if (files->system_id != 0 && files->system_id == view->dcs.initialize)
         return decide_move(decision, STAGE_INSTALLING, "the upgrade is committed");
     if (upgrade_is_committed(record) && text_equal(record->leader, view->self))
@@ -42,9 +58,21 @@ static bool decide_unsettled(const struct view *view, struct decision *decision)
                        "the upgrade has failed, so the old version's data is used again");
 }
 
+static bool wait_for_restored_primary(const struct view *view, struct decision *decision)
+{
+    if (view->dcs.leader_exists)
+        return set_decision(decision, ACT_WAIT, "waiting to clone the restored primary");
+    decision->race_blocked = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "no leader: this member's data is from before a restore; start a member that has the restored data or, if all are lost, run \"pgvigilctl restore --accept unarchived\" with a target");
+}
+
 static bool wait_for_upgraded_primary(const struct view *view, struct decision *decision)
 {
     const struct upgrade *record = &view->dcs.upgrade;
+    if (upgrade_is_restore(record))
+        return wait_for_restored_primary(view, decision);
     if (view->dcs.leader_exists || record->phase != UPGRADE_COMMITTED)
         return set_decision(decision, ACT_WAIT, "waiting to clone the primary of PostgreSQL %d",
                             record->to);
@@ -53,6 +81,56 @@ static bool wait_for_upgraded_primary(const struct view *view, struct decision *
         decision, ACT_WAIT,
         "no leader: this member has no clone of PostgreSQL %d yet; start %s, or give up all commits since the upgrade with \"pgvigilctl accept %s --revert-upgrade --dead %s\"",
         record->to, record->leader, view->self, record->leader);
+}
+
+/* T2. A clone that a second restore has overtaken is deleted, because the archive has its commits. */
+static bool decide_abandoned(const struct view *view, struct decision *decision)
+{
+    static const char why[] = "this member's data is from before a restore";
+    if (view->memory.upgrade.running)
+        return set_decision(decision, ACT_WAIT, "%s", why);
+    if (view->guard.tree_alive || view->lease.owns_key)
+        return set_decision(decision, view->guard.tree_alive ? ACT_FENCE : ACT_RELEASE, "%s", why);
+    if (rule_resume_fencing(view, decision) || rule_reinit(view, decision))
+        return true;
+    if (!view_leader_is_primary(view))
+        return wait_for_restored_primary(view, decision);
+    decision->needs_reinit =
+        view->policy.pause || (view->pg.no_space && !view->dcs.upgrade.accepts_space);
+    if (decision->needs_reinit)
+        return set_decision(
+            decision, ACT_WAIT, "%s, and %s; \"pgvigilctl reinit %s\" replaces it", why,
+            view->policy.pause ? "the cluster is paused" : "a clone does not fit beside it",
+            view->self);
+    bool overtaken =
+        view->upgrade.files.stage == STAGE_KEPT && upgrade_keeps_data_until_cloned(view);
+    copy_member_name(decision->peer, view->dcs.leader);
+    decision->keeps_data = !view->pg.no_space && !overtaken;
+    return set_decision(decision, ACT_RECLONE, "%s", why);
+}
+
+static bool decide_start(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    bool prepared = view->memory.upgrade.prepared;
+    if (upgrade_is_restore(record))
+        return set_decision(decision, prepared ? ACT_RESTORE : ACT_PREPARE_UPGRADE,
+                            "a restore was requested");
+    return set_decision(decision, prepared ? ACT_UPGRADE : ACT_PREPARE_UPGRADE,
+                        "an upgrade to PostgreSQL %d was requested", record->to);
+}
+
+static bool decide_restore(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    if (upgrade_is_pending(record) && restore_runs_here_without_key(view))
+        return decide_record(view, decision) || decide_start(view, decision);
+    if (upgrade_is_pending(record) && record->restore.leaderless && view->dcs.initialize == 0)
+        return set_decision(
+            decision, ACT_WAIT,
+            "%s is restoring the cluster; \"pgvigilctl restore --cancel\" ends that",
+            record->leader);
+    return restore_has_abandoned_data(view) && decide_abandoned(view, decision);
 }
 
 /* After a revert, the superseded data is the only copy of the commits that were given up. */
@@ -94,9 +172,13 @@ bool rule_upgrade(const struct view *view, struct decision *decision)
     const struct upgrade_files *files = &view->upgrade.files;
     bool down = !view->guard.tree_alive;
     if (down && view->memory.upgrade.running)
-        return set_decision(decision, ACT_WAIT, "upgrading to PostgreSQL %d", record->to);
+        return upgrade_is_restore(record)
+                   ? set_decision(decision, ACT_WAIT, "restoring a backup")
+                   : set_decision(decision, ACT_WAIT, "upgrading to PostgreSQL %d", record->to);
     if (down && upgrade_stage_is_unsettled(files->stage))
         return decide_unsettled(view, decision);
+    if (decide_restore(view, decision))
+        return true;
     if (mono_before(view->now, view->memory.upgrade.revert_until) &&
         upgrade_revert_objection(view) == NULL) {
         decision->accepts_loss = true;
@@ -126,6 +208,5 @@ bool rule_upgrade_due(const struct view *view, struct decision *decision)
         return false;
     if (record->phase != UPGRADE_PREPARING)
         return decide_record(view, decision);
-    return set_decision(decision, view->memory.upgrade.prepared ? ACT_UPGRADE : ACT_PREPARE_UPGRADE,
-                        "an upgrade to PostgreSQL %d was requested", record->to);
+    return decide_start(view, decision);
 }

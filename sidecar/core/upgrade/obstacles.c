@@ -3,13 +3,14 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "sidecar/core/lease/failsafe.h"
 
 static const struct {
     enum upgrade_verdict verdict;
     const char *text; /* follows the member's name */
 } findings[] = {
     [UPGRADE_FOUND_UNKNOWN] = { UPGRADE_UNANSWERED,
-                                "has not reported whether it can be upgraded; it must run pgvigil 0.6.0 or later, and check its databases within 15 s" },
+                                "has not reported whether it is ready; it must run pgvigil 0.6.0 or later, and check its databases within 15 s" },
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
@@ -18,7 +19,7 @@ static const struct {
     [UPGRADE_FOUND_UNCHECKED] = { UPGRADE_NOT_YET,
                                   "could not check the extensions of its databases" },
     [UPGRADE_FOUND_BAD_CONFIG] = { UPGRADE_REFUSED,
-                                   "would not start with the new version; correct its own configuration" },
+                                   "would not start with the new data directory; correct its own configuration" },
     [UPGRADE_FOUND_UNREADABLE] = { UPGRADE_REFUSED,
                                    "has a file in its data directory that it could not keep; move it away, or change its owner" },
     [UPGRADE_FOUND_BIN_DIR] = { UPGRADE_REFUSED,
@@ -26,7 +27,7 @@ static const struct {
     [UPGRADE_FOUND_LAYOUT] = { UPGRADE_REFUSED,
                                "has a separate config_dir, or a data or WAL directory that cannot be renamed; keep the configuration in the data directory, and make both directories plain subdirectories of writable ones" },
     [UPGRADE_FOUND_TABLESPACES] = { UPGRADE_REFUSED,
-                                    "has tablespaces; move their contents to pg_default and drop them, or upgrade by logical replication" },
+                                    "has tablespaces; for an upgrade, move their contents to pg_default and drop them; otherwise use logical replication, or restore into a new cluster" },
     [UPGRADE_FOUND_SHARED_ARCHIVE] = { UPGRADE_REFUSED,
                                        "may mix both versions' timelines in one WAL archive; use an archive_command, and any restore_command, whose location depends on $(cat PG_VERSION)" },
     [UPGRADE_FOUND_IGNORED_WAL] = { UPGRADE_REFUSED,
@@ -35,8 +36,9 @@ static const struct {
                                    "has WAL that is not archived; see \"pgvigilctl doctor\"" },
     [UPGRADE_FOUND_LEFTOVERS] = { UPGRADE_NOT_YET,
                                   "still has the directory <data_dir>.upgrade; wait for its removal, or see its log" },
+    [UPGRADE_FOUND_NO_RESTORE] = { UPGRADE_REFUSED, "cannot restore this target" },
     [UPGRADE_FOUND_NO_SPACE] = { UPGRADE_REFUSED,
-                                 "has no room for a clone beside its old data; enlarge its volume, or accept \"space\" to let it delete the old data first, which leaves no way back" },
+                                 "has no room for a clone beside its old data; enlarge its volume, or accept \"space\" to let it delete the old data first, which leaves an upgrade no way back" },
 };
 
 static enum upgrade_verdict judge_member(const struct view *view, const char *name,
@@ -79,12 +81,59 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
     return NULL;
 }
 
-static const char *reason_to_wait(const struct view *view)
+static const char *restore_refusal(const struct view *view, const struct upgrade *request)
 {
+    const struct restore_request *restore = &request->restore;
+    bool slots = view->upgrade.logical_slots > 0;
+    if (view->policy.standby_cluster)
+        return "a standby cluster has its source's data; restore the source, or promote this cluster first";
+    if (view->policy.pause)
+        return "the cluster is paused; run \"pgvigilctl resume\"";
+    if (!view->pg.repository)
+        return "the cluster does not archive to the built-in backup repository; restore into a new cluster (docs/backup/restore.md)";
+    if (view_distrusts_dcs(view))
+        return "etcd may have been replaced or restored; see \"pgvigilctl doctor\"";
+    if (restore->system_id != 0 && restore->system_id != view->dcs.initialize &&
+        !restore->accepts_predecessor)
+        return "the repository belongs to another cluster. If that one is gone for good, accept \"predecessor\" to put its data in the place of this cluster's";
+    if (restore->leaderless && view->tags.nofailover)
+        return "this member is tagged nofailover, so it could not lead the restored cluster; choose another with --member";
+    if (restore->leaderless && view->dcs.initialize != 0 && !restore->accepts_unarchived)
+        return "the cluster has no leader, so its last commits may not be archived; bring the primary back, or accept \"unarchived\" to restore without them";
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        slots |= view->dcs.peers[i].member.upgrade.own_slots;
+    if (slots && !request->accepts_slots)
+        return "logical slots and the standbys' own slots do not survive a restore, and their consumers have changes that it discards; accept \"slots\" to lose them";
+    return NULL;
+}
+
+bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_REASON])
+{
+    const struct lease_holder *holder = &view->dcs.holder;
+    const char *why = NULL;
+    if (view->dcs.leader_exists || view->lease.owns_key)
+        why = "the cluster has a leader again; repeat the request if it is still needed";
+    else if (!lease_may_acquire(holder, view->lease.id))
+        why = "the previous leader's lease may not have expired yet";
+    else if (holder->fencing_suspended && !holder->released)
+        why = "the previous leader has not seen the pause end and may still be running; start it";
+    if (why != NULL)
+        (void)text_copy(ret_why, LIMIT_REASON, why);
+    return why == NULL && !failsafe_blocks_race(view, ret_why);
+}
+
+static const char *reason_to_wait(const struct view *view, const struct upgrade *request)
+{
+    if (request->restore.leaderless)
+        return NULL;
     if (view->pg.state != PG_UP || !view_is_primary(view) || !view_self_leads(view))
         return "this member is not the running primary; send the request to the leader";
     if (view_failover_due(view))
         return "a switchover is under way; repeat the request after it";
+    if (upgrade_is_restore(request))
+        return view->upgrade.files.stage == STAGE_SPENT && !upgrade_is_pending(&view->dcs.upgrade)
+                   ? "the leader is still removing <data_dir>.upgrade"
+                   : NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct walsender *sender = view_walsender(view, view->dcs.peers[i].member.name);
         if (view->dcs.peers[i].has_key && sender != NULL && sender->streaming)
@@ -96,12 +145,15 @@ static const char *reason_to_wait(const struct view *view)
 enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade *request,
                                    char ret_why[LIMIT_REASON])
 {
-    const char *refused = refusal(view, request);
-    const char *why = refused != NULL ? refused : reason_to_wait(view);
+    const char *refused =
+        upgrade_is_restore(request) ? restore_refusal(view, request) : refusal(view, request);
+    const char *why = refused != NULL ? refused : reason_to_wait(view, request);
     if (why != NULL) {
         (void)text_copy(ret_why, LIMIT_REASON, why);
         return refused != NULL ? UPGRADE_REFUSED : UPGRADE_NOT_YET;
     }
+    if (request->restore.leaderless && !restore_may_commit_without_key(view, ret_why))
+        return UPGRADE_NOT_YET;
     struct upgrade_report own = { view->upgrade.survey, view->upgrade.finding };
     (void)text_copy(own.detail, sizeof(own.detail), view->upgrade.detail);
     enum upgrade_verdict verdict = judge_member(view, view->self, own, false, ret_why);
@@ -118,7 +170,7 @@ const char *upgrade_revert_objection(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     const struct upgrade_files *files = &view->upgrade.files;
-    if (dcs->upgrade.phase != UPGRADE_COMMITTED)
+    if (dcs->upgrade.phase != UPGRADE_COMMITTED || upgrade_is_restore(&dcs->upgrade))
         return "no upgrade is between its commit and its end; restore a backup to return to an earlier version";
     if (view->policy.pause)
         return "the cluster is paused, so the new version may be started by hand; run \"pgvigilctl resume\"";

@@ -1,6 +1,7 @@
 #pragma once
 /* What stands in the way of a major upgrade. The rehearsal judges the databases; this judges the
- * cluster, at the request and again until the primary is stopped. */
+ * cluster, at the request and again until the primary is stopped. Likewise for a restore in place,
+ * whose target pgvigil-restore judges. */
 #include "sidecar/core/view/view.h"
 
 enum upgrade_verdict {
@@ -13,5 +14,7 @@ enum upgrade_verdict {
 /* Unless the upgrade is possible, `ret_why` gets the obstacle and its remedy. */
 enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade *request,
                                    char ret_why[LIMIT_REASON]);
+/* No primary can be running, by the evidence that the leader race needs (L6, L7, L8). */
+bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_REASON]);
 /* Why the cluster cannot return to the old version now (U6), or NULL. */
 const char *upgrade_revert_objection(const struct view *view);

@@ -26,7 +26,10 @@ static void put_identity(const struct view *view, struct txn *txn, uint64_t syst
     txn_expect(txn, TXN_SYNC, TXN_MOD_REVISION, view->dcs.sync.mod_revision);
     txn_delete(txn, TXN_HISTORY);
     txn_delete(txn, TXN_CONFIRMED);
-    txn_delete(txn, TXN_TIMELINE);
+    if (txn->timeline != 0)
+        txn_put(txn, TXN_TIMELINE, 0);
+    else
+        txn_delete(txn, TXN_TIMELINE);
     txn_delete(txn, TXN_LEDGER);
 }
 
@@ -37,8 +40,53 @@ static enum err_code begin_upgrade(const struct view *view, struct txn *txn, str
     if (record->phase != UPGRADE_PREPARING || !view->memory.upgrade.prepared ||
         upgrade_judge(view, record, why) != UPGRADE_POSSIBLE)
         return err_set(err, ERR_REFUSED, "%s", why);
-    put_phase(view, txn, UPGRADE_RUNNING, "the primary is stopped for pg_upgrade");
+    put_phase(view, txn, UPGRADE_RUNNING,
+              upgrade_is_restore(record) ? "the database is stopped"
+                                         : "the primary is stopped for pg_upgrade");
     return ERR_OK;
+}
+
+/* The comparisons of the leader race take the place of the key, and exclude a bootstrap. */
+static enum err_code expect_no_leader(const struct view *view, struct txn *txn, struct err *err)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    char why[LIMIT_REASON];
+    if (!restore_may_commit_without_key(view, why))
+        return err_set(err, ERR_REFUSED, "%s", why);
+    txn_expect(txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
+    txn_expect(txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
+    txn_expect(txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
+    txn_expect(txn, TXN_FAILSAFE, TXN_MOD_REVISION, dcs->failsafe_mod_revision);
+    if (dcs->initialize == 0)
+        txn_expect(txn, TXN_INITIALIZE, TXN_MOD_REVISION, dcs->initialize_create_revision);
+    return ERR_OK;
+}
+
+/* T1. /status keeps its logical slots, so that none is created anew in silence. */
+static enum err_code record_restore(const struct view *view, struct txn *txn, struct err *err)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    const struct upgrade_files *files = &view->upgrade.files;
+    if (files->restore != record->requested_ms || files->timeline <= restore_used_timeline(view))
+        return err_set(err, ERR_REFUSED,
+                       "the restored data is incomplete, or its timeline is in use");
+    bool own = files->system_id == record->old_system_id;
+    struct last_restore last = { .id = 0 };
+    if (record->restored.system_id == files->system_id)
+        last = record->restored;
+    uint32_t original =
+        restore_is_unfinished(record) && last.original != 0 ? last.original : files->left;
+    txn->timeline = files->timeline;
+    txn->upgrade.restored = (struct last_restore){
+        .id = record->requested_ms,
+        .system_id = files->system_id,
+        .timeline = files->timeline,
+        .original = own ? original : 0,
+        .unarchived =
+            record->restore.accepts_unarchived || !own ? files->timeline : last.unarchived,
+        .finished = record->restored.finished,
+    };
+    return record->restore.leaderless ? expect_no_leader(view, txn, err) : ERR_OK;
 }
 
 /* /sync names the leader alone, also in asynchronous mode. /status stays, because the new version's
@@ -50,9 +98,13 @@ static enum err_code commit_upgrade(const struct view *view, struct txn *txn, st
         files->system_id == 0)
         return err_set(err, ERR_REFUSED,
                        "the request was withdrawn, or the new data directory cannot be read");
+    bool restores = upgrade_is_restore(&view->dcs.upgrade);
+    if (restores && record_restore(view, txn, err) != ERR_OK)
+        return ERR_REFUSED;
     txn->upgrade.new_system_id = files->system_id;
     txn->upgrade.sync = view->dcs.sync;
-    put_phase(view, txn, UPGRADE_COMMITTED, "starting the new version");
+    put_phase(view, txn, UPGRADE_COMMITTED,
+              restores ? "starting the restored data" : "starting the new version");
     put_identity(view, txn, files->system_id);
     txn_put(txn, TXN_SYNC, 0);
     return ERR_OK;

@@ -4,13 +4,44 @@
 
 #include "base/text.h"
 #include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/upgrade/obstacles.h"
 
 enum { REQUEST_MS = 900000, RESTART_MS = 10000 };
 
+static uint32_t later(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
+uint32_t restore_used_timeline(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    uint32_t used = later(
+        later(view->pg.timeline.tli, history_latest_timeline(dcs)),
+        later(dcs->reserved_timeline, restore_first_timeline(&dcs->upgrade, dcs->initialize)));
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        used = later(used, dcs->peers[i].member.timeline);
+    return used;
+}
+
+bool restore_runs_here_without_key(const struct view *view)
+{
+    return view->dcs.upgrade.restore.leaderless && text_equal(view->dcs.upgrade.leader, view->self);
+}
+
+bool upgrade_keeps_data_until_cloned(const struct view *view)
+{
+    const struct last_restore *restored = &view->dcs.upgrade.restored;
+    bool unarchived =
+        view->pg.system_id == restored->system_id && view->pg.timeline.tli < restored->unarchived;
+    return upgrade_data_is_superseded(view) && !view->pg.down.rewinding && !unarchived;
+}
+
 bool upgrade_clones_from_leader(const struct view *view)
 {
-    return view->dcs.upgrade.phase == UPGRADE_COMMITTED || view->upgrade.files.stage == STAGE_KEPT;
+    return view->dcs.upgrade.phase == UPGRADE_COMMITTED ||
+           view->upgrade.files.stage == STAGE_KEPT || view->memory.upgrade.abandoned;
 }
 
 bool upgrade_files_are_obsolete(const struct view *view)
@@ -46,7 +77,8 @@ static bool has_failed(const struct view *view, char why[LIMIT_REASON])
     const struct upgrade_memory *memory = &view->memory.upgrade;
     bool undoes =
         view->upgrade.files.stage == STAGE_LINKING && text_equal(record->leader, view->self);
-    if (memory->running || (!undoes && !leads_as_primary(view)))
+    if (memory->running ||
+        (!undoes && !leads_as_primary(view) && !restore_runs_here_without_key(view)))
         return false;
     if (memory->failure[0] != '\0')
         (void)text_copy(why, LIMIT_REASON, memory->failure);
@@ -54,8 +86,8 @@ static bool has_failed(const struct view *view, char why[LIMIT_REASON])
              record->mod_revision < view->dcs.leader_mod_revision)
         (void)snprintf(
             why, LIMIT_REASON,
-            "%s was interrupted before the commit; see its log, and request the upgrade again",
-            record->leader);
+            "%s was interrupted before the commit; see its log, and request the %s again",
+            record->leader, upgrade_noun(record));
     else if (mono_diff(view->now, memory->since) > REQUEST_MS)
         (void)text_copy(why, LIMIT_REASON,
                         "the leader was busy for 15 minutes, and the request has expired");
@@ -95,6 +127,42 @@ static bool is_complete(const struct view *view, char progress[LIMIT_REASON])
     return step == NULL;
 }
 
+/* A member that has not seen the commit yet still shows its old timeline. One that is down for
+ * another reason is not waited for. */
+static bool awaits_clone(const struct member *member, uint32_t timeline)
+{
+    if (member->upgrade.superseded || (member->upgrade.unfinished && !member->tags.nostream))
+        return true;
+    if (member->timeline != 0)
+        return member->timeline < timeline;
+    return member->role == MEMBER_ROLE_UNINITIALIZED || member->state == MEMBER_STARTING ||
+           member->state == MEMBER_CREATING_REPLICA;
+}
+
+static bool restore_is_complete(const struct view *view, char progress[LIMIT_REASON])
+{
+    const struct dcs_view *dcs = &view->dcs;
+    const struct last_restore *restored = &dcs->upgrade.restored;
+    for (size_t i = 0; i < dcs->n_peers; i++) {
+        const struct member *member = &dcs->peers[i].member;
+        bool joins_sync = view->policy.sync_on && dcs->sync.standbys.n == 0 && member->streaming &&
+                          !member->tags.nosync &&
+                          names_has(&dcs->upgrade.sync.standbys, member->name);
+        if (dcs->peers[i].has_key && (joins_sync || awaits_clone(member, restored->timeline))) {
+            (void)snprintf(progress, LIMIT_REASON, "cloning %s", member->name);
+            return false;
+        }
+    }
+    if (!view->upgrade.analyzed) /* its warnings are not known yet */
+        return false;
+    int len = snprintf(progress, LIMIT_REASON, "the restored data serves from timeline %u on",
+                       restored->timeline);
+    if (restored->original != 0)
+        (void)snprintf(progress + len, LIMIT_REASON - (size_t)len,
+                       "; the original data is at the end of timeline %u", restored->original);
+    return true;
+}
+
 bool upgrade_next_record(const struct view *view, struct upgrade *ret_record)
 {
     const struct upgrade *record = &view->dcs.upgrade;
@@ -105,7 +173,8 @@ bool upgrade_next_record(const struct view *view, struct upgrade *ret_record)
     }
     if (record->phase != UPGRADE_COMMITTED || !leads_as_primary(view))
         return false;
-    if (is_complete(view, ret_record->reason))
+    if (upgrade_is_restore(record) ? restore_is_complete(view, ret_record->reason)
+                                   : is_complete(view, ret_record->reason))
         ret_record->phase = UPGRADE_DONE;
     return !text_equal(ret_record->reason, record->reason);
 }
@@ -118,8 +187,11 @@ void upgrade_update_memory(struct view *view, enum action running)
     struct upgrade_memory *memory = &view->memory.upgrade;
     if (record->phase == UPGRADE_PREPARING && record->mod_revision != memory->request)
         *memory = (struct upgrade_memory){ .request = record->mod_revision, .since = view->now };
-    memory->running = running == ACT_UPGRADE;
-    if (upgrade_data_is_superseded(view)) /* it cannot follow this leader, and is sound */
+    memory->running = running == ACT_UPGRADE || running == ACT_RESTORE;
+    memory->abandoned =
+        restore_has_abandoned_data(view) || (memory->abandoned && view->pg.state != PG_UP);
+    /* The data cannot follow this leader and is sound, or is being replaced. */
+    if (upgrade_data_is_superseded(view) || running == ACT_RESTORE)
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
     if (view->guard.tree_alive)
         memory->restart_until = (struct mono){ 0 };
@@ -131,11 +203,12 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
     struct upgrade_memory *memory = &view->memory.upgrade;
     if (end->action == ACT_PREPARE_UPGRADE)
         memory->prepared = end->plan == OUTCOME_COMPLETED;
-    if ((end->action == ACT_PREPARE_UPGRADE || end->action == ACT_UPGRADE) &&
+    if ((end->action == ACT_PREPARE_UPGRADE || end->action == ACT_UPGRADE ||
+         end->action == ACT_RESTORE) &&
         end->plan == OUTCOME_FAILED)
         (void)snprintf(memory->failure, LIMIT_REASON, "%s: %.280s", step_name(end->kind),
                        end->failure.text);
-    if (end->kind == STEP_PG_UPGRADE ||
+    if (end->kind == STEP_PG_UPGRADE || end->kind == STEP_RESTORE ||
         (end->kind == STEP_UNDO_UPGRADE && end->plan == OUTCOME_COMPLETED))
         memory->restart_until = mono_add(view->now, RESTART_MS);
 }
@@ -148,6 +221,8 @@ void upgrade_fill_member(const struct view *view, struct member *member)
                                  upgrade_data_is_superseded(view),
                                  view->upgrade.files.stage != STAGE_NONE, view->upgrade.own_slots };
     (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
+    if (upgrade_is_restore(&view->dcs.upgrade) && view->dcs.upgrade.phase == UPGRADE_COMMITTED)
+        member->upgrade.unfinished |= view->pg.dir == DATA_DIR_UNKNOWN; /* it may be superseded */
     if (!member->upgrade.superseded)
         return;
     tags_forbid_failover(&member->tags);

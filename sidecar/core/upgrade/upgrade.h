@@ -1,18 +1,39 @@
 #pragma once
 /* A major upgrade is a restart of the primary with pg_upgrade --link in the middle. One etcd
  * transaction commits it, and the standbys are then cloned (U1 to U6). This is its state: how the
- * record advances, and what a member remembers and publishes. */
+ * record advances, and what a member remembers and publishes.
+ *
+ * A restore in place has pgvigil-restore in the middle instead (T1 to T3). */
 #include "sidecar/core/effects.h"
 
 enum { UPGRADE_REVERT_MS = 5000 }; /* the answers that allowed a revert count for this long */
 
-/* The local data is of the version that the cluster has left. */
-static inline bool upgrade_data_is_superseded(const struct view *view)
+/* The local data is from before a restore in place (T2). */
+static inline bool restore_has_abandoned_data(const struct view *view)
 {
-    return view->pg.system_id != 0 && view->pg.system_id == upgrade_predecessor(&view->dcs.upgrade);
+    const struct upgrade *record = &view->dcs.upgrade;
+    const struct pg_view *pg = &view->pg;
+    if (pg->system_id != 0 && pg->system_id == upgrade_predecessor(record))
+        return upgrade_is_restore(record);
+    return pg->timeline.tli != 0 &&
+           pg->timeline.tli < restore_first_timeline(record, pg->system_id);
 }
 
-/* A clone must come from the leader, because backups may still be of the other version. */
+/* The local data is of a version or a history that the cluster has left. */
+static inline bool upgrade_data_is_superseded(const struct view *view)
+{
+    return (view->pg.system_id != 0 &&
+            view->pg.system_id == upgrade_predecessor(&view->dcs.upgrade)) ||
+           restore_has_abandoned_data(view);
+}
+
+/* A restore must begin a later timeline than this (V3). */
+uint32_t restore_used_timeline(const struct view *view);
+/* This member is to run a restore although it does not lead. */
+bool restore_runs_here_without_key(const struct view *view);
+/* Otherwise, data that makes way for a clone stays until an administrator deletes it. */
+bool upgrade_keeps_data_until_cloned(const struct view *view);
+/* A clone must come from the leader, because backups may still be of the other version or history. */
 bool upgrade_clones_from_leader(const struct view *view);
 /* What is left in <data_dir>.upgrade may be deleted (U5). */
 bool upgrade_files_are_obsolete(const struct view *view);

@@ -104,6 +104,8 @@ struct failover_request {
     FIELD(struct upgrade, upgrade)                                                                 \
     FIELD(int64_t, survey_revision) /* of pgvigil/upgrade-survey; 0: absent */                     \
     FIELD(int, survey_major)                                                                       \
+    FIELD(struct restore_request, survey_restore)                                                  \
+    TEXT(survey_member, LIMIT_NAME) /* the one that would run that restore */                      \
     /* --- the other members --- */                                                                \
     /* With managed etcd, from the reports of the configured members' sidecars: a member that */   \
     /* has a data directory, and a member that has not reported. "" if there is none. */           \

@@ -28,24 +28,32 @@ static inline bool upgrade_stage_is_unsettled(enum upgrade_stage stage)
 
 #define UPGRADE_FILES_FIELDS(FIELD, TEXT, LIST)                                                    \
     FIELD(enum upgrade_stage, stage)                                                               \
-    FIELD(uint64_t, system_id) /* of the new data, or of the kept data; 0: not known */
+    FIELD(uint64_t, system_id) /* of the new data, or of the kept data; 0: not known */            \
+    FIELD(int64_t, restore) /* the ID of the restore that they are for; 0: none; -1: unreadable */ \
+    FIELD(uint32_t, timeline) /* of the restored data; 0: it is not complete */                    \
+    FIELD(uint32_t, left)     /* the timeline that it abandons */
 struct upgrade_files {
     VIEW_MEMBERS(UPGRADE_FILES_FIELDS)
 };
 
-#define UPGRADE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
-    FIELD(struct upgrade_files, files)                                                             \
-    FIELD(int, major)      /* of the running server */                                             \
-    FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                       \
-    FIELD(enum upgrade_finding, finding)                                                           \
-    TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
-    FIELD(bool, own_slots)                                                                         \
-    FIELD(bool, subscribes) /* a subscription has a running worker */                              \
-    FIELD(unsigned, logical_slots)                                                                 \
-    FIELD(unsigned, idle_slots) /* those of them without a consumer */                             \
-    FIELD(bool, has_statistics) /* the new primary has at least rough ones */                      \
-    FIELD(bool, analyzed)       /* ANALYZE has run in every database */                            \
-    FIELD(bool, analyze_failed)                                                                    \
+enum { RESTORE_ANSWER_MAX = 512 };
+
+#define UPGRADE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(struct upgrade_files, files)                                                               \
+    FIELD(int, major)      /* of the running server */                                               \
+    FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                         \
+    FIELD(enum upgrade_finding, finding)                                                             \
+    TEXT(detail, UPGRADE_DETAIL_MAX)                                                                 \
+    /* from pgvigil-restore: a surveyed restore's plan in JSON or its obstacle, then its progress */ \
+    TEXT(answer, RESTORE_ANSWER_MAX)                                                                 \
+    FIELD(uint64_t, repository_id) /* the system identifier in that plan */                          \
+    FIELD(bool, own_slots)                                                                           \
+    FIELD(bool, subscribes) /* a subscription has a running worker */                                \
+    FIELD(unsigned, logical_slots)                                                                   \
+    FIELD(unsigned, idle_slots) /* those of them without a consumer */                               \
+    FIELD(bool, has_statistics) /* the new primary has at least rough ones */                        \
+    FIELD(bool, analyzed)       /* ANALYZE has run in every database */                              \
+    FIELD(bool, analyze_failed)                                                                      \
     FIELD(bool, has_warnings) /* known once `analyzed` is set */
 struct upgrade_view {
     VIEW_MEMBERS(UPGRADE_VIEW_FIELDS)
@@ -56,7 +64,8 @@ struct upgrade_view {
     FIELD(struct mono, since)                                                                      \
     FIELD(bool, prepared)                                                                          \
     TEXT(failure, LIMIT_REASON)                                                                    \
-    FIELD(bool, running) /* the plan with pg_upgrade is */                                         \
+    FIELD(bool, abandoned) /* its data was from before a restore, and no clone has run since */    \
+    FIELD(bool, running)   /* the plan with pg_upgrade or the restore is */                        \
     /* until then, the stopped leader starts again and does not hand over */                       \
     FIELD(struct mono, restart_until)                                                              \
     FIELD(struct mono, revert_until) /* an administrator's request to revert expires then */

@@ -290,7 +290,7 @@ static void update_restore_alarm(struct datadir_scan *scan, const char *evidence
     else
         alarm_raise(scan->spec.server->alarms, ALARM_MANUAL_RESTORE,
                     "the data directory was restored by hand (it has %s) and is left untouched. To "
-                    "go back in time, restore into a new cluster with bootstrap.method: restore "
+                    "go back in time, use \"pgvigilctl restore\" or bootstrap.method: restore "
                     "(docs/backup/restore.md). To discard it and rejoin, run "
                     "\"pgvigilctl reinit %s\"",
                     evidence, scan->spec.server->config->name);

@@ -7,9 +7,12 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/restore_mark.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
+#include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/remote/drain.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 enum {
     QUERY_INTERVAL_MS = 5000,
@@ -23,6 +26,7 @@ struct remote_watch {
     struct drain *drain;
     bool leads;
     struct tool_call *tool;
+    struct source *work;
     struct mono queried_at;
     struct remote_view partial, result;
 };
@@ -92,8 +96,47 @@ static void on_identified(void *arg, const struct tool_result *result)
     query_remote(watch, command, on_history);
 }
 
+struct history_job {
+    struct remote_watch *watch;
+    struct pg_paths paths;
+    uint32_t own;
+    struct remote_view found;
+};
+
+/* Recovery keeps the archive's newest history file in pg_wal, even if it cannot follow it. Only the
+ * mark of a restore in place shows that it is the source's, and not that of a copy. */
+static void read_archived_history(void *arg)
+{
+    struct history_job *job = arg;
+    uint32_t newest = timelines_newest(job->paths.data);
+    auto_free char *text = newest > job->own ? datadir_history_file(&job->paths, newest) : NULL;
+    if (text != NULL && restore_mark_find(text).timeline > job->own)
+        (void)timeline_parse(newest, text, &job->found.timeline, NULL);
+}
+
+static void on_archived_history(void *arg)
+{
+    auto_free struct history_job *job = arg;
+    job->watch->work = source_free(job->watch->work);
+    job->watch->result = job->found;
+}
+
+static void watch_archive(struct remote_watch *watch, const struct view *view)
+{
+    if (watch->work != NULL || mono_diff(view->now, watch->queried_at) < QUERY_INTERVAL_MS)
+        return;
+    struct history_job *job = mem_struct(struct history_job);
+    *job = (struct history_job){
+        watch, watch->server->paths, view->pg.timeline.tli, { view->pg.system_id }
+    };
+    watch->queried_at = view->now;
+    watch->work =
+        loop_work(watch->server->loop, read_archived_history, on_archived_history, free, job);
+}
+
 static void reset_watch(struct remote_watch *watch)
 {
+    watch->work = source_free(watch->work);
     watch->tool = tool_call_free(watch->tool);
     watch->result.system_id = 0;
     watch->result.timeline.tli = watch->result.timeline.n = 0;
@@ -110,7 +153,9 @@ void remote_watch_update(struct remote_watch *watch, struct view *view)
         reset_watch(watch);
         conf_compare_with_disk(watch->conf);
     }
-    if (!remote_history_is_needed(view))
+    if (is_running_standby_leader(view) && !view->policy.remote_streams)
+        watch_archive(watch, view);
+    else if (!remote_history_is_needed(view))
         reset_watch(watch);
     else if (watch->tool == NULL && !tools_busy(watch->server->tools) &&
              (watch->queried_at.ms == 0 ||
@@ -136,6 +181,7 @@ struct remote_watch *remote_watch_new(const struct pg_server *server, struct pg_
 void remote_watch_free(struct remote_watch *watch)
 {
     tool_call_free(watch->tool);
+    source_free(watch->work);
     drain_free(watch->drain);
     free(watch);
 }

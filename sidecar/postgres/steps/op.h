@@ -50,6 +50,7 @@ struct pg_op {
     bool reinit;                      /* an administrator has requested a reinit */
     bool from_leader;                 /* that reinit must use pg_basebackup from the leader */
     uint64_t predecessor;             /* the system identifier before an upgrade; 0: none */
+    bool superseded;                  /* the data is from before a restore in place */
     struct guard_cookie cookie;
 
     /* Set by op.c. */

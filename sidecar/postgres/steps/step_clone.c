@@ -504,6 +504,7 @@ struct remove_job {
     enum populate_mode by; /* how the data directory will be populated */
     char *waldir;          /* may be NULL */
     uint64_t system_id, predecessor;
+    bool superseded;
 };
 
 static void drop_remove_job(void *arg)
@@ -520,8 +521,8 @@ static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct
     uint64_t found = upgrade_read_system_id(paths->data);
     if (found == job->system_id) /* a crash just after the upgrade's clone can leave them */
         (void)own_files_forget(paths, NULL);
-    if (job->predecessor != 0 && found == job->predecessor && !paths->fixed &&
-        own_files_save(paths, err) != ERR_OK)
+    if ((job->superseded || (job->predecessor != 0 && found == job->predecessor)) &&
+        !paths->fixed && own_files_save(paths, err) != ERR_OK)
         return err->code;
     enum err_code code = populate_discard_data(paths, job->by == POPULATE_BY_DELTA, &kept, err);
     if (code == ERR_OK && kept)
@@ -531,8 +532,7 @@ static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct
                : code;
 }
 
-/* pg_basebackup's --waldir, or NULL. The caller frees it. */
-static char *configured_waldir(const struct pg_op *op)
+char *pg_configured_waldir(const struct pg_op *op)
 {
     static const char option[] = "--waldir=";
     auto_arguments struct arguments options = { .n = 0 };
@@ -558,9 +558,10 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans)
     job->by = op->reinit ? populate_mode_of(current_method(op)) : POPULATE_BY_TOOL;
     log_warn("%s data directory %s", job->by == POPULATE_BY_DELTA ? "replacing" : "removing",
              op->server->paths.data);
-    job->waldir = configured_waldir(op);
+    job->waldir = pg_configured_waldir(op);
     job->system_id = op->system_id;
     job->predecessor = op->predecessor;
+    job->superseded = op->superseded;
     *clear_orphans = op->found->dir.dir != DATA_DIR_VALID;
     op_work_with_job(op, job, drop_remove_job, remove_data, op_finish_and_rescan);
 }

@@ -38,6 +38,9 @@ op_fn pg_check_leftovers; /* the end of STEP_CHECK_WAL_PAST_FORK */
 /* Writes the password file and looks up the version, for a program that connects to a member. */
 void pg_prepare_connection(struct pg_op *op, op_fn *next);
 
+/* pg_basebackup's --waldir, or NULL. The caller frees it. */
+char *pg_configured_waldir(const struct pg_op *op);
+
 /* step_upgrade.c. The first two need pg_plan_upgrade. */
 struct upgrade_survey;
 op_fn pg_prepare_upgrade, pg_run_upgrade, pg_move_upgrade_files;

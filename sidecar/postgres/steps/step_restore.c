@@ -54,7 +54,7 @@ void bootstrap_fail_after_backoff(struct pg_op *op, const char *headline, const 
     op_run_after(op, pause_ms, fail_with_last_error);
 }
 
-static void on_output_line(struct pg_op *op, const char *line)
+void restore_note_output(struct pg_op *op, const char *line)
 {
     if (text_starts_with(line, error_prefix))
         return;
@@ -161,6 +161,6 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     if (err.code != ERR_OK)
         bootstrap_fail_after_backoff(op, "restore failed", err.text, strlen(err.text), true);
     else
-        op_run_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
-                       after_program);
+        op_run_command(op, "/bin/sh", (const char *const *)arguments.item, NULL,
+                       restore_note_output, after_program);
 }

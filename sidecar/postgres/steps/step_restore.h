@@ -16,3 +16,6 @@ void bootstrap_fail_after_backoff(struct pg_op *op, const char *headline, const 
                                   size_t len, bool capped);
 /* That pause, after an attempt of the given duration. */
 int64_t bootstrap_pause_ms(int64_t attempt_ms, bool capped);
+
+/* Logs a line from pgvigil-restore, and publishes it if it reports progress. */
+op_line_fn restore_note_output;

@@ -1,11 +1,16 @@
-/* The steps of a major upgrade that run pgvigil-upgrade or move directories. */
+/* The steps of a major upgrade or a restore in place that run a program or move directories. */
 #include <stdlib.h>
 
+#include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/restored.h"
+#include "postgres/warnings.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_restore.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/upgrade/files.h"
 #include "sidecar/postgres/upgrade/survey.h"
@@ -16,6 +21,7 @@ struct upgrading {
     const struct upgrade_survey *survey;
     struct upgrade record;
     bool archives;
+    bool logical_slots;
     bool standby_slots; /* a standby has slots that its clone will lack */
     char last_line[ERR_TEXT_MAX];
 };
@@ -28,7 +34,8 @@ struct job {
 void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey, const struct view *view)
 {
     *op_state(op, struct upgrading) =
-        (struct upgrading){ survey, view->dcs.upgrade, view->pg.has_archived };
+        (struct upgrading){ survey, view->dcs.upgrade, view->pg.has_archived,
+                            view->upgrade.logical_slots > 0 };
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         op_state(op, struct upgrading)->standby_slots |=
             view->dcs.peers[i].member.upgrade.own_slots;
@@ -93,6 +100,88 @@ static void run_program(struct pg_op *op, enum err_code code, const struct err *
                    after_program);
 }
 
+/* ---- a restore ---- */
+
+static void after_restore(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    op_set_progress(op, "", -1);
+    op_rescan(op);
+    op->cleanup = NULL;
+    op_finish(op, restore_command_result(result, &err), &err);
+}
+
+static void add_parameter(const struct pg_op *op, struct arguments *arguments, const char *option,
+                          const char *name)
+{
+    auto_free char *value = conf_parameter(op->conf, true, name);
+    if (value != NULL && value[0] != '\0')
+        arguments_add(arguments, "--%s=%s", option, value);
+}
+
+/* The survey saw the primary's timeline, which the view lacks just after the stop. */
+static void run_restore(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct upgrading *state = op_state(op, struct upgrading);
+    const struct job *job = op->job;
+    struct restore_command command = state->survey->restore;
+    auto_arguments struct arguments arguments = { .n = 0 };
+    char path[LIMIT_PATH];
+    if (op_fail_if_error(op, code, err))
+        return;
+    command.request = state->record.restore;
+    restore_command_build(&command, op->server, &arguments);
+    arguments_add(&arguments, "--repository-id=%llu",
+                  (unsigned long long)command.request.system_id);
+    arguments_add(&arguments, "--database=%s", op->server->config->postgresql.database);
+    add_parameter(op, &arguments, "preload", "shared_preload_libraries");
+    add_parameter(op, &arguments, "prepared", "max_prepared_transactions");
+    if (job->wal[0] != '\0')
+        arguments_add(&arguments, "--waldir=%s", upgrade_path(path, job->wal, "new"));
+    op_run_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL,
+                   restore_note_output, after_restore);
+}
+
+struct restore_job {
+    int64_t id;
+    char *waldir;
+    struct text sql;
+};
+
+static void free_restore_job(void *arg)
+{
+    struct restore_job *job = arg;
+    free(job->waldir);
+    text_done(&job->sql);
+    free(job);
+}
+
+static enum err_code prepare_restore_files(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct restore_job *job = arg;
+    char path[LIMIT_PATH];
+    enum err_code code = upgrade_files_prepare_restore(paths, job->id, job->waldir, err);
+    return code == ERR_OK ? file_replace(upgrade_path(path, paths->data, RESTORE_SQL_FILE),
+                                         text_str(&job->sql), job->sql.len, 0600, err)
+                          : code;
+}
+
+static void prepare_restore(struct pg_op *op)
+{
+    const struct upgrading *state = op_state(op, struct upgrading);
+    struct restore_job *job = mem_struct(struct restore_job);
+    *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
+                                 text_new(LIMIT_FILE) };
+    restore_command_add_roles(&op->server->config->postgresql, &job->sql);
+    if (state->logical_slots || state->standby_slots)
+        warnings_add_sql(
+            &job->sql,
+            "the logical slots and the standbys' own slots did not survive the restore; create them again, and resynchronize their consumers\n");
+    op_work_with_job(op, job, free_restore_job, prepare_restore_files, op_finish);
+}
+
+/* ---- the steps ---- */
+
 static enum err_code prepare_files(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct job *job = arg;
@@ -109,10 +198,13 @@ static void start_preparing(struct pg_op *op)
 void pg_prepare_upgrade(struct pg_op *op)
 {
     const struct upgrading *state = op_state(op, struct upgrading);
-    if (state->survey->major != state->record.to)
+    bool restores = upgrade_is_restore(&state->record);
+    if (restores ? !state->survey->runs_restore : state->survey->major != state->record.to)
         op_fail(op, ERR_CONFLICT, "another request has asked about another version");
     else if (tools_busy(op->server->tools))
         op_run_after(op, POLL_MS, pg_prepare_upgrade);
+    else if (restores)
+        prepare_restore(op);
     else
         pg_ensure_version_known(op, start_preparing);
 }
@@ -136,17 +228,26 @@ void pg_run_upgrade(struct pg_op *op)
         op_run_after(op, POLL_MS, pg_run_upgrade);
         return;
     }
-    if (!op_is_locked_without_server(op) || !op->found->control_known ||
-        op->found->control.state != CONTROL_SHUT_DOWN) {
+    const struct restore_request *restore = &state->record.restore;
+    bool restores = op->step.kind == STEP_RESTORE;
+    /* T3: only with these consents can a restore not be undone from the archive. */
+    bool waived = restores && (restore->accepts_unarchived ||
+                               restore->system_id != state->record.old_system_id);
+    bool clean = op->found->control_known && op->found->control.state == CONTROL_SHUT_DOWN;
+    if (restores && !upgrade_is_pending(&state->record)) {
+        op_fail(op, ERR_REFUSED, "the restore was canceled");
+        return;
+    }
+    if (!op_is_locked_without_server(op) || (!clean && !waived)) {
         op_fail(
             op, ERR_REFUSED,
             "the primary did not shut down cleanly in time; check its log, its archiving and its standbys");
         return;
     }
     struct job *job = mem_struct(struct job);
-    job->archives = state->archives;
+    job->archives = restores ? !waived : state->archives;
     op->cleanup = op_rescan;
-    op_work_with_job(op, job, free, begin_linking, run_program);
+    op_work_with_job(op, job, free, begin_linking, restores ? run_restore : run_program);
 }
 
 static void after_move(struct pg_op *op, enum err_code code, const struct err *err)

@@ -114,7 +114,9 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
     op->from_leader |= upgrade_clones_from_leader(view);
     op->predecessor = upgrade_predecessor(&view->dcs.upgrade);
-    if (op->step.kind == STEP_PREPARE_UPGRADE || op->step.kind == STEP_PG_UPGRADE)
+    op->superseded = restore_has_abandoned_data(view);
+    if (op->step.kind == STEP_PREPARE_UPGRADE || op->step.kind == STEP_RESTORE ||
+        op->step.kind == STEP_PG_UPGRADE)
         pg_plan_upgrade(op, &op->steps->postgres->survey, view);
     if (op->step.kind == STEP_SLOTS)
         pg_plan_slots(op, op->steps->postgres->slots, view->now);
@@ -226,6 +228,7 @@ static const struct {
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
     [STEP_PREPARE_UPGRADE] = { .begin = pg_prepare_upgrade, .writes = true },
     [STEP_PG_UPGRADE] = { .begin = pg_run_upgrade, .writes = true },
+    [STEP_RESTORE] = { .begin = pg_run_upgrade, .writes = true },
     [STEP_INSTALL_UPGRADE] = { .begin = pg_move_upgrade_files, .writes = true },
     [STEP_UNDO_UPGRADE] = { .begin = pg_move_upgrade_files, .writes = true },
     [STEP_KEEP_OLD_DATA] = { .begin = pg_move_upgrade_files, .writes = true },

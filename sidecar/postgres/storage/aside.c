@@ -203,8 +203,7 @@ enum err_code move_spool_aside(const struct pg_paths *paths, struct err *err)
     enum err_code code = dir_is_empty(spool, &empty, err);
     if (code != ERR_OK || empty)
         return code;
-    log_warn("moving another major version's unarchived WAL to %s",
-             timestamped_old_path(to, spool));
+    log_warn("moving the replaced data's unarchived WAL to %s", timestamped_old_path(to, spool));
     return dir_rename(spool, to, err);
 }
 

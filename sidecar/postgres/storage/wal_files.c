@@ -11,6 +11,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "cluster/timeline.h"
 #include "sidecar/postgres/storage/tree.h"
 
 /* Returns the page address in the first page of a complete segment, and the LSN that the segment's
@@ -117,8 +118,7 @@ enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret
 
 enum { RESERVED_MAX = 1024 };
 
-static const char reserved[] =
-    "# Reserved by pgvigil: another server has archived this timeline.\n";
+static const char reserved[] = TIMELINE_RESERVED;
 
 const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t tli)
 {

@@ -111,8 +111,9 @@ static void find_next_database(struct upgrade_analyze *analyze)
 void upgrade_analyze_update(struct upgrade_analyze *analyze, struct view *view)
 {
     const struct upgrade *record = &view->dcs.upgrade;
-    enum task_role role =
-        record->phase == UPGRADE_COMMITTED ? declared_objects_task_role(view) : TASK_ROLE_NONE;
+    enum task_role role = record->phase == UPGRADE_COMMITTED && !upgrade_is_restore(record)
+                              ? declared_objects_task_role(view)
+                              : TASK_ROLE_NONE;
     if (upkeep_set_role(&analyze->upkeep, role)) {
         upkeep_cancel(&analyze->upkeep);
         session_close(analyze->rough);

@@ -9,6 +9,7 @@
 
 #include "base/clean.h"
 #include "base/file.h"
+#include "cluster/restored.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/storage/aside.h"
@@ -43,6 +44,21 @@ uint64_t upgrade_read_system_id(const char *data)
     return fd >= 0 && read(fd, &id, sizeof(id)) == sizeof(id) ? id : 0;
 }
 
+static void read_restore(const struct pg_paths *paths, struct upgrade_files *files)
+{
+    char path[LIMIT_PATH], *rest;
+    auto_text struct text id = text_new(LIMIT_NAME), timelines = text_new(LIMIT_NAME);
+    if (files->stage == STAGE_NONE || file_is_absent(upgrade_path(path, paths->data, "restore")))
+        return;
+    (void)file_read(path, &id, NULL);
+    files->restore = strtoll(text_str(&id), NULL, 10);
+    if (files->restore <= 0)
+        files->restore = -1;
+    (void)file_read(upgrade_path(path, paths->data, RESTORE_RESULT_FILE), &timelines, NULL);
+    files->timeline = (uint32_t)strtoul(text_str(&timelines), &rest, 10);
+    files->left = (uint32_t)strtoul(rest, NULL, 10);
+}
+
 struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
@@ -52,6 +68,7 @@ struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
             files.stage = stage;
     files.system_id = upgrade_read_system_id(
         upgrade_path(path, paths->data, files.stage == STAGE_KEPT ? "old" : "new"));
+    read_restore(paths, &files);
     return files;
 }
 
@@ -114,6 +131,14 @@ static enum err_code replace_link(const char *link, const char *target, struct e
     return dir_rename(made, link, err);
 }
 
+static enum err_code record_wal_directory(const struct pg_paths *paths, const char *wal,
+                                          struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = make_empty_directory(upgrade_path(path, wal, ""), err);
+    return code == ERR_OK ? replace_link(upgrade_path(path, paths->data, "wal"), wal, err) : code;
+}
+
 static enum err_code prepare_wal_directory(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -122,8 +147,7 @@ static enum err_code prepare_wal_directory(const struct pg_paths *paths, struct 
     auto_free char *wal = realpath(path, NULL);
     if (wal == NULL)
         return err_errno(err, errno, "could not resolve %s", path);
-    enum err_code code = make_empty_directory(upgrade_path(path, wal, ""), err);
-    return code == ERR_OK ? replace_link(upgrade_path(path, paths->data, "wal"), wal, err) : code;
+    return record_wal_directory(paths, wal, err);
 }
 
 static enum err_code check_layout(const struct pg_paths *paths, struct err *err)
@@ -178,6 +202,8 @@ enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
 {
     char control[LIMIT_PATH], disabled[LIMIT_PATH];
     enum err_code code = ERR_OK;
+    if (upgrade_files_read(paths).restore != 0) /* the old data is untouched, or there is none */
+        return upgrade_files_remove(paths, STAGE_LINKING, err);
     if (!file_exists(path_join(control, paths->data, "global/pg_control")))
         code = dir_rename(path_join(disabled, paths->data, "global/pg_control.old"), control, err);
     if (code == ERR_OK)
@@ -185,6 +211,109 @@ enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
     if (code == ERR_OK)
         code = return_slots(paths, err);
     return code == ERR_OK ? upgrade_files_remove(paths, STAGE_LINKING, err) : code;
+}
+
+/* ---- what a restore in place replaces ---- */
+
+/* "<directory>.abandoned/<id>", or its parent for 0. */
+static const char *abandoned_path(char buffer[LIMIT_PATH], const char *directory, int64_t id)
+{
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s.abandoned%s%.0lld", PG_PATHS_MAX_LEN, directory,
+                   id != 0 ? "/" : "", (long long)id);
+    return buffer;
+}
+
+static enum err_code abandon_directory(const char *directory, int64_t id, struct err *err)
+{
+    char old[LIMIT_PATH], to[LIMIT_PATH];
+    if (file_is_absent(upgrade_path(old, directory, "old")))
+        return ERR_OK;
+    enum err_code code = dir_make(abandoned_path(to, directory, 0), 0700, err);
+    return code == ERR_OK ? dir_rename(old, abandoned_path(to, directory, id), err) : code;
+}
+
+/* The old link would lead a server that is started there to the live WAL. */
+static enum err_code abandon_old_data(const struct pg_paths *paths, int64_t id, struct err *err)
+{
+    char wal[LIMIT_PATH], link[LIMIT_PATH], target[LIMIT_PATH];
+    enum err_code code = upgrade_wal_directory(paths, wal, err);
+    if (code == ERR_OK && wal[0] != '\0')
+        code = abandon_directory(wal, id, err);
+    if (code == ERR_OK && wal[0] != '\0' &&
+        path_is_link(upgrade_path(link, paths->data, "old/pg_wal")))
+        code = replace_link(link, abandoned_path(target, wal, id), err);
+    return code == ERR_OK ? abandon_directory(paths->data, id, err) : code;
+}
+
+static enum err_code remove_abandoned(const char *directory, int64_t last, struct err *err)
+{
+    char top[LIMIT_PATH], path[LIMIT_PATH], *end;
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(abandoned_path(top, directory, 0));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (strtoll(name, &end, 10) <= last && *end == '\0')
+            code = dir_remove(path_join(path, top, name), err);
+    (void)rmdir(top);
+    return code;
+}
+
+enum err_code upgrade_files_remove_abandoned(const struct pg_paths *paths, int64_t id,
+                                             struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_free char *wal = realpath(path_join(path, paths->data, "pg_wal"), NULL);
+    enum err_code code = wal != NULL ? remove_abandoned(wal, id, err) : ERR_OK;
+    return code == ERR_OK ? remove_abandoned(paths->data, id, err) : code;
+}
+
+/* A member can be asked to restore while it still keeps its old data for a clone. */
+static enum err_code make_way_for_restore(const struct pg_paths *paths, int64_t id, struct err *err)
+{
+    enum err_code code = populate_remove_leftovers(paths, err);
+    if (code != ERR_OK || upgrade_files_read(paths).stage != STAGE_KEPT)
+        return code;
+    code = abandon_old_data(paths, id - 1, err);
+    return code == ERR_OK ? upgrade_files_remove(paths, STAGE_KEPT, err) : code;
+}
+
+enum err_code upgrade_files_prepare_restore(const struct pg_paths *paths, int64_t id,
+                                            const char *waldir, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_newf(LIMIT_NAME, "%lld\n", (long long)id);
+    enum err_code code = make_way_for_restore(paths, id, err);
+    if (code == ERR_OK)
+        code = upgrade_files_prepare(paths, err);
+    if (code == ERR_OK && waldir != NULL && !file_exists_in(paths->data, "pg_wal")) {
+        code = dir_make_all(waldir, 0700, err);
+        auto_free char *wal = realpath(waldir, NULL);
+        if (code == ERR_OK && (wal == NULL || data_dir_is_unrenamable(wal)))
+            return err_set(err, ERR_REFUSED,
+                           "the WAL directory %s cannot be renamed; use a subdirectory", waldir);
+        if (code == ERR_OK)
+            code = record_wal_directory(paths, wal, err);
+    }
+    return code == ERR_OK ? file_replace(upgrade_path(path, paths->data, "restore"),
+                                         text_str(&text), text.len, 0600, err)
+                          : code;
+}
+
+/* The marker files and the spool describe the old data. */
+static enum err_code complete_restore(const struct pg_paths *paths, struct err *err)
+{
+    int64_t id = upgrade_files_read(paths).restore;
+    if (id == 0)
+        return ERR_OK;
+    enum err_code code = move_spool_aside(paths, err);
+    if (code == ERR_OK && file_exists(paths->rewinding))
+        code = file_remove(paths->rewinding, err);
+    if (code == ERR_OK && file_exists(paths->post_bootstrap))
+        code = file_remove(paths->post_bootstrap, err);
+    if (code == ERR_OK)
+        code = own_files_restore(paths, paths->data, err);
+    if (code == ERR_OK)
+        code = own_files_forget(paths, err);
+    return code == ERR_OK ? abandon_old_data(paths, id, err) : code;
 }
 
 /* ---- moves of the data directory, and likewise of a separate WAL directory ---- */
@@ -203,7 +332,7 @@ static enum err_code exchange(const char *directory, struct err *err)
     char new[LIMIT_PATH];
     if (file_is_absent(upgrade_path(new, directory, "new")))
         return dir_fsync(directory, err);
-    enum err_code code = move_out(directory, err);
+    enum err_code code = file_is_absent(directory) ? ERR_OK : move_out(directory, err);
     return code == ERR_OK ? dir_rename(new, directory, err) : code;
 }
 
@@ -232,6 +361,8 @@ static enum err_code move_directories(const struct pg_paths *paths, move_fn *mov
         code = move(paths->data, err);
     if (code == ERR_OK && wal[0] != '\0' && move == exchange)
         code = replace_link(path_join(link, paths->data, "pg_wal"), wal, err);
+    if (code == ERR_OK && move == exchange)
+        code = complete_restore(paths, err);
     return code == ERR_OK ? advance(paths, stages[1], stages[2], err) : code;
 }
 

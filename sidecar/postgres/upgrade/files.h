@@ -3,7 +3,10 @@
  *
  * <data>.upgrade holds the data directories `new` and `old`, and one marker file that is named after
  * the stage. If pg_wal is a link, `wal` points to its target, and <target>.upgrade holds the WAL
- * directories `new` and `old`. Every move is a rename, and can be repeated after a crash. */
+ * directories `new` and `old`. Every move is a rename, and can be repeated after a crash.
+ *
+ * For a restore in place, the file `restore` has its ID. What it replaces ends up in
+ * <data>.abandoned/<ID> and <target>.abandoned/<ID>. */
 #include "sidecar/core/view/view_upgrade.h"
 #include "sidecar/postgres/datadir/paths.h"
 
@@ -26,6 +29,12 @@ upgrade_files_fn upgrade_files_undo;    /* from there to STAGE_NONE */
 upgrade_files_fn upgrade_files_install; /* from there to STAGE_SPENT */
 upgrade_files_fn upgrade_files_keep;    /* to STAGE_KEPT */
 upgrade_files_fn upgrade_files_return;  /* from there to STAGE_SPENT */
+/* Like upgrade_files_prepare. `waldir` is for a member without data, and may be NULL. */
+enum err_code upgrade_files_prepare_restore(const struct pg_paths *paths, int64_t id,
+                                            const char *waldir, struct err *err);
+/* Deletes what the restores up to this ID have replaced. */
+enum err_code upgrade_files_remove_abandoned(const struct pg_paths *paths, int64_t id,
+                                             struct err *err);
 /* Deletes the directories if they are still in `stage`. */
 enum err_code upgrade_files_remove(const struct pg_paths *paths, enum upgrade_stage stage,
                                    struct err *err);

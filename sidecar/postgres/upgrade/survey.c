@@ -13,8 +13,9 @@
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/upgrade/files.h"
 #include "sidecar/postgres/upgrade/used_files.h"
+#include "json/json.h"
 
-enum { LOOKUP_MS = 10000 };
+enum { LOOKUP_MS = 10000, RESTORE_CHECK_MS = 100000 };
 
 static void answer(struct upgrade_survey *survey, enum upgrade_finding finding)
 {
@@ -34,9 +35,89 @@ static void answer_with_detail(struct upgrade_survey *survey, enum upgrade_findi
     answer(survey, finding);
 }
 
+/* ---- the target of a restore ---- */
+
+static void refuse_restore(struct upgrade_survey *survey, const char *why)
+{
+    (void)text_copy(survey->answer, sizeof(survey->answer), why);
+    text_make_printable(survey->answer);
+    answer(survey, UPGRADE_FOUND_NO_RESTORE);
+}
+
+static bool needs_all_wal(const struct upgrade_survey *survey)
+{
+    return !survey->restore.request.leaderless && !survey->restore.request.accepts_unarchived;
+}
+
+static void on_target_checked(void *arg, const struct tool_result *result)
+{
+    struct upgrade_survey *survey = arg;
+    const char *last = strrchr(result->output, '{');
+    auto_json json_t *plan = last != NULL ? json_loads(last, 0, NULL) : NULL;
+    struct err err = { .text = "pgvigil-restore has printed no plan" };
+    survey->repository_id = strtoull(json_string_or_empty(plan, "system_id"), NULL, 10);
+    if (restore_command_result(result, &err) != ERR_OK || survey->repository_id == 0) {
+        refuse_restore(survey, err.text);
+    } else {
+        bool behind = needs_all_wal(survey) && survey->repository_id == survey->restore.system_id &&
+                      archiver_is_behind(survey->archiver);
+        (void)text_copy(survey->answer, sizeof(survey->answer), last);
+        answer(survey, behind ? UPGRADE_FOUND_UNARCHIVED : UPGRADE_FOUND_NOTHING);
+    }
+    survey->tool = tool_call_free(survey->tool);
+}
+
+/* `wal` is the result of the WAL switch, or NULL. */
+static void check_target(struct upgrade_survey *survey, const PGresult *wal)
+{
+    const struct pg_server *server = survey->server;
+    auto_arguments struct arguments arguments = { .n = 0 };
+    restore_command_build(&survey->restore, server, &arguments);
+    arguments_add(&arguments, "--check=true");
+    if (wal != NULL && needs_all_wal(survey))
+        arguments_add(&arguments, "--file=%s", PQgetvalue(wal, 0, 0));
+    if (wal != NULL)
+        arguments_add(&arguments, "--max-wal-mb=%s", PQgetvalue(wal, 0, 1));
+    const struct tool_spec spec = { "/usr/bin/env",
+                                    (const char *const *)arguments.item,
+                                    .inherits = true,
+                                    .deadline = mono_add(loop_now(server->loop), RESTORE_CHECK_MS),
+                                    .done = on_target_checked,
+                                    .arg = survey };
+    survey->tool = tools_run(server->tools, &spec);
+}
+
+static void on_wal_switched(void *arg, const struct session_answer *reply)
+{
+    struct upgrade_survey *survey = arg;
+    if (reply->code != ERR_OK && needs_all_wal(survey))
+        refuse_restore(survey, reply->err->text);
+    else
+        check_target(survey, reply->code == ERR_OK ? reply->result : NULL);
+    session_close(survey->session);
+}
+
+/* Recovery reaches a time only at a later commit, so this makes one. */
+static void begin_target_check(struct upgrade_survey *survey)
+{
+    if (survey->restore.request.leaderless) {
+        check_target(survey, NULL);
+        return;
+    }
+    survey->session = pg_server_session(survey->server, NULL);
+    session_run(
+        survey->session,
+        "BEGIN; SELECT pg_current_xact_id(); COMMIT; SELECT pg_walfile_name(pg_switch_wal() - 1),"
+        " setting FROM pg_settings WHERE name = 'max_wal_size'",
+        LOOKUP_MS, on_wal_switched, survey);
+}
+
+/* ---- directories and programs ---- */
+
 struct job {
     struct upgrade_survey *survey;
     struct pg_paths paths;
+    bool restores, clones;
     enum upgrade_finding finding;
     struct err err;
 };
@@ -44,13 +125,13 @@ struct job {
 static void inspect(void *arg)
 {
     struct job *job = arg;
-    job->finding = upgrade_files_read(&job->paths).stage != STAGE_NONE
+    job->finding = !job->restores && upgrade_files_read(&job->paths).stage != STAGE_NONE
                        ? UPGRADE_FOUND_LEFTOVERS
                        : upgrade_files_obstacle(&job->paths);
     if (job->finding == UPGRADE_FOUND_NOTHING && carry_check(job->paths.data, &job->err) != ERR_OK)
         job->finding = UPGRADE_FOUND_UNREADABLE;
-    if (job->finding == UPGRADE_FOUND_NOTHING &&
-        check_space_beside_old_data(&job->paths, 0, NULL) != ERR_OK)
+    if (job->finding == UPGRADE_FOUND_NOTHING && job->clones &&
+        check_space_beside_old_data(&job->paths, 0, job->restores ? &job->err : NULL) != ERR_OK)
         job->finding = UPGRADE_FOUND_NO_SPACE;
 }
 
@@ -60,6 +141,8 @@ static void on_inspected(void *arg)
     job->survey->work = source_free(job->survey->work);
     if (job->err.code != ERR_OK)
         answer_with_detail(job->survey, job->finding, job->err.text);
+    else if (job->finding == UPGRADE_FOUND_NOTHING && job->survey->runs_restore)
+        begin_target_check(job->survey);
     else
         answer(job->survey, job->finding);
 }
@@ -67,7 +150,9 @@ static void on_inspected(void *arg)
 static void inspect_directories(struct upgrade_survey *survey)
 {
     struct job *job = mem_struct(struct job);
-    *job = (struct job){ survey, survey->server->paths };
+    *job = (struct job){ survey, survey->server->paths, survey->restores,
+                         !survey->restores ||
+                             (!survey->runs_restore && survey->server->state != PG_DOWN) };
     survey->work = loop_work(survey->server->loop, inspect, on_inspected, free, job);
 }
 
@@ -157,6 +242,7 @@ static void cancel_survey(struct upgrade_survey *survey)
     survey->tool = tool_call_free(survey->tool);
     survey->work = source_free(survey->work);
     survey->files = used_files_free(survey->files);
+    survey->session = session_free(survey->session);
 }
 
 static void start_survey(struct upgrade_survey *survey, const struct view *view)
@@ -164,9 +250,16 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
     const struct pg_server *server = survey->server;
     const struct tool_spec lookup = programs_lookup_command(server);
     survey->due_since = (struct mono){ 0 };
-    survey->detail[0] = '\0';
+    survey->detail[0] = survey->answer[0] = '\0';
     survey->major = view->dcs.survey_major;
-    if (tools_is_configured(server->tools))
+    survey->restores = view->dcs.survey_restore.kind[0] != '\0';
+    survey->runs_restore = view->pg.repository && text_equal(view->dcs.survey_member, view->self);
+    survey->restore = restore_command_from_view(view, &view->dcs.survey_restore);
+    survey->checked_in = server->state;
+    survey->repository_id = 0;
+    if (survey->restores && ssl_check_error(survey->ssl)[0] == '\0')
+        inspect_directories(survey);
+    else if (!survey->restores && tools_is_configured(server->tools))
         answer(survey, UPGRADE_FOUND_BIN_DIR);
     else if (ssl_check_error(survey->ssl)[0] != '\0')
         answer_with_detail(survey, UPGRADE_FOUND_BAD_CONFIG, ssl_check_error(survey->ssl));
@@ -225,6 +318,14 @@ void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)
     }
     if (survey->due_since.ms != 0 && ssl_check_refresh(survey->ssl, survey->due_since))
         start_survey(survey, view);
+    /* The guard runs one program at a time, and a failover must not wait for the repository. */
+    if (survey->runs_restore && survey->checked_in == PG_UP && view->pg.state != PG_UP &&
+        survey->tool != NULL) {
+        cancel_survey(survey);
+        refuse_restore(survey, "PostgreSQL has stopped during the check; repeat the request");
+    }
+    memcpy(view->upgrade.answer, survey->answer, sizeof(survey->answer));
+    view->upgrade.repository_id = survey->repository_id;
     view->upgrade.survey = survey->answered;
     view->upgrade.finding = survey->finding;
     memcpy(view->upgrade.detail, survey->detail, sizeof(survey->detail));

@@ -1,11 +1,13 @@
 #pragma once
-/* Answers pgvigil/upgrade-survey: can this member take part in an upgrade to that version? Only a
+/* Answers pgvigil/upgrade-survey: can this member take part in an upgrade to that version, or in
+ * that restore? Only a
  * survey that begins while this process runs is answered, so every answer is recent. */
 #include "sidecar/postgres/conf/pg_conf.h"
 #include "sidecar/postgres/conf/ssl_check.h"
 #include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/archiver.h"
+#include "sidecar/postgres/upgrade/restore_command.h"
 #include "sidecar/postgres/version.h"
 
 struct upgrade_survey {
@@ -25,6 +27,14 @@ struct upgrade_survey {
     struct tool_call *tool;
     struct source *work;
     struct used_files *files;
+
+    bool restores;                  /* the survey is for a restore */
+    bool runs_restore;              /* which this member would run */
+    struct restore_command restore; /* as it was checked */
+    struct session *session;
+    enum pg_state checked_in; /* the state of the server when that check began */
+    char answer[RESTORE_ANSWER_MAX];
+    uint64_t repository_id;
 
     struct text member_slots; /* just before the stop, separated by commas */
 };

@@ -15,6 +15,7 @@ struct job {
     struct pg_paths paths;
     struct upgrade_files files;
     bool removes;
+    int64_t finished; /* as in struct last_restore */
     struct err err;
 };
 
@@ -23,6 +24,8 @@ static void sweep_files(void *arg)
     struct job *job = arg;
     if (job->removes)
         (void)upgrade_files_remove(&job->paths, job->files.stage, &job->err);
+    if (job->finished != 0)
+        (void)upgrade_files_remove_abandoned(&job->paths, job->finished, &job->err);
     job->files = upgrade_files_read(&job->paths);
 }
 
@@ -32,6 +35,8 @@ static void on_swept(void *arg)
     struct upkeep *upkeep = &job->sweep->upkeep;
     upkeep->work = source_free(upkeep->work);
     job->sweep->files = job->files;
+    if (job->err.code != ERR_OK)
+        job->sweep->revision = 0;
     upkeep_schedule_in(upkeep, job->err.code == ERR_OK ? INTERVAL_MS : RETRY_MS);
     if (job->err.code != ERR_OK)
         log_warn("upgrade: %s; retrying", job->err.text);
@@ -54,7 +59,7 @@ void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result 
         return;
     struct job *job = mem_struct(struct job);
     *job = (struct job){ sweep, upkeep->server->paths, sweep->files,
-                         upgrade_files_are_obsolete(view) };
+                         upgrade_files_are_obsolete(view), view->dcs.upgrade.restored.finished };
     sweep->revision = view->dcs.upgrade.mod_revision;
     upkeep->work = loop_work(upkeep->server->loop, sweep_files, on_swept, free, job);
 }

@@ -1,5 +1,6 @@
 """The procedure "Reuse the release's name" of docs/backup/restore.md, with the commands that it prints."""
 
+import json
 import os
 import pathlib
 import re
@@ -7,24 +8,23 @@ import tempfile
 import textwrap
 
 from kubelab import machine
-from kubelab.backups import backup_labels
+from kubelab.backups import archive_all, backup_labels
 from kubelab.checkout import text_of
 from kubelab.cluster import wait_for
 from kubelab.credentials import user_of
-from kubelab.release import CHART, Release
+from kubelab.release import CHART
 from lab.docker import run
 
-from . import DEFAULTS, case
+from . import case
 
 VALUES = {
     "backup": {"enabled": True, "volume": {"size": "1Gi"}, "verify": {"schedule": "0 0 29 2 *"}},
     "roles": [{"name": "shop", "login": True, "secretName": "shop-login"}],
 }
-EXAMPLE_TIME = "2026-01-31 14:30:00+00"
 
 
 class Procedure:
-    """The manual's steps, in a directory that has the chart. Only the namespace and the target time are replaced."""
+    """The manual's steps, in a directory that has the chart. Only the namespace is replaced."""
 
     def __init__(self, release, folder):
         self.release, self.folder = release, pathlib.Path(folder)
@@ -46,11 +46,10 @@ class Procedure:
         self.shell(self.block(step))
 
     def write_values(self, target):
-        assert EXAMPLE_TIME in self.block(2)
-        (self.folder / "restore.yaml").write_text(self.block(2).replace(EXAMPLE_TIME, target))
-
-    def go_back(self):
-        self.shell(re.search(r"`(helm .*? install [^`]*)`", self.steps[3])[1])
+        path = f"/pgvigil/{self.release.namespace}/db"
+        restore = {"enabled": True, "source": {"volume": {"existingClaim": "db-backup"}, "path": path},
+                   "target": {"time": target}}
+        (self.folder / "restore.yaml").write_text(json.dumps({"restore": restore, "backup": {"path": f"{path}-2"}}))
 
 
 def claims(release):
@@ -59,10 +58,10 @@ def claims(release):
     return {meta["name"]: meta["uid"] for meta in found if "deletionTimestamp" not in meta}
 
 
-def repository(release, pod, mount):
+def repository(release, mount):
     """The checksums of the old repository's backups and WAL files."""
     script = f"cd {mount}/pgvigil/{release.namespace}/db && find . -type f -exec md5sum {{}} + | sort"
-    return release.in_container(pod, "postgres", "sh", "-c", script)
+    return set(release.in_container("db-0", "postgres", "sh", "-c", script).splitlines())
 
 
 def assert_restored(release, rows):
@@ -87,46 +86,30 @@ def make_mistake(context):
 
 @case("reuse-name", own=True, **VALUES)
 def reuse_name(context):
-    """A dropped table returns under the same name; until the copy is checked the old cluster can come back."""
+    """A dropped table returns under the same name."""
     release, _ = context.up()
     context.installed = None
-    copy = Release(release.kubeconfig, release.namespace, "db-copy")
-    copy.values = dict(DEFAULTS)
     wait_for("the first backup", lambda: backup_labels(release), 180, 2)
     target, rows = make_mistake(context)
     old_claims, logins = claims(release), [release.secret(name, "uri") for name in ("db-app", "shop-login")]
+    archive_all(release)
+    backups = repository(release, "/var/lib/pgbackrest-backup")
+    assert any("backup.manifest" in line for line in backups)
     context.end_watch()
 
     with tempfile.TemporaryDirectory() as folder:
         procedure = Procedure(release, folder)
-        procedure.follow(1)
         procedure.write_values(target)
-        procedure.follow(3)
-        procedure.go_back()
-        release.wait_healthy(300)
-        assert release.sql("select count(*) from after_target") == ["0"]
-        procedure.follow(3)
+        procedure.follow(2)
         # As on a claim that release 0.2.0 has left.
         release.kubectl("label", "pvc", "db-backup", "app.kubernetes.io/name=pgvigil", "app.kubernetes.io/instance=db")
-
-        procedure.follow(4)
-        assert_restored(copy, rows)
-        assert old_claims.items() <= claims(release).items(), "a claim was deleted before the copy was checked"
-        backups = repository(release, "db-copy-0", "/var/lib/pgbackrest-restore")
-        assert "backup.manifest" in backups
-
-        procedure.follow(5)
-        assert claims(release).keys() & old_claims.keys() == {"db-backup"}
-        procedure.follow(6)
-        assert_restored(release, rows)
-        assert release.sql("select to_regclass('after_target') is null") == ["t"]
-        wait_for("the first backup of the restored release", lambda: backup_labels(release), 180, 2)
-        procedure.follow(7)
-
-    kinds = "all,pvc,secrets,configmaps,leases"
-    wait_for("the copy to be gone", lambda: "db-copy" not in release.kubectl("get", kinds, "-o", "name"), 120, 2)
-    assert claims(release)["db-backup"] == old_claims["db-backup"]
-    assert repository(release, "db-0", "/var/lib/pgbackrest-restore") == backups, "the old repository has changed"
+        procedure.follow(3)
+    release.wait_healthy(300)
+    assert_restored(release, rows)
+    assert release.sql("select to_regclass('after_target') is null") == ["t"]
+    wait_for("the first backup of the restored release", lambda: backup_labels(release), 180, 2)
+    assert claims(release).items() & old_claims.items() == {("db-backup", old_claims["db-backup"])}
+    assert backups <= repository(release, "/var/lib/pgbackrest-restore"), "the old repository has changed"
     wait_for("the old logins", lambda: [user_of(release, uri) for uri in logins] == ["app", "shop"], 120, 2)
 
     primary = release.wait_healthy(180)

@@ -11,6 +11,9 @@
 #define FROM_1 "1\t0/5000000\tno recovery target specified\n"
 #define LATER_1 "1\t0/80000A0\tno recovery target specified\n"
 
+#define RESTORED                                                                                   \
+    "1\t0/5000000\trestored in place as timeline 2 from timeline 1 at Unix ms 99000: before 1970\n"
+
 struct archived {
     const char *history;
     int created_s, last_segment, last_archived_s;
@@ -46,6 +49,16 @@ static const struct {
     /* A former primary archives past the fork, and completes a backup there. */
     { { { "", 0, 9, 110 }, { FROM_1, 100, 6, 200 } }, 1, 2, 50, 2, 0x5000000 },
     { { { "", 0, 9, 110 }, { FROM_1, 100, 6, 200 } }, 1, 7, 80, 2, 0x5000000 },
+    /* A restore in place that abandons the latest backup, and a failover after it. */
+    { { { "", 0, 9, 100 }, { RESTORED, 100, 6, 200 } }, 1, 7, 80, 2, 0 },
+    { { { "", 0, 9, 100 },
+        { RESTORED, 100, 5, 140 },
+        { RESTORED "2\t0/60000A0\tx\n", 150, 7, 200 } },
+      1,
+      2,
+      50,
+      3,
+      0 },
     /* A copy has taken the number of the recorded timeline. */
     { { { "", 0, 9, 110 }, { FROM_1, 100, 6, 200 } }, 1, 2, 50, 0, 0x8000000 },
 };
@@ -59,6 +72,7 @@ START_TEST(follows_the_clusters_own_timeline)
         struct branch *branch = &branches[lineage.n];
         uint32_t tli = (uint32_t)lineage.n + 1;
         ck_assert_int_eq(timeline_parse(tli, archived->history, &branch->history, NULL), ERR_OK);
+        branch->restore = restore_mark_find(archived->history);
         branch->created.ms = archived->created_s * INT64_C(1000);
         branch->last_archived.ms = archived->last_archived_s * INT64_C(1000);
         (void)snprintf(branch->last_segment, WAL_NAME_MAX, "%08X%016X", tli,
@@ -106,6 +120,24 @@ START_TEST(a_new_history_names_the_real_parent)
 }
 END_TEST
 
+START_TEST(a_time_means_the_timeline_that_was_live_then)
+{
+    struct branch branches[3] = { { .history.tli = 1 },
+                                  { .history.tli = 2 },
+                                  { .history.tli = 3 } };
+    const struct lineage lineage = { 3, branches };
+    auto_text struct text text = text_new(LIMIT_FILE);
+    restore_mark_add(RESTORED "\n2\t0/6000000\tat restore point \"x\"",
+                     &(struct restore_mark){ 3, 2, { 200000 } }, &text);
+    branches[1].restore = restore_mark_find(RESTORED);
+    branches[2].restore = restore_mark_find(text_str(&text));
+    ck_assert_uint_eq(lineage_timeline_at(&lineage, 3, (struct wall){ 98000 }), 1);
+    ck_assert_uint_eq(lineage_timeline_at(&lineage, 3, (struct wall){ 150000 }), 2);
+    ck_assert_uint_eq(lineage_timeline_at(&lineage, 3, (struct wall){ 200000 }), 3);
+    ck_assert_uint_eq(restore_mark_find("1\t0/1\trestored in place as timeline 2").timeline, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("lineage");
@@ -115,6 +147,7 @@ int main(void)
     tcase_add_test(tc, the_segment_size_follows_from_a_backup);
     tcase_add_loop_test(tc, a_new_history_names_the_real_parent, 0,
                         sizeof(histories) / sizeof(histories[0]));
+    tcase_add_test(tc, a_time_means_the_timeline_that_was_live_then);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

@@ -37,6 +37,18 @@ static void set_up(void)
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
 }
 
+START_TEST(a_restore_disconnects_the_clients_once)
+{
+    seen[A].report.restore = 5;
+    pass(0);
+    pass(100);
+    ck_assert_uint_eq(follow.restores, 1);
+    follow = follow_initial_state(&follow.target, now);
+    pass(100);
+    ck_assert_uint_eq(follow.restores, 0);
+}
+END_TEST
+
 START_TEST(switchover)
 {
     report(A, POOLER_SERVER_PRIMARY, 10, 77);
@@ -164,6 +176,7 @@ int main(void)
     TCase *tests = tcase_create("follow");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, switchover);
+    tcase_add_test(tests, a_restore_disconnects_the_clients_once);
     tcase_add_test(tests, abandoned_handover);
     tcase_add_test(tests, silence_holds_nothing);
     tcase_add_loop_test(tests, a_crash_or_another_leader_holds, 0, 2);

@@ -98,6 +98,8 @@ static void fill_dcs(struct dcs_view *dcs)
     memset(dcs->unreported, 0, LIMIT_NAME);
     text_copy(dcs->with_data, LIMIT_NAME, "b");
     dcs->upgrade = (struct upgrade){ UPGRADE_REVERTED, "id", "why", .sync = dcs->sync };
+    dcs->survey_restore = (struct restore_request){ "name", "point", .timeline = 3 };
+    memset(dcs->survey_member, 0, LIMIT_NAME);
     dcs->initialize = UINT64_MAX;
     fill_timeline(&dcs->confirmed);
     memset(dcs->peers, 0, sizeof(dcs->peers));
@@ -137,6 +139,7 @@ static struct view *full_view(void)
     fill_member(&member, "a");
     view->tags = member.tags;
     memset(view->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
+    memset(view->upgrade.answer, 0, RESTORE_ANSWER_MAX);
     fill_pg(&view->pg);
     fill_dcs(&view->dcs);
     fill_memory(&view->memory);

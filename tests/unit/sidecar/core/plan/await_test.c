@@ -44,6 +44,7 @@ static bool only_operates(enum step_kind kind)
         STEP_PRE_PROMOTE,
         STEP_BEFORE_STOP,
         STEP_PG_UPGRADE,
+        STEP_RESTORE,
         STEP_AWAIT_STATISTICS,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)

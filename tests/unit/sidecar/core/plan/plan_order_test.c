@@ -94,7 +94,7 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
         bool as_long_as_data = step->kind == STEP_BASE_BACKUP || step->kind == STEP_REWIND ||
                                step->kind == STEP_ARCHIVE_WAL || step->kind == STEP_SET_ASIDE ||
                                step->kind == STEP_REMOVE_DATA || step->kind == STEP_RECOVER ||
-                               of_user || recovers;
+                               step->kind == STEP_RESTORE || of_user || recovers;
         if (as_long_as_data != (step->deadline_ms == 0) || step->deadline_ms < 0)
             ck_abort_msg("%s: deadline of %d ms", step_name(step->kind), (int)step->deadline_ms);
     }

@@ -1,0 +1,11 @@
+#pragma once
+/* What a restore in place shares with that of a new cluster. */
+#include "restore/recovery.h"
+
+/* Recovers into --datadir, calls `use` on the promoted server, and stops it. */
+enum err_code restore_to_target(struct recovery *recovery, server_use_fn *use, struct err *err);
+/* For `use`: fails if the target is "latest" and recovery has ended before the archive does. */
+server_use_fn restore_check_wal_end;
+/* Runs statements, which may contain passwords, in --database. `rows` may be NULL. */
+enum err_code restore_run_sql(const struct server *server, const char *sql, struct text *rows,
+                              struct err *err);

@@ -1,0 +1,126 @@
+/* POST /pgvigil/restore: requests, checks, cancels or finishes a restore in place. */
+#include "base/clean.h"
+#include "base/log.h"
+#include "cluster/keys.h"
+#include "cluster/upgrade_json.h"
+#include "sidecar/api/control_dcs_internal.h"
+#include "json/json.h"
+
+static enum err_code read_target(const json_t *body, struct restore_request *restore,
+                                 struct err *err)
+{
+    static const char *const kinds[] = { "time", "lsn", "name" };
+    int given = json_true_at(body, "latest");
+    bool fits = text_copy(restore->backup, LIMIT_NAME, json_string_or_empty(body, "backup"));
+    (void)text_copy(restore->kind, RESTORE_KIND_MAX, "latest");
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        const char *value = json_string_at(body, kinds[i]);
+        if (value == NULL)
+            continue;
+        given++;
+        fits &= value[0] != '\0' && text_copy(restore->target, LIMIT_NAME, value);
+        (void)text_copy(restore->kind, RESTORE_KIND_MAX, kinds[i]);
+    }
+    if (given != 1)
+        return err_set(err, ERR_INVALID, "set exactly one target: latest, time, lsn or name");
+    return fits ? ERR_OK
+                : err_set(err, ERR_INVALID, "a target or a backup's label has 1 to 63 bytes");
+}
+
+static enum err_code read_request(json_t *body, struct upgrade *request, struct err *err)
+{
+    json_error_t error;
+    if (json_unpack_ex(body, &error, JSON_STRICT | JSON_VALIDATE_ONLY,
+                       "{s?b,s?s,s?s,s?s,s?b,s?I,s?s,s?[*],s?s,s?b}", "latest", "time", "lsn",
+                       "name", "exclusive", "timeline", "backup", "accept", "id", "check") != 0)
+        return err_set(
+            err, ERR_INVALID,
+            "%s; the keys are latest, time, lsn, name, exclusive, timeline, backup, accept, id and check, or else only cancel or finish",
+            error.text);
+    json_int_t timeline = json_int_at(body, "timeline");
+    if (json_object_get(body, "timeline") != NULL && (timeline < 1 || timeline > UINT32_MAX))
+        return err_set(err, ERR_INVALID, "timeline must be a number from 1");
+    *request = (struct upgrade){ .phase = UPGRADE_PREPARING,
+                                 .reason = "stopping the database",
+                                 .restore = { .timeline = (uint32_t)timeline,
+                                              .exclusive = json_true_at(body, "exclusive") } };
+    enum err_code code = read_target(body, &request->restore, err);
+    return code == ERR_OK ? control_upgrade_complete(request, json_string_at(body, "id"),
+                                                     json_object_get(body, "accept"), err)
+                          : code;
+}
+
+static void on_record_changed(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
+{
+    bool cancels = json_true_at(op->body, "cancel");
+    if (!applied) {
+        dcs_op_endf(op, 503, "could not change the record: %s; repeat the request",
+                    outcome->code == ERR_OK ? "the restore has advanced" : outcome->error);
+        return;
+    }
+    log_info("rest: administrator %s the restore", cancels ? "canceled" : "finished");
+    dcs_op_end(
+        op, 200,
+        cancels
+            ? "the restore is canceled, and the cluster keeps its data"
+            : "the members delete <data_dir>.abandoned, but no <data_dir>.old-*, and backups expire again");
+}
+
+static void change_record(struct dcs_op *op, const struct upgrade *record)
+{
+    auto_text struct text value = text_new(LIMIT_FILE);
+    upgrade_write(&value, record);
+    dcs_op_write(op, KEY_UPGRADE, text_str(&value), record->mod_revision, on_record_changed);
+}
+
+/* The commit compares the record too, so exactly one of the two succeeds (U2). */
+static void cancel_restore(struct dcs_op *op)
+{
+    struct upgrade record = dcs_op_view(op)->dcs.upgrade;
+    if (!upgrade_is_restore(&record) || !upgrade_is_pending(&record)) {
+        dcs_op_end(
+            op, 409,
+            "no restore is waiting for its commit; one that is committed is undone by another restore. See \"pgvigilctl operations\"");
+        return;
+    }
+    record.phase = UPGRADE_FAILED;
+    record.restore.canceled = true;
+    (void)text_copy(record.reason, LIMIT_REASON, "an administrator canceled the restore");
+    change_record(op, &record);
+}
+
+static void finish_restore(struct dcs_op *op)
+{
+    struct upgrade record = dcs_op_view(op)->dcs.upgrade;
+    if (upgrade_is_pending(&record)) {
+        dcs_op_end(op, 409, "a restore or an upgrade is under way; see \"pgvigilctl operations\"");
+    } else if (!restore_is_unfinished(&record)) {
+        dcs_op_end(op, 200, "no restore is left to finish");
+    } else {
+        record.restored.finished = record.restored.id;
+        change_record(op, &record);
+    }
+}
+
+void control_restore(void *arg, const struct api_control_request *control,
+                     struct api_pending *pending)
+{
+    struct dcs_op *op = dcs_op_new(arg, control, pending);
+    const struct view *view = dcs_op_view(op);
+    auto_text struct text question = text_new(LIMIT_FILE);
+    struct err err = { .code = ERR_OK };
+    if (json_object_size(op->body) == 1 && json_true_at(op->body, "cancel")) {
+        cancel_restore(op);
+    } else if (json_object_size(op->body) == 1 && json_true_at(op->body, "finish")) {
+        finish_restore(op);
+    } else if (read_request(op->body, &op->request, &err) != ERR_OK) {
+        dcs_op_end(op, 400, err.text);
+    } else if (view->dcs.leader_exists && !view_self_leads(view)) {
+        dcs_op_end(op, 503, "this member is not the leader; send the request to the leader");
+    } else {
+        op->request.restore.leaderless = !view->dcs.leader_exists;
+        (void)text_copy(op->request.leader, LIMIT_NAME, view->self);
+        upgrade_write(&question, &op->request);
+        control_upgrade_submit(op, text_str(&question));
+    }
+}
