@@ -131,6 +131,8 @@ static void end_search(struct damage_check *check)
         now, REPAIR_MS + (search->whole ? 0 : REST_FACTOR * mono_diff(now, search->began_at)));
     if (search->whole) {
         check->searched_at = now;
+        if (mono_before(now, check->awaited_until)) /* hurried retries do not count */
+            check->retry_ms = 0;
         check->retry_ms = !search->failed                      ? 0
                           : check->retry_ms < RETRY_MAX_MS / 2 ? 2 * check->retry_ms + ACCESS_MS
                                                                : RETRY_MAX_MS;
