@@ -10,7 +10,7 @@
 ## results: the cases that have passed, failed or not run (SINCE=commit)
 ## lint: formatting, static analysis and the second compiler (CHECKS); format applies clang-format
 ## unit: the fast unit tests (ALL=1); also sim (SEEDS), mutations, coverage, fuzz (SECONDS) and cross
-## integration: cluster cases on containers (CASE, LANES, PG=16, ETCD=3.6)
+## integration: cluster cases on containers (CASE, LANES, PG=16, ETCD=3.6, PGBACKREST=testing)
 ## kube-check: cases on a real Kubernetes (CASE); kube-up and kube-down start and remove it
 ## soak: the randomised system test (SEED, SEEDS, MINUTES, AGAINST=commit)
 ## bench: the time bounds and benchmarks; also bench-kube and bench-backups
@@ -20,7 +20,7 @@ PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mu
 PORTABLE += check-quick check-long integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
-OUTER += drivers-image kube-neighbors
+OUTER += drivers-image kube-neighbors cloud-emulators cert-manager
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
@@ -79,6 +79,13 @@ endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
 check-all $(if $(CASE),$(if $(filter flux network-policy,$(CASE)),kube-check),kube-check): kube-neighbors
 check-all $(if $(CASE),$(if $(filter manual-site,$(CASE)),integration),integration): docs
+check-all $(if $(CASE),$(if $(filter backup-azure backup-gcs,$(CASE)),kube-check),kube-check): cloud-emulators
+check-all $(if $(CASE),$(if $(filter cert-manager,$(CASE)),kube-check),kube-check): cert-manager
+cloud-emulators:
+	@scripts/setup/azurite.sh >/dev/null || true
+	@tests/kube/build fake-gcs || true
+cert-manager:
+	@tests/kube/build cert-manager || true
 kube-neighbors:
 	@tests/kube/build kube-router flux || true
 release-tools:
@@ -179,10 +186,12 @@ endif
 # The Dockerfile's stage node, with the programs that were built here.
 NODE_IMAGE ?= pgvigil/node$(if $(NODE_TAG),:$(NODE_TAG))
 BASE_TAG := $(subst $(space),-,$(strip $(addprefix pg,$(filter-out 17,$(PG))) $(ETCD_TAG)))
-NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(BASE_TAG)))
+NODE_TAG := $(subst $(space),-,$(strip $(subst $(comma),-,$(SANITIZE)) $(BASE_TAG) $(PGBACKREST)))
+NODE_BASE := $(if $(PGBACKREST),node-pgbackrest,node-base)
 node-image: all
-	@PG=$(PG) ETCD=$(ETCD) scripts/setup/images.sh node-base
-	@scripts/setup/stage_image.sh node pgvigil/node-base$(addprefix :,$(BASE_TAG)) $(NODE_IMAGE) $(PROGRAMS)
+	$(if $(and $(PGBACKREST),$(BASE_TAG)),$(error PGBACKREST cannot be combined with PG or ETCD; set one of them))
+	@PG=$(PG) ETCD=$(ETCD) scripts/setup/images.sh $(sort node-base $(NODE_BASE))
+	@scripts/setup/stage_image.sh node pgvigil/$(NODE_BASE)$(addprefix :,$(BASE_TAG)$(PGBACKREST)) $(NODE_IMAGE) $(PROGRAMS)
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.
 kube-check:
