@@ -47,5 +47,6 @@ def test_reused_values_lack_nothing(release):
     words.append("--set=postgres.image=postgres:17.12-trixie")
     for version in RELEASES[1:]:
         with with_defaults_of(version) as chart:
-            for values in FEATURES:
+            for feature in FEATURES:
+                values = {"standbyCluster": {"enabled": False}, **feature}  # the default before 0.5.0
                 assert load(release, values, chart, words) == load(release, values, words=words), (version, values)
