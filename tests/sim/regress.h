@@ -59,6 +59,7 @@ static const struct {
     { 32827, NULL, "pg_rewind accepted a source of another system" },
     { 35401, NULL, "revisions were compared across a restore of etcd (O1)" },
     { 52007, NULL, "a clone of the new version finished after the upgrade was reverted (U6)" },
+    { 13974, NULL, "a frozen primary resumed just after a restore without a leader" },
     { 58192, NULL, "a closed standby was the only candidate after a restore of etcd (V1)" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };

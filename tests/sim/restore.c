@@ -109,6 +109,7 @@ void restore_committed(struct sim *sim, int i)
     struct upgrade_disk *disk = &sim->pg[i].upgrade;
     disk->committed = true;
     sim->restored_branch = disk->branch;
+    sim->loss_forgiven |= dcs_now(sim)->upgrade.leaderless; /* as in a manual failover */
     for (int b = 0; b < sim->n_branches; b++) {
         struct branch *branch = &sim->branch[b];
         lsn_t common = wal_common(sim, disk->branch, disk->flush, b, branch->acked);

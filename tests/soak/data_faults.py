@@ -2,6 +2,7 @@
 import contextlib
 import random
 import signal
+import threading
 import time
 from collections.abc import Iterator
 
@@ -10,6 +11,7 @@ import psycopg2
 from lab import stall
 from lab.cluster import DATA, PG, Node, Timeout, wait_for
 from lab.docker import docker
+from lab.proc import SIDECAR
 
 from .actions import attempt
 from .deployment import PGDATA, Site
@@ -150,3 +152,26 @@ def return_to_snapshots(site: Site, _: Node, __: random.Random) -> Iterator[str]
     site.round.undone = (taken_at, while_stopped(site, "rm -rf *; mv .snapshot/* .; rmdir .snapshot"))
     writable(site)
     site.log(attempt(site, "switchover", "--force"))
+
+
+@kind("restore in place", targets=("cluster",), lasts=True, alone=True,
+      needs=lambda c: c.archive == "backups" and not c.logical_slot)
+def restore_in_place(site: Site, _: Node, dice: random.Random) -> Iterator[str]:
+    """Goes back to the beginning of the step, perhaps across a switchover. The leader's sidecar may die meanwhile."""
+    primary, since, table = writable(site), time.monotonic(), f"after_{dice.getrandbits(32)}"
+    (target,), = query(primary, "select clock_timestamp()::text")
+    query(primary, f"create table {table} ()", timeout=60)
+    yield attempt(site, "switchover", "--force") if dice.random() < 0.5 else ""
+    primary, former = writable(site), site.key("pgvigil/upgrade").get("restored")
+    killer = threading.Timer(dice.uniform(1, 30), primary.signal, (SIDECAR, signal.SIGKILL))
+    if dice.random() < 0.5:
+        killer.start()
+    site.log(attempt(site, "restore", "--force", "--time", target, timeout=600))
+    killer.cancel()
+    wait_for("the outcome", lambda: site.key("pgvigil/upgrade").get("phase") in (None, "done", "failed"), 300, 1)
+    restored = site.key("pgvigil/upgrade").get("restored")
+    if query(writable(site), "select to_regclass(%s) is null", table) != [(restored != former,)]:
+        raise Finding(1, f"the data does not match the outcome of the restore: {site.key('pgvigil/upgrade')}")
+    if restored and restored != former:
+        site.round.undone, site.round.restored_as = (since, time.monotonic()), restored["timeline"]
+        insist("restore --finish", lambda: site.ctl("restore", "--force", "--finish"))

@@ -51,6 +51,7 @@ class Round:
     events: list[Event] = dataclasses.field(default_factory=list)
     replaced: set[str] = dataclasses.field(default_factory=set)
     undone: tuple[float, float] | None = None  # at the second time, all members returned to their state of the first
+    restored_as: int | None = None  # they did so earlier, and the commits from this timeline on count
 
     def had(self, kinds: Iterable[str], node: str | None = None) -> bool:
         return any(event.kind in kinds and node in (None, event.node) for event in self.events)

@@ -114,7 +114,7 @@ class Trial:
             pool.shutdown(wait=False)
         ended = time.monotonic()
         if site.round.undone:
-            self.workload.forget(*site.round.undone)
+            self.workload.forget(*site.round.undone, site.round.restored_as)
         self._check_observations()
         healing = Healing(site, self.workload, self.consumer)
         try:

@@ -89,11 +89,12 @@ class Workload:
         for thread in self.threads:
             thread.join(max(0, deadline - time.monotonic()))
 
-    def forget(self, since: float, until: float) -> None:
+    def forget(self, since: float, until: float, first_kept_timeline: int | None) -> None:
         """The commits of this time were given up on purpose. The clients may be appending others."""
         for acks in (self.acks, self.local_acks):
             known = acks[:]
-            acks[:len(known)] = [ack for ack in known if not since < ack.at < until]
+            acks[:len(known)] = [ack for ack in known if not since < ack.at < until
+                                 or (first_kept_timeline and ack.timeline >= first_kept_timeline)]
 
     def has_primary(self) -> bool:
         """The other clients wait for this. Their logins would otherwise starve a machine with few cores."""

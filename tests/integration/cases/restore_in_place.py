@@ -256,6 +256,8 @@ def interrupted(context, power, renamed, made):
     if power:
         loop_disk.build_image()
     disks = {node: loop_disk.LoopDisk(node, "ext4") for node in cluster.data if power}
+    for node in disks:  # it has a new container
+        backup.configure(node, VOLUME)
     start(context)
     moment = step(context, "a")
     step(context, "b")
@@ -430,3 +432,20 @@ def surroundings(context):
         wait_alarm(node, "reinit-required")
     assert "standby cluster" in restore(streaming, "--latest", ok=False)
     context.settle()
+
+
+@case("restore-in-place-damaged")
+def damaged(context):
+    """Every member has lost a table's file. The end of the archive has it, and every commit."""
+    cluster = make(context, dcs={"damage_check_interval": 5})
+    primary = start(context)
+    step(context, "a")
+    path = primary.sql("select pg_relation_filepath('steps')")[0][0]
+    for node in (primary, other(primary)):
+        node.sql("checkpoint", timeout=30)
+        node.exec("rm", f"{PGDATA}/{path}")
+    wait_alarm(primary, "data-damaged")
+    restore(primary, "--latest")
+    context.settle()
+    assert [steps(node) for node in cluster.data] == ["a", "a"]
+    wait_quiet(*cluster.data)
