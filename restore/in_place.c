@@ -35,7 +35,7 @@ static enum err_code report_dropped_database(const struct server *server, struct
 {
     return err_set(
         err, ERR_REFUSED,
-        "recovery to this time replays a DROP DATABASE. Set the target to an LSN before it, or to the exclusive time of the last commit (%s), which discards that commit too. To accept the drop, set it to the LSN %s",
+        "recovery to this time replays a DROP DATABASE. Set the target to an LSN before it, or to the exclusive time of the last commit (%s), which discards that commit too. To accept the drop, set it to the exclusive LSN %s",
         server->log.committed[0] != '\0' ? server->log.committed : "none follows the backup",
         server->log.end);
 }

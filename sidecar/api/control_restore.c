@@ -92,7 +92,7 @@ static void cancel_restore(struct dcs_op *op)
 static void finish_restore(struct dcs_op *op)
 {
     struct upgrade record = dcs_op_view(op)->dcs.upgrade;
-    if (upgrade_is_pending(&record)) {
+    if (upgrade_is_active(&record)) {
         dcs_op_end(op, 409, "a restore or an upgrade is under way; see \"pgvigilctl operations\"");
     } else if (!restore_is_unfinished(&record)) {
         dcs_op_end(op, 200, "no restore is left to finish");
@@ -100,6 +100,16 @@ static void finish_restore(struct dcs_op *op)
         record.restored.finished = record.restored.id;
         change_record(op, &record);
     }
+}
+
+/* The members' check looks only at the end of the archive. A repeated request gets its record. */
+static bool gap_prevents_undo(const struct dcs_op *op)
+{
+    const struct api_state *state = op->dcs->spec.state(op->dcs->spec.arg);
+    const struct restore_request *restore = &op->request.restore;
+    return alarm_active(&state->alarms, ALARM_ARCHIVE_GAP) && !restore->accepts_unarchived &&
+           !restore->accepts_predecessor &&
+           !text_equal(op->request.id, state->view->dcs.upgrade.id);
 }
 
 void control_restore(void *arg, const struct api_control_request *control,
@@ -117,6 +127,10 @@ void control_restore(void *arg, const struct api_control_request *control,
         dcs_op_end(op, 400, err.text);
     } else if (view->dcs.leader_exists && !view_self_leads(view)) {
         dcs_op_end(op, 503, "this member is not the leader; send the request to the leader");
+    } else if (gap_prevents_undo(op)) {
+        dcs_op_end(
+            op, 409,
+            "the archive has a gap, so an undo may fail; act on the alarm archive-gap, or accept \"unarchived\"");
     } else {
         op->request.restore.leaderless = !view->dcs.leader_exists;
         (void)text_copy(op->request.leader, LIMIT_NAME, view->self);

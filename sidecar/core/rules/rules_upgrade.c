@@ -95,8 +95,8 @@ static bool decide_abandoned(const struct view *view, struct decision *decision)
         return true;
     if (!view_leader_is_primary(view))
         return wait_for_restored_primary(view, decision);
-    decision->needs_reinit =
-        view->policy.pause || (view->pg.no_space && !view->dcs.upgrade.accepts_space);
+    bool may_delete = view->dcs.upgrade.accepts_space && !restore_left_unarchived_data(view);
+    decision->needs_reinit = view->policy.pause || (view->pg.no_space && !may_delete);
     if (decision->needs_reinit)
         return set_decision(
             decision, ACT_WAIT, "%s, and %s; \"pgvigilctl reinit %s\" replaces it", why,

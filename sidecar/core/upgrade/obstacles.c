@@ -67,6 +67,8 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
         return "commits would wait until a standby is cloned; remove synchronous_standby_names for the upgrade";
     if (view->pg.damage[0] != '\0')
         return "the primary's data is damaged; see its alarm data-damaged";
+    if (restore_is_unfinished(&view->dcs.upgrade))
+        return "the last restore could not be undone after an upgrade; if the data is right, run \"pgvigilctl restore --finish\"";
     if (request->to <= view->upgrade.major)
         return "the cluster has this major version or a later one already";
     if (view->upgrade.subscribes && view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM)

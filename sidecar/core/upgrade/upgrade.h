@@ -33,6 +33,8 @@ uint32_t restore_used_timeline(const struct view *view);
 bool restore_runs_here_without_key(const struct view *view);
 /* Otherwise, data that makes way for a clone stays until an administrator deletes it. */
 bool upgrade_keeps_data_until_cloned(const struct view *view);
+/* The local data may be the only copy of commits that a restore has abandoned. */
+bool restore_left_unarchived_data(const struct view *view);
 /* A clone must come from the leader, because backups may still be of the other version or history. */
 bool upgrade_clones_from_leader(const struct view *view);
 /* What is left in <data_dir>.upgrade may be deleted (U5). */

@@ -100,6 +100,16 @@ START_TEST(a_request_needs_its_consents_but_no_standby_or_sound_data)
 }
 END_TEST
 
+START_TEST(an_unfinished_restore_refuses_an_upgrade)
+{
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    restore(UPGRADE_DONE, "a");
+    ck_assert_int_eq(upgrade_judge(&view, &(struct upgrade){ .to = 18 }, why), UPGRADE_REFUSED);
+    ck_assert_ptr_nonnull(strstr(why, "--finish"));
+}
+END_TEST
+
 START_TEST(without_a_leader_no_primary_may_be_running)
 {
     view_of_leaderless(&view);
@@ -202,6 +212,8 @@ START_TEST(abandoned_data_is_stopped_and_replaced)
     view.pg.no_space = true;
     ck_assert(decides(ACT_WAIT, "does not fit").needs_reinit);
     record->accepts_space = true;
+    ck_assert(decides(ACT_WAIT, "does not fit").needs_reinit);
+    record->restored.unarchived = 0;
     ck_assert(!decides(ACT_RECLONE, "").keeps_data);
     view.policy.pause = true;
     (void)decides(ACT_WAIT, "paused");
@@ -285,6 +297,7 @@ int main(void)
     tcase_add_test(tests, without_a_leader_no_primary_may_be_running);
     tcase_add_test(tests, an_empty_cluster_is_restored_instead_of_bootstrapped);
     tcase_add_test(tests, the_record_decides_between_the_directories);
+    tcase_add_test(tests, an_unfinished_restore_refuses_an_upgrade);
     tcase_add_test(tests, abandoned_data_is_stopped_and_replaced);
     tcase_add_test(tests, it_ends_when_the_working_members_are_cloned);
     tcase_add_test(tests, a_new_record_inherits_the_last_restore_and_upgrade);
