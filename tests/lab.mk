@@ -73,7 +73,7 @@ check-all $(if $(CASE),$(if $(filter major-upgrade%,$(CASE)),kube-check),kube-ch
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
 check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% import-corrected major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
-check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% %production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
+check-all check-features bench-backups $(if $(CASE),$(if $(filter backup-% restore-% %production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
 check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production major-upgrade,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
