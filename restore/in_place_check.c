@@ -156,7 +156,7 @@ static enum err_code require_space(const char *path, uint64_t bytes, struct err 
         err, ERR_LIMIT,
         "there is too little space: the restore needs %" PRIu64
         " MB beside the old data in %s, and %" PRIu64
-        " MB are free. Enlarge the volume, or delete later tries in <data_dir>.abandoned; keep the oldest, which is the original data",
+        " MB are free. Enlarge the volume, or delete later tries in <data_dir>.abandoned; keep the oldest, which is the original data, and any with unarchived commits",
         (bytes >> 20) + 1, path, volume.free >> 20);
 }
 

@@ -93,7 +93,9 @@ static void finish_restore(struct dcs_op *op)
 {
     struct upgrade record = dcs_op_view(op)->dcs.upgrade;
     if (upgrade_is_active(&record)) {
-        dcs_op_end(op, 409, "a restore or an upgrade is under way; see \"pgvigilctl operations\"");
+        dcs_op_end(
+            op, 409,
+            "a restore or an upgrade is under way; see \"pgvigilctl operations\". If it waits for a member that cannot be cloned, reinitialize or stop that member");
     } else if (!restore_is_unfinished(&record)) {
         dcs_op_end(op, 200, "no restore is left to finish");
     } else {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/upgrade/upgrade.h"
 
 enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
 
@@ -69,7 +70,7 @@ void damage_raise_alarm(struct alarms *alarms, const struct view *view,
 {
     const char *damage = view->pg.damage;
     if (decision->source_damaged && view->pg.dir == DATA_DIR_VALID && damage[0] == '\0' &&
-        !view->pg.down.rewinding)
+        !view->pg.down.rewinding && !upgrade_data_is_superseded(view))
         alarm_raise(alarms, ALARM_DATA_DAMAGED,
                     "%s. Repair or drop what is damaged there. To continue with this member's "
                     "copy instead, and lose the leader's later commits, stop %s and run "
