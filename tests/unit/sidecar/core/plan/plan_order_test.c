@@ -83,10 +83,11 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
 {
     (void)view;
     (void)arg;
-    ck_assert_uint_le(plan->n, LIMIT_STEPS);
-    ck_assert_int_eq(plan->n == 0, plan->action == ACT_WAIT ||
-                                       (plan->action == ACT_POST_PROMOTION &&
-                                        view->pg.primary.checkpointed && !view->pg.slots_differ));
+    bool idle =
+        plan->action == ACT_WAIT || (plan->action == ACT_POST_PROMOTION &&
+                                     view->pg.primary.checkpointed && !view->pg.slots_differ);
+    if (plan->n > LIMIT_STEPS || (plan->n == 0) != idle)
+        ck_abort_msg("%s: %zu steps", action_name(plan->action), plan->n);
     for (size_t i = 0; i < plan->n; i++) {
         const struct step *step = &plan->steps[i];
         bool of_user = step->kind == STEP_INITDB || step->kind == STEP_POST_BOOTSTRAP;
