@@ -497,7 +497,8 @@ class Cluster:
             holder = self.raft_leader()
             if holder not in (None, node):  # etcd gives a transfer up that takes longer than an election
                 holder.exec("etcdctl", f"--endpoints=http://{holder.ip}:{holder.etcd_port}", "move-leader", format(wanted, "x"))
-            return self.raft_leader() is node
+            # etcdctl has confirmed the transfer. A primary's sidecar can undo it before another look.
+            return holder is not None
         wait_for(f"raft leader {node}", moved, 20)
         if not settle:
             return
