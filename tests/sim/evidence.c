@@ -141,7 +141,7 @@ void evidence_for_promotion(struct sim *sim, int node)
 bool evidence_has_leftovers(const struct sim *sim, int node)
 {
     const struct pg *pg = &sim->pg[node];
-    return pg->was_primary && !pg->clean_stop && pg->flush % 3 == 0;
+    return ((pg->was_primary && !pg->clean_stop) || pg->uncompared != 0) && pg->flush % 3 == 0;
 }
 
 static bool has_diverged(const struct sim *sim, int node)
@@ -185,7 +185,8 @@ void evidence_for_rewind(struct sim *sim, int node, int source)
 void evidence_for_recovery(struct sim *sim, int node)
 {
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
-    if (objection == NULL && !sim->pg[node].was_primary && !has_diverged(sim, node))
+    if (objection == NULL && !sim->pg[node].was_primary && sim->pg[node].uncompared == 0 &&
+        !has_diverged(sim, node))
         objection = "it is a standby that has not diverged";
     judge(sim, node, IRREVERSIBLE_RECOVER, objection);
 }

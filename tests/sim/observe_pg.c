@@ -191,6 +191,8 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->position = pg->state == PG_UP ? pg_position(pg) : pg->control;
     view->down.clean_stop = pg->clean_stop;
     view->down.was_primary = pg->was_primary;
+    view->uncompared = view->timeline.tli != 0 && view->timeline.tli == sim->pg[i].uncompared &&
+                       (pg->state == PG_DOWN ? !pg->was_primary : pg->in_recovery);
     view->down.rewinding = pg->torn;
     bool down = pg->state == PG_DOWN && pg != &unread;
     view->down.wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;

@@ -218,6 +218,7 @@ static void on_promoted(struct sim *sim, const struct event *event)
     check_new_timeline(sim, pg->branch);
     pg->flush += RECORD;
     pg->was_primary = true;
+    pg->uncompared = 0;
     pg->checkpointed = false;
     memset(pg->sender, 0, sizeof(pg->sender));
     sim->counters.promotions++;

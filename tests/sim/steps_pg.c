@@ -31,6 +31,11 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
+    /* The other seeds keep no such record, like release 0.5.0. */
+    if (!step->uncompared || sim->seed / 100 % 10 != 1)
+        pg->uncompared = 0;
+    else if (pg->was_primary)
+        pg->uncompared = sim->branch[pg->branch].timeline.tli;
     pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
@@ -42,6 +47,7 @@ static enum outcome write_primary(struct sim *sim, int i, const struct step *ste
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID || pg->unmanaged ||
         !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
+    pg->uncompared = 0;
     pg->sync_names_disk = (struct sync_names){ .kind = step->sync_names,
                                                .names = set_of(&step->names),
                                                .any = step->any };
@@ -168,6 +174,7 @@ static void whole(struct pg *pg, int branch, lsn_t flush)
     pg->torn = false;
     pg->lost = false;
     pg->start_failures = 0;
+    pg->uncompared = 0;
     pg->refused_us = 0;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
 }
