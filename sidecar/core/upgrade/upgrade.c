@@ -30,19 +30,6 @@ bool restore_runs_here_without_key(const struct view *view)
     return view->dcs.upgrade.restore.leaderless && text_equal(view->dcs.upgrade.leader, view->self);
 }
 
-bool restore_left_unarchived_data(const struct view *view)
-{
-    const struct last_restore *restored = &view->dcs.upgrade.restored;
-    return view->pg.system_id == restored->system_id &&
-           view->pg.timeline.tli < restored->unarchived;
-}
-
-bool upgrade_keeps_data_until_cloned(const struct view *view)
-{
-    return upgrade_data_is_superseded(view) && !view->pg.down.rewinding &&
-           !restore_left_unarchived_data(view);
-}
-
 bool upgrade_clones_from_leader(const struct view *view)
 {
     return view->dcs.upgrade.phase == UPGRADE_COMMITTED ||

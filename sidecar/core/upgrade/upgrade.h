@@ -27,14 +27,25 @@ static inline bool upgrade_data_is_superseded(const struct view *view)
            restore_has_abandoned_data(view);
 }
 
+/* The local data may be the only copy of commits that a restore has abandoned. */
+static inline bool restore_left_unarchived_data(const struct view *view)
+{
+    const struct last_restore *restored = &view->dcs.upgrade.restored;
+    return view->pg.system_id == restored->system_id &&
+           view->pg.timeline.tli < restored->unarchived;
+}
+
+/* Otherwise, data that makes way for a clone stays until an administrator deletes it. */
+static inline bool upgrade_keeps_data_until_cloned(const struct view *view)
+{
+    return upgrade_data_is_superseded(view) && !view->pg.down.rewinding &&
+           !restore_left_unarchived_data(view);
+}
+
 /* A restore must begin a later timeline than this (V3). */
 uint32_t restore_used_timeline(const struct view *view);
 /* This member is to run a restore although it does not lead. */
 bool restore_runs_here_without_key(const struct view *view);
-/* Otherwise, data that makes way for a clone stays until an administrator deletes it. */
-bool upgrade_keeps_data_until_cloned(const struct view *view);
-/* The local data may be the only copy of commits that a restore has abandoned. */
-bool restore_left_unarchived_data(const struct view *view);
 /* A clone must come from the leader, because backups may still be of the other version or history. */
 bool upgrade_clones_from_leader(const struct view *view);
 /* What is left in <data_dir>.upgrade may be deleted (U5). */
