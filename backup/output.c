@@ -156,7 +156,7 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
             err, ERR_CONFLICT,
             "it belongs to another cluster (system identifier %" PRIu64 ", not %" PRIu64
             ") and is left unchanged. Choose another path (the chart's backup.path, or "
-            "repo1-path and that of any other repository). If that cluster is gone for good, restore from it: \"pgvigilctl restore --latest --accept predecessor\"",
+            "repo1-path and that of any other repository). If that cluster is permanently lost, restore from it: \"pgvigilctl restore --latest --accept predecessor\"",
             theirs, system_id);
     *ret_catalog = build_catalog(&stanza, archived_since, history);
     json_object_set_new(*ret_catalog, "archive_id",

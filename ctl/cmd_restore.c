@@ -98,7 +98,7 @@ static void print_losses(const struct ctl_args *args, const json_t *plan)
     ctl_format_utc(json_int_at(plan, "last_archived"), at);
     if (json_true_at(plan, "predecessor"))
         printf(
-            "The backups are of another cluster, which last archived WAL at %s. It must be gone for good.\n"
+            "The backups are of another cluster, which last archived WAL at %s. It must be permanently lost.\n"
             "Everything in the present database is discarded.\n",
             at);
     else if (target != NULL)

@@ -97,7 +97,7 @@ static const char *restore_refusal(const struct view *view, const struct upgrade
         return "etcd may have been replaced or restored; see \"pgvigilctl doctor\"";
     if (restore->system_id != 0 && restore->system_id != view->dcs.initialize &&
         !restore->accepts_predecessor)
-        return "the repository belongs to another cluster. If that one is gone for good, accept \"predecessor\" to put its data in the place of this cluster's";
+        return "the repository belongs to another cluster. If that one is permanently lost, accept \"predecessor\" to put its data in the place of this cluster's";
     if (restore->leaderless && view->tags.nofailover)
         return "this member is tagged nofailover, so it could not lead the restored cluster; choose another with --member";
     if (restore->leaderless && view->dcs.initialize != 0 && !restore->accepts_unarchived)

@@ -62,7 +62,7 @@ static enum err_code expect_no_leader(const struct view *view, struct txn *txn, 
     return ERR_OK;
 }
 
-/* T1. /status keeps its logical slots, so that none is created anew in silence. */
+/* T1. /status keeps its logical slots, so that none is silently recreated. */
 static enum err_code record_restore(const struct view *view, struct txn *txn, struct err *err)
 {
     const struct upgrade *record = &view->dcs.upgrade;

@@ -365,7 +365,7 @@ def total_loss(context):
         cluster.start()
         backup.start(*cluster.data)
         wait_alarm(cluster.wait_healthy() if alarm == "backup-failing" else cluster.data[0], alarm, command)
-        assert "gone for good" in restore(cluster.witness, "--latest", ok=False)
+        assert "permanently lost" in restore(cluster.witness, "--latest", ok=False)
         restore(cluster.witness, *command.split()[1:])
         primary = cluster.wait_healthy()
         assert cluster.key("initialize") == identifier
