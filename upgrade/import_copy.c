@@ -115,8 +115,8 @@ static int keep_error(void *arg, const char *line)
     static const char skipped[] = "WARNING:  " IMPORT_SCRIPT_SKIPPED;
     if (text_starts_with(line, skipped))
         inventory_warn(stage->import->inventory,
-                       "a privilege in database %s is not copied, because %s in this version",
-                       stage->database, line + strlen(skipped));
+                       "a privilege in database %s is not copied, because %s", stage->database,
+                       line + strlen(skipped));
     else if (before.code == ERR_OK &&
              (strstr(line, ": error: ") != NULL || text_starts_with(line, "ERROR:  ") ||
               text_starts_with(line, "FATAL:  ")))

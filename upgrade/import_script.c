@@ -53,16 +53,17 @@ static bool add_without_column_version(const char *line, struct text *sql)
     return *end != '\0';
 }
 
-/* A newer version of an extension may have changed the function's arguments. */
-static void add_optional_grant(const char *line, struct text *sql)
+/* A newer version of an extension may lack the object, or have changed a function's arguments. */
+static void add_optional_privilege(const char *line, const char *remedy, struct text *sql)
 {
     auto_text struct text tag = text_newf(LIMIT_PATH, "$pgvigil");
     while (strstr(line, text_str(&tag)) != NULL && !tag.overflow)
         text_add(&tag, "_");
-    text_addf(sql,
-              "DO %s$BEGIN %s EXCEPTION WHEN undefined_function THEN"
-              " RAISE WARNING '" IMPORT_SCRIPT_SKIPPED "%%', sqlerrm; END %s$;\n",
-              text_str(&tag), line, text_str(&tag));
+    text_addf(
+        sql,
+        "DO %s$BEGIN %s EXCEPTION WHEN undefined_function OR undefined_table OR undefined_column THEN"
+        " RAISE WARNING '" IMPORT_SCRIPT_SKIPPED "%% in this version%s', sqlerrm; END %s$;\n",
+        text_str(&tag), line, remedy, text_str(&tag));
 }
 
 /* pg_dump begins each statement on a new line. Here, a line includes its quoted line breaks. */
@@ -75,8 +76,11 @@ void import_script_adapt(const char *script, bool as_owner, struct text *sql)
         auto_free char *line = mem_strndup(script, (size_t)(end - script));
         if (as_owner && text_starts_with(line, "CREATE EXTENSION "))
             text_addf(sql, "BEGIN; SET LOCAL ROLE NONE; %s COMMIT;\n", line);
-        else if (text_starts_with(line, "GRANT ALL ON FUNCTION "))
-            add_optional_grant(line, sql);
+        else if (text_starts_with(line, "GRANT "))
+            add_optional_privilege(line, "", sql);
+        else if (text_starts_with(line, "REVOKE "))
+            add_optional_privilege(
+                line, "; it was a REVOKE, so repeat it on what replaces that object", sql);
         else if (!add_without_column_version(line, sql))
             text_addf(sql, "%s\n", line);
     }

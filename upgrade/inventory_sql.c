@@ -12,7 +12,7 @@ enum {
 
 struct item {
     int methods;
-    int since; /* the source's major version */
+    int since; /* the source's major version; an import's source can be as old as 9.5 */
     const char *sql;
 };
 
@@ -112,15 +112,15 @@ static const struct item shared_items[] = {
 
 /* The schemas that "$user" finds on the source, but not for the new owner. Unless that has a
  * namesake, it succeeds one of their roles: that of the URI, or else the database's owner. */
-#define USER_SCHEMAS                                                                                              \
-    "WITH found AS (SELECT rolname, r.oid = datdba AS owns, coalesce((SELECT substr(s, strpos(s, '=') + 1)"       \
-    "  FROM pg_db_role_setting, unnest(setconfig) s WHERE s ~ '^search_path='"                                    \
-    "  AND setrole IN (0, r.oid) AND setdatabase IN (0, d.oid) ORDER BY setrole DESC, setdatabase DESC LIMIT 1)," \
-    "  (SELECT reset_val FROM pg_settings WHERE name = 'search_path')) AS path"                                   \
-    " FROM pg_roles r JOIN pg_namespace ON nspname = rolname, pg_database d"                                      \
-    " WHERE datname = current_database() AND (rolcanlogin OR r.oid = datdba) AND rolname <> :'owner'),"           \
-    " lost AS (SELECT * FROM found WHERE path ~ '[$]user'),"                                                      \
-    " inherited AS (SELECT * FROM lost WHERE (rolname = session_user OR owns)"                                    \
+#define USER_SCHEMAS                                                                                                     \
+    "WITH paths AS (SELECT rolname, rolcanlogin, r.oid = datdba AS owns, coalesce((SELECT substr(s, strpos(s, '=') + 1)" \
+    "  FROM pg_db_role_setting, unnest(setconfig) s WHERE s ~ '^search_path='"                                           \
+    "  AND setrole IN (0, r.oid) AND setdatabase IN (0, d.oid) ORDER BY setrole DESC, setdatabase DESC LIMIT 1),"        \
+    "  (SELECT reset_val FROM pg_settings WHERE name = 'search_path')) AS path"                                          \
+    " FROM pg_roles r, pg_database d WHERE datname = current_database()),"                                               \
+    " lost AS (SELECT paths.* FROM paths JOIN pg_namespace ON nspname = rolname"                                         \
+    "  WHERE (rolcanlogin OR owns) AND rolname <> :'owner' AND path ~ '[$]user'),"                                       \
+    " inherited AS (SELECT * FROM lost WHERE (rolname = session_user OR owns)"                                           \
     "  AND :'owner' NOT IN (SELECT rolname FROM pg_roles) ORDER BY rolname <> session_user LIMIT 1)"
 
 static const struct item database_items[] = {
@@ -134,6 +134,18 @@ static const struct item database_items[] = {
       " UNION ALL SELECT format('schema %1$I is named after a role of the source, so role %2$I does not"
       " find its tables; add it to that role''s search_path, or import with postgresql.owner=%1$s',"
       " rolname, :'owner'), NULL FROM (TABLE lost EXCEPT TABLE inherited) l" },
+    /* The reverse: a schema that "$user" finds only for the new owner. A superuser in the URI says
+     * nothing about the application's role. */
+    { ONE, 0,
+      USER_SCHEMAS
+      " SELECT format('schema %1$I is named after the new owner, so its tables now hide those of the"
+      " same name in other schemas, and new tables go there; unless the application had that schema"
+      " in its path, run: ALTER ROLE %1$I SET search_path = %2$s', nspname,"
+      " regexp_replace(path, '\"[$]user\", *|, *\"[$]user\"', '')), NULL FROM pg_namespace,"
+      " (SELECT * FROM paths WHERE rolname = :'owner' OR owns ORDER BY rolname <> :'owner' LIMIT 1) p"
+      " WHERE nspname = :'owner' AND nspname <> session_user AND path ~ '[$]user'"
+      " AND NOT (rolname = nspname AND owns AND current_setting('is_superuser')::bool)"
+      " AND NOT EXISTS (TABLE inherited)" },
 
     /* pg_database. A limit of 0 is a way to stop the source's writes. */
     { IMPORT, 0,
@@ -184,7 +196,7 @@ static const struct item database_items[] = {
       " UNION SELECT format('schema %I', nspname) FROM pg_namespace"
       "  WHERE nspname !~ '^(pg_|information_schema$)'"
       "  AND has_schema_privilege('public', oid, 'USAGE') <> (nspname = 'public')"
-      "  AND oid NOT IN (SELECT objoid FROM pg_init_privs WHERE privtype = 'e')"
+      "  AND oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_namespace'::regclass AND deptype = 'e')"
       " UNION SELECT 'new objects' FROM pg_default_acl WHERE (defaclacl::text ~ '[{,]\"?=')"
       "  <> (defaclnamespace = 0 AND defaclobjtype IN ('f', 'T'))) o (name) HAVING count(*) > 0" },
     /* import_sql.c copies those of the new owner's namesake, or else of the former owner. */
@@ -194,8 +206,8 @@ static const struct item database_items[] = {
       " WHERE datname = current_database() AND setdatabase IN (0, d.oid))"
       " SELECT format('role %I does not get the settings of role %I (%s); set those that it needs',"
       " :'owner', rolname, string_agg(DISTINCT name, ', ')), NULL FROM settings"
-      " WHERE rolname = session_user AND rolname <> :'owner' AND name !~ '^pgvigil[.]|_read_only$'"
-      " AND (NOT owns OR :'owner' IN (SELECT rolname FROM settings)) GROUP BY rolname" },
+      " WHERE (rolname = session_user OR owns) AND rolname <> :'owner' AND name !~ '^pgvigil[.]|_read_only$'"
+      " AND (NOT owns OR :'owner' IN (SELECT rolname FROM pg_roles)) GROUP BY rolname" },
     { ONE, 0,
       "SELECT format('role %I does not get the memberships, attributes or privileges on parameters"
       " that role %I had; declare or grant what it needs', :'owner', rolname), NULL"

@@ -101,6 +101,7 @@ def list_from_15(context):
         create role readers; create role "Ann's" login password 'ann' in role readers; create role replicator;
         alter role "Ann's" set work_mem = '7MB'; grant select on orders to readers, replicator;
         create extension pg_stat_statements; grant all on function pg_stat_statements_reset to readers;
+        revoke all on function pg_stat_statements_reset from postgres;
         grant set on parameter log_statement to readers; comment on role readers is 'é';
         alter database shop connection limit 40; comment on database shop is 'Ann''s';
         alter role all set timezone = 'Asia/Tokyo';
@@ -121,7 +122,7 @@ def list_from_15(context):
     assert primary.sql("""select datconnlimit, shobj_description(oid, 'pg_database'), current_setting('timezone'),
         has_parameter_privilege('readers', 'log_statement', 'set'), shobj_description('readers'::regrole, 'pg_authid')
         from pg_database where datname = 'shop'""") == [(40, "Ann's", "Asia/Tokyo", True, "é")]
-    assert_warnings(primary, "subscription feed", "pg_stat_statements_reset", "role boss", "database app")
+    assert_warnings(primary, "subscription feed", "a REVOKE", "pg_stat_statements_reset", "role boss", "database app")
     for database in ("shop", odd):
         with pytest.raises(psycopg2.Error, match="permission denied"):
             value(primary, database, "table cache", "Ann's", "ann")
@@ -247,6 +248,7 @@ def meaning(context):
         alter system set DateStyle = 'ISO, DMY'; select pg_reload_conf(); set DateStyle = 'ISO, DMY';
         alter role postgres set lock_timeout = '1h'; revoke temporary on database shop from public;
         create schema common; grant usage on schema common to public;
+        create schema app; alter database shop reset search_path;
         alter default privileges revoke execute on functions from public;
         create table days as select '03/04/2020' as written;
         create materialized view months as select extract(month from written::date) from days;
@@ -264,7 +266,8 @@ def meaning(context):
     source.psql("refresh materialized view fetched with no data", user="postgres")
     primary = finish(context, source, "app")
     named = "\n".join(wait_for("the warnings", lambda: upgrade.warnings(primary), 30, 1))
-    for subject in ("postgres (lock_timeout)", "the database", "schema common", "new objects"):
+    for subject in ("postgres (lock_timeout)", "the database", "schema common", "new objects", "shop (work_mem)",
+                    "ALTER ROLE app SET search_path = public"):
         assert subject in named, named
     assert value(primary, "app", "table months") == 4
     assert value(primary, "app", "select extract(month from written::date) from days") == 4

@@ -1,3 +1,5 @@
+#include <string.h>
+
 #include "base/clean.h"
 #include "base/limits.h"
 #include "tests/unit/support/suite.h"
@@ -45,6 +47,15 @@ START_TEST(a_name_cannot_end_the_block_around_its_grant)
 }
 END_TEST
 
+START_TEST(a_revoke_is_optional_and_named)
+{
+    auto_text struct text sql = text_new(LIMIT_FILE);
+    import_script_adapt("REVOKE ALL ON FUNCTION f() FROM PUBLIC;\n", false, &sql);
+    ck_assert_ptr_nonnull(strstr(text_str(&sql), "PUBLIC; EXCEPTION WHEN undefined_function"));
+    ck_assert_ptr_nonnull(strstr(text_str(&sql), "it was a REVOKE"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("import_script");
@@ -53,6 +64,7 @@ int main(void)
                         sizeof(untouched) / sizeof(untouched[0]));
     tcase_add_test(tcase, other_column_options_stay);
     tcase_add_test(tcase, a_name_cannot_end_the_block_around_its_grant);
+    tcase_add_test(tcase, a_revoke_is_optional_and_named);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
