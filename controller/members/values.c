@@ -39,9 +39,10 @@ struct values {
     json_t *owner;
     enum tls_mode tls_mode;
     json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
+    json_t *target;  /* the annotation pgvigil/restore-target, or NULL */
     bool latest;   /* that restore has no fixed target, so each installation asks for other data */
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
-    bool restore_reported, omission_reported;
+    bool restore_reported, source_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
 };
 
@@ -206,6 +207,9 @@ static void on_config_map(void *arg, const json_t *object)
     values->tls_mode = tls_mode_of(object);
     json_decref(values->restore);
     values->restore = json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore"));
+    json_decref(values->target);
+    values->target =
+        json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore-target"));
     values->latest = json_at_path(object, "metadata.annotations.pgvigil/restore-latest") != NULL;
     values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
     values->modified = modification_time(object);
@@ -277,36 +281,67 @@ static json_t *merge_objects(const json_t *first, const json_t *second)
     return all;
 }
 
+static bool asks_for_restore(const struct values *values)
+{
+    return values->restore != NULL && !text_equal(json_string_value(values->restore), "none");
+}
+
+static bool is_same_installation(const struct values *values, const json_t *origin)
+{
+    return text_equal(json_string_at(origin, "installation"), json_string_at(values->owner, "uid"));
+}
+
+static bool is_same_restore(const struct values *values, const json_t *origin)
+{
+    return json_equal(json_object_get(origin, "restore"), values->restore) &&
+           (!values->latest || is_same_installation(values, origin));
+}
+
+/* A repository can move, so a running release asks for other data only with another target. */
+static bool only_source_changed(const struct values *values, const json_t *origin)
+{
+    return !is_same_restore(values, origin) && is_same_installation(values, origin) &&
+           json_equal(json_object_get(origin, "target"), values->target);
+}
+
 const char *values_restore_wait_reason(const struct values *values)
 {
-    if (values == NULL || values->dcs == NULL || values->restore == NULL ||
-        text_equal(json_string_value(values->restore), "none"))
+    if (values == NULL || values->dcs == NULL || !asks_for_restore(values))
         return NULL;
     auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
     if (origin == NULL)
         return "the restore has not been recorded yet";
-    if (json_equal(json_object_get(origin, "restore"), values->restore) &&
-        (!values->latest ||
-         text_equal(json_string_at(origin, "installation"), json_string_at(values->owner, "uid"))))
+    if (is_same_restore(values, origin) || only_source_changed(values, origin))
         return NULL;
-    return "the restore was not run, because the volumes already had other data. To restore, "
-           "install under another name; to keep this data, set restore.enabled=false";
+    return "the restore was not run, because the volumes already had other data. To keep this "
+           "data, as when you reinstall on purpose, set restore.enabled=false. To restore, install "
+           "under another name, or on new volumes";
 }
 
-/* A restore runs only on empty volumes, so the values of a new cluster are those that made it. */
+/* A restore runs only on empty volumes, so the values of a new cluster are those that made it. A
+ * new installation that asks for the same data takes the record over. */
 static void record_origin(struct values *values)
 {
-    auto_json json_t *origin = json_pack("{s:O,s:s*}", "restore", values->restore, "installation",
-                                         json_string_at(values->owner, "uid"));
-    if (dcs_get(values->dcs, KEY_ORIGIN) != NULL)
-        warn_once(values, &values->restore_reported, "RestoreIgnored",
-                  values_restore_wait_reason(values));
-    else if (origin != NULL)
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
+    auto_json json_t *origin =
+        json_pack("{s:O,s:O*,s:s*}", "restore", values->restore, "target", values->target,
+                  "installation", json_string_at(values->owner, "uid"));
+    bool recorded = dcs_get(values->dcs, KEY_ORIGIN) != NULL;
+    warn_once(values, &values->restore_reported, "RestoreIgnored",
+              recorded ? values_restore_wait_reason(values) : NULL);
+    warn_once(values, &values->source_reported, "RestoreIgnored",
+              only_source_changed(values, stored)
+                  ? "restore.source has changed, which has no effect on a release that has data. "
+                    "To restore from there, install under another name; otherwise set "
+                    "restore.enabled=false"
+                  : NULL);
+    if (origin != NULL && !json_equal(stored, origin) &&
+        (!recorded || is_same_restore(values, stored)))
         values->write = dcs_put(values->dcs, KEY_ORIGIN, origin, on_applied_values_written, values);
 }
 
 /* An omission is never a request. The section stays recorded, so that a later false removes it,
- * and so that its return does not demote a cluster that an administrator has promoted. */
+ * but not beyond a promotion by hand, after which a later true must demote the cluster. */
 static void keep_omitted_standby_cluster(struct values *values, const json_t *before,
                                          const json_t *config, json_t *patch, json_t *recorded)
 {
@@ -321,7 +356,8 @@ static void keep_omitted_standby_cluster(struct values *values, const json_t *be
     if (!omitted)
         return;
     (void)json_object_del(patch, "standby_cluster");
-    json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
+    if (standby_cluster_is_set(config))
+        json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
 }
 
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
@@ -419,6 +455,7 @@ struct values *values_free(struct values *values)
     json_decref(values->sent);
     json_decref(values->owner);
     json_decref(values->restore);
+    json_decref(values->target);
     free(values);
     return NULL;
 }

@@ -45,6 +45,12 @@ def test_the_stored_digest_of_a_restore_is_stable(release):
     assert digest() == digest(latest=True) == "f09ab1db8e6d789d" != digest(name="point")
 
 
+def test_the_target_is_stated_apart_from_the_source(release):
+    for target, stored in (({"latest": True}, "{}"), ({"name": "point"}, '{"name":"point"}')):
+        annotations = one(render(release, restore(target)), "ConfigMap", "shop-settings")["metadata"]["annotations"]
+        assert annotations["pgvigil/restore-target"] == stored
+
+
 def test_restore_refusals(release):
     for values, word in (
         (restore({"time": "2026-01-31 14:30:00"}), "no time zone"),

@@ -119,8 +119,8 @@ restore:
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
 effect on it. To restore, install a release under another name, or run "kubectl pgvigil restore"; see
-docs/backup/restore.md. A restore that has not succeeded yet uses these values. If other values made the database,
-the release does not become ready.
+docs/backup/restore.md. A restore that has not succeeded yet uses these values. If the database comes from another
+target, or from another restore of an earlier installation, the release becomes ready only with restore.enabled=false.
 {{- end }}
 
 To follow the restore, or to see why it failed:

@@ -24,6 +24,9 @@ metadata:
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
     pgvigil/restore: {{ include "pgvigil.restoreDigest" . | quote }}
+    {{- if include "pgvigil.restore" . }}
+    pgvigil/restore-target: {{ omit (include "pgvigil.restoreTarget" . | fromYaml) "latest" | toJson | quote }}
+    {{- end }}
     {{- if and (include "pgvigil.restore" .) (not (pick (include "pgvigil.restoreTarget" . | fromYaml) "time" "lsn" "name")) }}
     pgvigil/restore-latest: "true"
     {{- end }}

@@ -84,19 +84,19 @@ START_TEST(only_an_explicit_false_promotes)
 }
 END_TEST
 
-START_TEST(a_restore_that_did_not_run_is_reported)
+/* The values were rolled back to before the demotion, and the cluster was promoted by hand. */
+START_TEST(a_true_after_an_omission_demotes)
 {
-    setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
-    objects("r");
+    static char standby[] = "{\"ttl\":7,\"standby_cluster\":{\"host\":\"a\"}}";
+    setenv("PGVIGIL_MANAGE", "settings", 1);
+    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 7));
     world_key(&world, "config", "{\"ttl\":7}");
-    annotated_settings("pgvigil/restore", "first");
+    world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
+    settings("ttl: 7\n");
     (void)world_begin(&world, 0, "c-0");
-    world_expect_key(&world, "pgvigil/origin", "first");
     world_expect_key(&world, "pgvigil/values", "ttl");
-    ck_assert_ptr_null(
-        kube_api_find(world.api, "/api/v1/namespaces/x/events", "reason", "RestoreIgnored"));
-    annotated_settings("pgvigil/restore", "second");
-    world_expect_event(&world, "RestoreIgnored");
+    settings("ttl: 7\nstandby_cluster: {host: a}\n");
+    ck_assert(until(world.loop, config_is, standby, 10000));
 }
 END_TEST
 
@@ -243,6 +243,40 @@ static void label_revision(const char *name, const char *revision)
                         "controller-revision-hash", json_string(revision));
     kube_api_put(world.api, path, object);
 }
+
+static void restore_settings(const char *installation, const char *restore, const char *target)
+{
+    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
+                 json_pack("{s:{s:s,s:{s:s,s:s}},s:{s:s}}", "metadata", "uid", installation,
+                           "annotations", "pgvigil/restore", restore, "pgvigil/restore-target",
+                           target, "data", "config.yml", "ttl: 7\n"));
+}
+
+START_TEST(a_restore_that_did_not_run_is_reported)
+{
+    setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
+    objects("hash");
+    label_revision("db-0", "hash");
+    label_revision("db-1", "hash");
+    world_key(&world, "config", "{\"ttl\":7}");
+    restore_settings("u-1", "first", "noon");
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_key(&world, "pgvigil/origin", "first");
+    restore_settings("u-2", "first", "noon");
+    world_expect_key(&world, "pgvigil/origin", "u-2");
+    ck_assert_ptr_null(
+        kube_api_find(world.api, "/api/v1/namespaces/x/events", "reason", "RestoreIgnored"));
+    restore_settings("u-2", "moved", "noon");
+    world_expect_event(&world, "RestoreIgnored");
+    world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
+    restore_settings("u-2", "later", "night");
+    world_expect_key(&world, "pgvigil/rollout", "was not run");
+    restore_settings("u-2", "moved", "noon");
+    world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
+    restore_settings("u-3", "moved", "noon");
+    world_expect_key(&world, "pgvigil/rollout", "or on new volumes");
+}
+END_TEST
 
 static bool was_restarted(void *arg)
 {
@@ -530,6 +564,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, only_an_explicit_false_promotes);
+    tcase_add_test(tcase, a_true_after_an_omission_demotes);
     tcase_add_test(tcase, a_restore_that_did_not_run_is_reported);
     tcase_add_test(tcase, settings_are_merged);
     tcase_add_test(tcase, immediate_rollback_without_a_leader);
