@@ -384,9 +384,9 @@ terminationGracePeriodSeconds: 120
 antiAffinity: ""
 # Topology key over which the etcd voters are spread if possible, such as topology.kubernetes.io/zone.
 spreadOver: ""
-# Leave an etcd voter Pending instead of spreading unevenly. Every node then needs the label spreadOver.
+# Leave a member Pending instead of spreading unevenly. Every node then needs the label spreadOver.
 spreadRequired: false
-# With spreadRequired, 3 keeps the voters apart even while a zone has no node.
+# With spreadRequired, 3 counts only the etcd voters, and keeps them apart even while a zone has no node.
 spreadMinDomains: 0
 nodeSelector: {}
 tolerations: []

@@ -64,6 +64,14 @@ def test_members_can_be_forced_into_separate_zones(release):
             for part in ("data", "witness", "controller")] == ["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"]
 
 
+def test_a_required_spread_alone_counts_all_members(release):
+    """Otherwise a voter whose volume an earlier release has placed could stay Pending."""
+    found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True, "replicas": 3}))
+    for part in ("data", "witness"):
+        required, = found[part]["spec"]["topologySpreadConstraints"]
+        assert [term["operator"] for term in required["labelSelector"]["matchExpressions"]] == ["In"]
+
+
 def test_only_voters_count_for_the_required_spread(release):
     found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True, "spreadMinDomains": 3}))
     for part in ("data", "witness"):

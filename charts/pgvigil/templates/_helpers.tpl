@@ -212,7 +212,9 @@ without `avoid` come first. */}}
 {{- define "pgvigil.chartAffinity" -}}
 {{- $apart := default (include "pgvigil.components" .) .apart -}}
 {{- $kind := default (ternary "preferred" "required" (eq .root.Values.topology "laptop")) .root.Values.antiAffinity -}}
-{{- $voters := and .root.Values.spreadOver .root.Values.spreadRequired (has "data" .components) -}}
+{{- $required := and .root.Values.spreadOver .root.Values.spreadRequired (has "data" .components) -}}
+{{- /* Volumes that were placed by counting all members may not fit a count of the voters, so that is opt-in. */ -}}
+{{- $voters := and $required .root.Values.spreadMinDomains -}}
 {{- if ne $kind "none" }}
 affinity:
   podAntiAffinity:
@@ -254,9 +256,7 @@ topologySpreadConstraints:
   - topologyKey: {{ . }}
     maxSkew: 1
     whenUnsatisfiable: DoNotSchedule
-    {{- with $.root.Values.spreadMinDomains }}
-    minDomains: {{ . }}
-    {{- end }}
+    minDomains: {{ $.root.Values.spreadMinDomains }}
     labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
       {{- if not (include "pgvigil.external" $.root) }}
         {{- /* Only the voters count. The list does not depend on replicas, so that scaling replaces no pod. */}}
@@ -270,7 +270,7 @@ topologySpreadConstraints:
   {{- else }}
   - topologyKey: {{ . }}
     maxSkew: 1
-    whenUnsatisfiable: ScheduleAnyway
+    whenUnsatisfiable: {{ if $required }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
     labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
   {{- end }}
 {{- end }}
