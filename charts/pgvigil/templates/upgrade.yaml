@@ -49,6 +49,10 @@ spec:
             - /bin/sh
             - -ec
             - |
+              case $(pgvigilctl --version) in *" 0.5."*)
+                {{- .Files.Get "files/ask-leader-0.5.sh" | replace "$" "$$" | trim | nindent 16 }}
+                exit
+              esac
               read -r new _ </previous/new-version
               for _ in 1 2; do
                 pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only -f json "$@" \
@@ -62,6 +66,9 @@ spec:
           {{- include "pgvigil.waiterContainer" . | nindent 10 }}
           env:
             {{- include "pgvigil.waiterEnv" . | nindent 12 }}
+            - {name: HOOK_WANTED, value: {{ $wanted | quote }}}
+            - name: HOOK_INSTALLED
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: upgrade, optional: true}}
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: {{ $name }}-credentials, key: restapi-password, optional: true}}
             {{- include "pgvigil.externalEnv" . | nindent 12 }}
@@ -78,16 +85,14 @@ spec:
             - /bin/sh
             - -ec
             - |
+              case $(/run/pgvigil/pgvigil-upgrade --version) in *" 0.5."*)
+                {{- print (include "pgvigil.findPrograms" .) "\n" (.Files.Get "files/rehearse-0.5.sh") | replace "$" "$$" | trim | nindent 16 }}
+              esac
               cd /usr/pgsql-previous
               set -a
               read -r _ HOOK_OLD_SYSTEM <version
               read -r new HOOK_NEW_SYSTEM <new-version
               HOOK_CLUSTER=$(cat cluster.json)
-              {{- if include "pgvigil.isEarlierImage" .Values.sidecar.image }}
-              [ "$HOOK_WANTED" != "${HOOK_INSTALLED:-}" ] || exit 0
-              echo "sidecar.image is older than this chart, and cannot run its checks. Upgrade pgvigil's images first; see docs/upgrading.md"
-              exit 1
-              {{- end }}
               exec /run/pgvigil/pgvigil-upgrade check --to="$new" "$@"
             - rehearse
             - --user=postgres
