@@ -8,6 +8,7 @@ from itertools import pairwise
 import chart
 import rows_gap
 import rows_pooler
+import rows_short_ttl
 from bare import BareCluster
 from clusters import PatroniCluster, now, synchronous_on, wait_ready
 from load import CHECKPOINT_S, CLIENTS, PARAMETERS, Load, Template, any_primary
@@ -25,7 +26,8 @@ FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed
 MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
 MEASURES = {"gap": "write gap", "multihost": "write gap with a multi-host URL", "sync": "until a synchronous standby"}
 # The goals: at most one in so many of Patroni's time.
-SHARES = {("crash", "sync"): 5, ("lost", "sync"): 2, ("switchover", "sync"): 2, ("switchover", "gap"): 3}
+SHARES = {("crash", "sync"): 5, ("crash", "gap"): 2, ("lost", "sync"): 2,
+          ("switchover", "sync"): 2, ("switchover", "gap"): 3}
 AWAY_S = 10                        # from the promotion until a lost node returns
 
 
@@ -148,6 +150,7 @@ class Loaded:
         self.bench, self.samples = bench, bench.samples
         self.templates = {scale: Template(bench.name, scale) for scale in SCALES}
         self.pooled = rows_pooler.pooler_rows(self.samples, FULL_SCALE)
+        self.short = {ttl: rows_short_ttl.rows(self.samples, FULL_SCALE, ttl) for ttl in rows_short_ttl.TTLS}
         self.runs = [(who, scale) for scale in SCALES for who in MANAGERS
                      if who != "bare-" or scale == FULL_SCALE]
 
@@ -166,10 +169,11 @@ class Loaded:
         return Row(who + name, f"{MANAGERS[who]}, scale {scale}, {fault}: {MEASURES[measure]}", "s", RUNS, goals)
 
     def rows(self):
-        return [self.row(who, scale, fault, measure) for who, scale in self.runs
-                for fault in faults_of(who) for measure in MEASURES] + list(self.pooled.values())
+        takeovers = [self.row(who, scale, fault, measure) for who, scale in self.runs
+                     for fault in faults_of(who) for measure in MEASURES]
+        return takeovers + list(self.pooled.values()) + [row for rows in self.short.values() for row in rows]
 
-    def up(self, who, scale):
+    def up(self, who, scale, **options):
         bench = self.bench
         if bench.cluster is not None:
             return
@@ -177,7 +181,7 @@ class Loaded:
         if who == "patroni-":
             cluster = LoadedPatroni(bench.name, bench.lane, IMAGE)
         else:
-            cluster = (BareCluster if who else LoadedCluster)(bench.name, bench.lane)
+            cluster = (BareCluster if who else LoadedCluster)(bench.name, bench.lane, **options)
         bench.cluster = cluster
         cluster.make()
         self.templates[scale].copy_to(cluster.nodes[0].volume, "bench" if who == "patroni-" else "pg/data")
@@ -234,6 +238,21 @@ class Loaded:
         bench.repeat(self.pooled["throughput"], throughput, up)
         bench.repeat(self.pooled["memory"], lambda _: (bench.cluster.pooler.agent_private_kb() / 1024, {}), up)
 
+    def short_ttl(self, ttl):
+        bench = self.bench
+        needless, lost = self.short[ttl]
+
+        def up():
+            self.up("", FULL_SCALE, ttl=ttl)
+
+        def lose(_):
+            seen = takeover_once(bench.cluster, "lost")
+            return seen["gap"], {name: seen[name] for name in ("tps", "checked", "repair", "phases")}
+        bench.repeat(needless, lambda _: rows_short_ttl.needless_failovers(bench.cluster), up)
+        bench.repeat(lost, lose, up)
+        bench.save(os.path.dirname(self.samples.path), f"ttl{ttl}-")
+        bench.drop()
+
     def run(self):
         for who, scale in self.runs:
             for fault in faults_of(who):
@@ -243,6 +262,8 @@ class Loaded:
             if self.bench.cluster is not None:
                 self.bench.save(os.path.dirname(self.samples.path), f"{who}load{scale}-")
             self.bench.drop()
+        for ttl in self.short:
+            self.short_ttl(ttl)
 
     def end(self):
         for template in self.templates.values():

@@ -31,7 +31,7 @@ def mean(values):
 def shown(value, unit):
     if value is None:
         return "-"
-    digits = {"s": 3, "ms": 3, "MB": 2, "%": 3, "1/s": 0, "1/min": 0, "rows": 0, "×": 3}[unit]
+    digits = {"s": 3, "ms": 3, "MB": 2, "%": 3, "1/s": 0, "1/min": 0, "rows": 0, "times": 0, "×": 3}[unit]
     return f"{value:.{digits}f}"
 
 
