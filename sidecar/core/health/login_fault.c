@@ -80,6 +80,14 @@ bool login_fault_is_damage(const char *sqlstate, const char *message)
            !text_starts_with(sqlstate, "28") && names_data_file(message);
 }
 
+bool login_fault_may_be_confined(const char *sqlstate, const char *source_file, const char *message)
+{
+    if (login_fault_is_damage(sqlstate, message))
+        return strstr(message, "global/") == NULL;
+    return sqlstate[0] != '\0' && !concerns_files_or_memory(source_file, message) &&
+           login_fault_classify(ERR_REFUSED, sqlstate, source_file, message) == LOGIN_FAULT_SERVER;
+}
+
 bool login_fault_may_be_database(const char *output)
 {
     return strstr(output, ":  ") != NULL && strstr(output, "password retrieved from file") == NULL;

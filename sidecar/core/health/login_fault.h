@@ -17,6 +17,9 @@ enum login_fault login_fault_classify(enum err_code code, const char *sqlstate,
                                       const char *source_file, const char *message);
 /* Does this error of a login or a catalog query show missing or unreadable data files (H2)? */
 bool login_fault_is_damage(const char *sqlstate, const char *message);
+/* Might other databases work in spite of this failed login? */
+bool login_fault_may_be_confined(const char *sqlstate, const char *source_file,
+                                 const char *message);
 /* Might a client program that failed with this output succeed in another database? Only libpq's
  * own words are used, because the server's may be translated. */
 bool login_fault_may_be_database(const char *output);

@@ -32,7 +32,7 @@ struct login_check {
         char error[ERR_TEXT_MAX];
         enum login_fault suspected; /* while the other sessions find out how far it reaches */
         bool logged_in;             /* only the statement has failed, and not without libraries */
-        bool own_file;              /* the error names a damaged file of that database */
+        bool may_be_confined;
         bool detoured;
     } run;
 };
@@ -124,7 +124,7 @@ static void on_login_to_spare(void *arg, const struct session_answer *answer)
     bool works = answer->code == ERR_OK;
     bool closed = login_fault_classify(answer->code, answer->sqlstate, answer->source_file,
                                        answer->err->text) == LOGIN_FAULT_ACCESS;
-    bool confined = works || check->run.logged_in || (closed && check->run.own_file);
+    bool confined = works || check->run.logged_in || (closed && check->run.may_be_confined);
     session_close(check->in_spare);
     check->database->unavailable = works;
     if (session_busy(check->as_client))
@@ -163,7 +163,8 @@ static void on_login(void *arg, const struct session_answer *answer)
     run->suspected = login_fault_classify(answer->code, answer->sqlstate, answer->source_file,
                                           answer->err->text);
     run->logged_in = answer->sent && answer->code == ERR_REFUSED && !answer->damage;
-    run->own_file = answer->damage && strstr(run->error, "global/") == NULL;
+    run->may_be_confined =
+        login_fault_may_be_confined(answer->sqlstate, answer->source_file, run->error);
     bool refused = run->suspected == LOGIN_FAULT_ACCESS && answer->code == ERR_REFUSED &&
                    !text_equal(answer->sqlstate, "28P01"); /* a wrong password */
     check->database->unavailable &= refused || answer->damage ||

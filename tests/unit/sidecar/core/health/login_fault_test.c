@@ -64,6 +64,17 @@ START_TEST(only_lost_shared_memory_calls_for_a_restart)
 }
 END_TEST
 
+START_TEST(an_error_that_names_nothing_shared_may_concern_one_database)
+{
+    ck_assert(login_fault_may_be_confined("22023", "postinit.c", "locale is incompatible"));
+    ck_assert(login_fault_may_be_confined("58P01", "md.c", "could not open \"base/5/1259\""));
+    ck_assert(!login_fault_may_be_confined("58P01", "md.c", "could not open \"global/1260\""));
+    ck_assert(!login_fault_may_be_confined("58P01", "dsm_impl.c", "no shared memory segment"));
+    ck_assert(!login_fault_may_be_confined("28000", "auth.c", "no pg_hba.conf entry"));
+    ck_assert(!login_fault_may_be_confined("", "", "server closed the connection"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("login_fault");
@@ -73,6 +84,7 @@ int main(void)
     tcase_add_test(tests, a_login_that_hangs_is_no_evidence);
     tcase_add_test(tests, another_database_is_tried_only_after_a_refusal);
     tcase_add_test(tests, only_lost_shared_memory_calls_for_a_restart);
+    tcase_add_test(tests, an_error_that_names_nothing_shared_may_concern_one_database);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
