@@ -43,7 +43,7 @@ struct damage_check {
     struct damage damage;
     struct source *work;          /* reads or writes the file */
     bool loaded, unsaved, unread; /* loaded: since the server started */
-    bool wanted, followed;
+    bool wanted, followed, leader_changed;
     uint32_t occasions;
     int64_t copy_revision, access_hash;
     int64_t retry_ms; /* after a search that skipped a database by accident; 0: it did not */
@@ -380,8 +380,9 @@ void damage_check_update(struct damage_check *check, struct view *view)
         *damage = (struct damage){ .n_lost = 0 };
         check->unsaved = false;
     }
-    if (damage_remember_leader(view, damage->leader_lost) && damage->n_lost > 0 &&
-        pg->state == PG_UP) {
+    check->leader_changed |= damage_remember_leader(view, damage->leader_lost);
+    if (check->leader_changed && damage->n_lost > 0 && pg->state == PG_UP && check->work == NULL) {
+        check->leader_changed = false;
         check->unsaved = true;
         synchronize_file(check);
     }

@@ -180,6 +180,24 @@ def on_both_members(context):
     assert context.settle() is standby and evidence.planned(primary, "pg_rewind")
 
 
+@case("damaged-on-both-after-switchover")
+def on_both_after_switchover(context):
+    """The former primary learns while it is down that its successor has the same damage, and remembers it."""
+    old, new = up(context, dcs=OFTEN)
+    lose_index(old, new, old, new)
+    wait_alarm(new, DAMAGED, "same damage")
+    context.cluster.wait_sync()
+    old.stop()
+    first_commit(context, new, now())
+    old.start()
+    context.cluster.wait_sync(120, standby=old)
+    new.kill()
+    old.kill()
+    old.start()
+    first_commit(context, old, now())
+    assert not context.writer.stop().missing(old)
+
+
 @case("damaged-leader-is-cloned")
 def leader_is_cloned(context):
     """In strict mode, a new volume gets a copy of a primary that has lost an index. The file can be put back."""
