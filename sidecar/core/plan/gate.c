@@ -62,10 +62,8 @@ struct gate gate_for_survivor(const struct view *view, const char *name)
 void gate_review(const struct view *view, struct decision *decision)
 {
     enum action action = decision->action;
-    /* Superseded data is kept only until its clone is complete. */
-    bool keeps_data = decision->keeps_data && !upgrade_data_is_superseded(view);
-    bool destroys =
-        action == ACT_REWIND || action == ACT_TRIM_WAL || (action == ACT_RECLONE && !keeps_data);
+    bool keeps_data = decision->keeps_data && !upgrade_keeps_data_until_cloned(view);
+    bool destroys = action == ACT_REWIND || (action == ACT_RECLONE && !keeps_data);
     if (!destroys || !damage_forbids_copy(view, decision->peer))
         return;
     decision->source_damaged = true;
@@ -102,6 +100,8 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return gate_for_remote(view, step);
     if (!view_leader_is_primary(view) || strcmp(view->dcs.leader, step->name) != 0)
         return closed("the leader has stopped or changed, so the data is kept");
+    if (step->kind == STEP_TRIM_WAL) /* it keeps every data file */
+        return open_gate;
     if (step->kind != STEP_SET_ASIDE && damage_forbids_copy(view, step->name))
         return closed("the leader's data is damaged");
     if (search_is_unannounced(view, memory) || view_peer(view, step->name)->member.checking)

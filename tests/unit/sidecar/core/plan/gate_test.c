@@ -149,11 +149,12 @@ START_TEST(data_is_given_up_only_for_a_sound_running_leader)
     view_of_stopped(&view);
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_OPEN);
     other()->checking = true;
-    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_PENDING);
+    bool trims = kinds[_i] == STEP_TRIM_WAL;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), trims ? GATE_OPEN : GATE_PENDING);
     other()->checking = false;
     other()->damaged = true;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]),
-                     kinds[_i] == STEP_SET_ASIDE ? GATE_OPEN : GATE_CLOSED);
+                     trims || kinds[_i] == STEP_SET_ASIDE ? GATE_OPEN : GATE_CLOSED);
     view_of_stopped(&view);
     other()->state = MEMBER_STOPPING;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
