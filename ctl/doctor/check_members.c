@@ -62,7 +62,7 @@ static void check_data_member(struct check *check, const json_t *member)
             check,
             (struct finding){
                 LEVEL_WARNING, "database-unchecked", name,
-                "Let the superuser log in to every database, as with \"local all postgres scram-sha-256\" first in pg_hba.conf; see docs/operate/failover.md#damaged-data." },
+                "If the login is refused, put \"local all postgres scram-sha-256\" first in pg_hba.conf, or set the database's ALLOW_CONNECTIONS; see docs/operate/failover.md#damaged-data." },
             "%s cannot search for lost files in %s", name, unchecked);
     int major = (int)(json_int_at_path(member, "status.server_version") / 10000);
     if (major > POSTGRES_NEWEST_TESTED)

@@ -117,7 +117,7 @@ static void report_declarations(const struct slot_upkeep *upkeep, const struct s
     if (renamed != NULL && !alarm_active(server->alarms, ALARM_SLOT_FAILING))
         alarm_raise(
             server->alarms, ALARM_SLOT_FAILING,
-            "replication slot %s: it is kept in database \"%s\", but declared for \"%s\". After a rename, correct the setting \"slots\"; otherwise drop the slot with its unread changes, which has it recreated",
+            "replication slot %s: it is kept in database \"%s\", but declared for \"%s\", so a new standby may get no copy. After a rename, correct the setting \"slots\"; otherwise drop the slot with its unread changes, which has it recreated",
             renamed->name, renamed->database, renamed->declared_database);
     if (upkeep->specs.excess > 0)
         alarm_raise(
