@@ -574,9 +574,8 @@ static void plan_rewind(struct plan_builder *plan)
     /* If the recovery fails, pg_rewind tries it again and reports the cause. */
     if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
-    /* pg_rewind changes nothing unless there is WAL past the fork, which this writes (W3). */
-    else if (view->pg.uncompared &&
-             (history_fork_lsn(view) == LSN_NONE || view->pg.position <= history_fork_lsn(view)))
+    /* pg_rewind would trust this control file, and needs the WAL past the fork that this writes. */
+    else if (view->pg.uncompared)
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);

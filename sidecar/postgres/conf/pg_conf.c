@@ -191,17 +191,20 @@ static void update_recycling(struct pg_conf *conf, const struct view *view)
 }
 
 /* A crashed primary can be compared only on its own timeline (W3). */
-static void track_comparison(struct conf_role *role, struct pg_view *pg)
+static void track_comparison(struct pg_conf *conf, struct pg_view *pg)
 {
-    if (role->uncompared != 0 && pg->state == PG_UP && pg->standby.streaming &&
-        pg->timeline.tli > role->uncompared) {
+    struct conf_role *role = &conf->role;
+    if (role->uncompared != 0 && pg->timeline.tli > role->uncompared && !pg->in_backup &&
+        pg->in_recovery && (pg->state == PG_DOWN || pg->standby.streaming)) {
         log_warn(
             "this member crashed as the primary, and has replayed a later timeline before its files were compared; run \"pgvigilctl compare\"");
         role->uncompared = 0;
     }
-    pg->uncompared = role->uncompared != 0 && !pg->in_backup &&
-                     (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared) &&
-                     (pg->state == PG_DOWN ? !pg->down.was_primary : pg->in_recovery);
+    bool marked = role->uncompared != 0 && !pg->in_backup &&
+                  (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared);
+    bool found = pg->dir == DATA_DIR_VALID && scan_result_ends_as_primary(conf->found);
+    pg->uncompared = pg->state == PG_DOWN ? (marked || found) && !pg->down.was_primary
+                                          : marked && role->standby && pg->in_recovery;
 }
 
 void conf_fill_view(struct pg_conf *conf, struct view *view)
@@ -212,7 +215,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->sync_names_disk_list = conf->sync_names_disk_list;
     pg->sync_names_disk_any = conf->sync_names_disk_any;
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
-    track_comparison(&conf->role, pg);
+    track_comparison(conf, pg);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);

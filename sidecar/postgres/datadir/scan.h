@@ -39,6 +39,16 @@ static inline bool scan_result_in_backup(const struct scan_result *found)
     return found->dir.backup_label || (found->control_known && found->control.in_backup);
 }
 
+/* A fast shutdown during crash recovery leaves a standby's state in the control file, but no minimum
+ * recovery point. The data files are still those of a crashed primary (W3). */
+static inline bool scan_result_ends_as_primary(const struct scan_result *found)
+{
+    return scan_result_was_primary(found) ||
+           (found->control_known && !scan_result_in_backup(found) &&
+            found->control.state == CONTROL_SHUT_DOWN_IN_RECOVERY &&
+            found->control.minimum_recovery_end == LSN_NONE);
+}
+
 struct datadir_scan_spec {
     const struct pg_server *server;
     /* Gets the result of conf_saved_read(), which is borrowed and may be NULL. */

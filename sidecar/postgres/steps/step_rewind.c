@@ -329,18 +329,21 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
     return code;
 }
 
+static void fail_preparation(struct pg_op *op, struct err failure)
+{
+    note_lack_of_space(op, &failure, failure.text);
+    op_finish(op, failure.code, &failure);
+}
+
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct recovery_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
     memcpy(op_state(op, struct rewind)->moved_log, job->moved_log, LIMIT_PATH);
-    if (code == ERR_OK) {
+    if (code == ERR_OK)
         run_rewind(op);
-        return;
-    }
-    struct err failure = *err;
-    note_lack_of_space(op, &failure, err->text);
-    op_finish(op, failure.code, &failure);
+    else
+        fail_preparation(op, *err);
 }
 
 static struct recovery_job *new_recovery_job(struct pg_op *op)
@@ -383,10 +386,17 @@ void pg_rewind(struct pg_op *op)
 
 /* ---- crash recovery ahead of pg_rewind ---- */
 
+static void prepare_recovery(struct pg_op *op);
+
 static void after_recovery(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    op_finish(op, tool_check_result(result, "postgres --single", &err), &err);
+    if (tool_check_result(result, "postgres --single", &err) == ERR_SYSTEM)
+        note_lack_of_space(op, &err, result->output);
+    if (err.code == ERR_SYSTEM && fallback_on_recovery_failure(op->conf, result->output))
+        prepare_recovery(op);
+    else
+        op_finish(op, err.code, &err);
 }
 
 /* Runs crash recovery in single-user mode. Unlike pg_rewind's, it uses fsync and may be killed. */
@@ -395,8 +405,10 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
     struct recovery_job *job = op->job;
     auto_arguments struct arguments arguments = { .n = 0 };
     conf_record_written_files(op->conf, take(job->survey));
-    if (op_fail_if_error(op, code, err))
+    if (code != ERR_OK) {
+        fail_preparation(op, *err);
         return;
+    }
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);

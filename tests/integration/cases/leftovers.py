@@ -4,12 +4,12 @@ import os
 import signal
 
 from lab import copies, stall
-from lab.cluster import wait_for
+from lab.cluster import BIN, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import wait_first_checkpoint
 from scenarios.members import streaming
-from scenarios.rejoin import ASYNC, PGDATA, catch_up
+from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster
 from scenarios.restore import switch_over
 from scenarios.stall import POSTGRES, up
 
@@ -137,6 +137,49 @@ def after_restart_in_place(context):
     old.ctl("switchover", "--force", "--candidate", new.name)
     new.sql("create table one as select 1", timeout=30)
     assert_equal_copies(context, new, old)
+
+
+def stop_during_crash_recovery(context, checkpoint_past_fork):
+    old, new = with_table(context, dcs=ASYNC)
+    old.sql("create extension pg_buffercache; create table slow (t text) with (fillfactor = 10)", timeout=30)
+    old.sql("vacuum freeze t", timeout=30)
+    old.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    new.stop()
+    if checkpoint_past_fork:
+        old.sql("checkpoint", timeout=60)
+    # Replay has to extend the truncated file again, page by page.
+    slow = old.sql("select pg_relation_filepath('slow')")[0][0]
+    old.sql("insert into slow select repeat('x', 500) from generate_series(1, 300); truncate slow", timeout=30)
+    old.sql("delete from t", timeout=30)
+    old.sql("table t; select pg_buffercache_evict(bufferid) from pg_buffercache"
+            " where relfilenode = pg_relation_filenode('t')", timeout=30)
+    stall.hang(old, writes=True, ms=300, directory=f"{PGDATA}/{slow}")
+    kill_postmaster(old)
+    wait_for("crash recovery", lambda: int(old.exec("stat", "-c", "%s", f"{PGDATA}/{slow}")), 90, 0.3)
+    old.stop()
+    old.on_volume(f"{BIN}/pg_controldata {PGDATA} | grep 'shut down in recovery'")
+    new.start()
+    assert context.cluster.wait_leader(90) is new
+    old.start()
+    stall.end_stall(old)
+    wait_for("the stream", lambda: old.name in streaming(new), 180, 0.3)
+    new.sql("do $$ begin for n in 1..20 loop insert into slow values (n); commit; end loop; end $$", timeout=30)
+    catch_up(new, old)
+    assert old.sql("select count(*) from t") == [(1000,)]
+    assert_equal_copies(context, new, old)
+
+
+@case("crash-recovery-interrupted")
+def recovery_interrupted(context):
+    """A shutdown during crash recovery leaves a standby's control file. Pages from past the fork are still rewound."""
+    stop_during_crash_recovery(context, checkpoint_past_fork=False)
+
+
+@case("crash-recovery-interrupted-past-the-fork")
+def recovery_interrupted_past_fork(context):
+    """The same with a checkpoint past the fork, at which pg_rewind alone would stop reading."""
+    stop_during_crash_recovery(context, checkpoint_past_fork=True)
 
 
 @case("leftover-dropped-tablespace")

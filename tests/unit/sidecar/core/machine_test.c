@@ -205,7 +205,7 @@ START_TEST(a_clone_is_unproven_until_it_streams)
 }
 END_TEST
 
-START_TEST(only_a_failure_of_pg_rewind_itself_is_remembered)
+START_TEST(only_a_failure_of_pg_rewind_or_its_recovery_is_remembered)
 {
     run_to(ACT_REWIND, ERR_SYSTEM);
     ck_assert(!view.memory.rewind_failed && !view.memory.rewind_checked);
@@ -225,6 +225,12 @@ START_TEST(only_a_failure_of_pg_rewind_itself_is_remembered)
     ck_assert(!view.memory.rewind_failed);
     run_to(ACT_REWIND, ERR_OK);
     ck_assert(view.memory.rewind_checked);
+    begin(ACT_REWIND, STEP_RECOVER);
+    finish(ERR_LIMIT);
+    ck_assert(!view.memory.rewind_failed);
+    begin(ACT_REWIND, STEP_RECOVER);
+    finish(ERR_SYSTEM);
+    ck_assert(view.memory.rewind_failed);
 }
 END_TEST
 
@@ -400,7 +406,7 @@ int main(void)
     tcase_add_test(tests, leading_cancels_a_reinit);
     tcase_add_test(tests, accepting_an_empty_etcd_claims_it);
     tcase_add_loop_test(tests, a_clone_is_unproven_until_it_streams, 0, 2);
-    tcase_add_test(tests, only_a_failure_of_pg_rewind_itself_is_remembered);
+    tcase_add_test(tests, only_a_failure_of_pg_rewind_or_its_recovery_is_remembered);
     tcase_add_test(tests, promotion_growth_and_handover_are_remembered);
     tcase_add_test(tests, nosync_stays_while_the_member_stops);
     tcase_add_test(tests, a_promise_lasts_one_ttl);

@@ -167,6 +167,8 @@ START_TEST(a_crashed_primary_that_loses_the_race_is_compared)
     view.pg.down.leftovers = FACT_FALSE;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     ck_assert(!history_stays_uncompared(&view));
+    view.pg.position = history_fork_lsn(&view) + 1;
+    ck_assert_int_eq(plan_for_decision(&view, &rewind).steps[3].kind, STEP_RECOVER);
 }
 END_TEST
 
