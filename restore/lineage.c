@@ -22,6 +22,15 @@ const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32
     return NULL;
 }
 
+uint32_t lineage_abandoned_before(const struct branch *branch, const struct catalog *catalog)
+{
+    const struct restore_mark *mark = &branch->restore;
+    for (size_t i = 0; i < catalog->n; i++)
+        if (catalog->backups[i].tli < mark->timeline && catalog->backups[i].began.ms > mark->at.ms)
+            return 0;
+    return mark->timeline;
+}
+
 const struct branch *lineage_find_abandoned(const struct lineage *lineage, uint32_t tli)
 {
     const struct branch *branch = lineage_find_timeline(lineage, tli);
@@ -118,8 +127,8 @@ static struct suspicion find_copy_evidence(const struct lineage *lineage,
         return (struct suspicion){ NULL, NULL };
     bool recorded = catalog_records_promotion(catalog, &branch->history);
     /* What a restore in place has abandoned is no rival. */
-    for (size_t i = index;
-         i-- > 0 && lineage->branches[i].history.tli >= branch->restore.timeline;) {
+    uint32_t first = lineage_abandoned_before(branch, catalog);
+    for (size_t i = index; i-- > 0 && lineage->branches[i].history.tli >= first;) {
         const struct branch *other = &lineage->branches[i];
         const struct timeline_entry *fork = find_fork_from(branch, other->history.tli);
         if (fork != NULL && suspicions[i].branch != NULL)
@@ -190,7 +199,7 @@ enum err_code lineage_choose_timeline(const struct lineage *lineage, const struc
             return report_ambiguous_timeline(branch, suspicions[i], err);
         /* Check the history too, because file times prove nothing in a copied repository. */
         if (!backup_leads_to_timeline(latest, &branch->history) &&
-            latest->tli >= branch->restore.timeline &&
+            latest->tli >= lineage_abandoned_before(branch, catalog) &&
             !(latest->began.ms < branch->created.ms &&
               catalog_records_promotion(catalog, &branch->history)))
             return err_set(

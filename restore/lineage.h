@@ -32,6 +32,9 @@ const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32
 enum err_code lineage_choose_timeline(const struct lineage *lineage, const struct catalog *catalog,
                                       uint32_t *ret_tli, struct err *err);
 
+/* Returns the timeline that the last restore in place in the branch's history began, or 0. Also 0 if
+ * an earlier timeline has been backed up since: its cluster lives, so the restore may be a copy's. */
+uint32_t lineage_abandoned_before(const struct branch *branch, const struct catalog *catalog);
 /* Returns the timeline that the last restore in place before `tli` has abandoned, or NULL. */
 const struct branch *lineage_find_abandoned(const struct lineage *lineage, uint32_t tli);
 /* Returns the timeline that has the cluster's data as it was at `time`: `tli`, or an abandoned one. */

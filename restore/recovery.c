@@ -147,7 +147,7 @@ static enum err_code drop_abandoned_backups(struct catalog *catalog, const struc
 {
     uint32_t restored = 0;
     for (size_t i = 0; i < lineage->n; i++)
-        if (lineage->branches[i].restore.timeline > restored)
+        if (lineage_abandoned_before(&lineage->branches[i], catalog) > restored)
             restored = lineage->branches[i].restore.timeline;
     const struct branch *branch = lineage_find_timeline(lineage, restored);
     if (branch != NULL && catalog->backups[catalog->n - 1].tli < restored)

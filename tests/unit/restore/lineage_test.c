@@ -59,6 +59,10 @@ static const struct {
       50,
       3,
       0 },
+    /* A drill has restored in place elsewhere, and the cluster has gone on with its backups. */
+    { { { "", 0, 9, 400 }, { RESTORED, 100, 6, 200 } }, 1, 8, 300, 1, 0 },
+    /* A backup that began in the second of the restore does not show that. */
+    { { { "", 0, 9, 100 }, { RESTORED, 100, 6, 200 } }, 1, 7, 99, 2, 0 },
     /* A copy has taken the number of the recorded timeline. */
     { { { "", 0, 9, 110 }, { FROM_1, 100, 6, 200 } }, 1, 2, 50, 0, 0x8000000 },
 };
