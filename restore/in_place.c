@@ -90,9 +90,7 @@ static enum err_code complete_directory(const struct recovery *recovery, struct 
     enum err_code code = sign_history(options->datadir, &mark, err);
     if (code == ERR_OK && file_exists(path_join(path, options->old_data, "postgresql.conf"))) {
         progress_print("this member's present configuration files replace those of the backup");
-        code = carry_remove_conf_files(options->datadir, err);
-        if (code == ERR_OK)
-            code = carry_other_files(options->old_data, options->datadir, err);
+        code = carry_configuration(options->old_data, options->datadir, err);
     }
     if (code == ERR_OK)
         code = dir_sync_filesystem(options->datadir, err);

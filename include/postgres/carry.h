@@ -7,5 +7,7 @@
 enum err_code carry_other_files(const char *old_data, const char *new_data, struct err *err);
 /* Fails with the path of an entry that could be neither linked nor copied. */
 enum err_code carry_check(const char *old_data, struct err *err);
-/* Removes the *.conf files among those entries, so that include_dir finds only carried ones. */
-enum err_code carry_remove_conf_files(const char *new_data, struct err *err);
+/* For a restore, after which extensions need their files as they were recovered. Carries only
+ * configuration, TLS files and logs, and the top-level files that `new_data` lacks. It removes
+ * the other *.conf files from directories that the configuration includes. */
+enum err_code carry_configuration(const char *old_data, const char *new_data, struct err *err);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
+#include <libgen.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -44,11 +45,18 @@ static const char *const left_behind[] = {
     NULL,
 };
 
+static bool matches(const char *const *patterns, const char *text, int flags)
+{
+    for (; *patterns != NULL; patterns++)
+        if (fnmatch(*patterns, text, flags) == 0)
+            return true;
+    return false;
+}
+
 static bool is_left_behind(const FTSENT *entry, const char *new_data)
 {
-    for (const char *const *pattern = left_behind; *pattern != NULL; pattern++)
-        if (fnmatch(*pattern, entry->fts_name, 0) == 0)
-            return true;
+    if (matches(left_behind, entry->fts_name, 0))
+        return true;
     /* The new directory is inside an old one that is a mount point. */
     auto_text struct text inner = text_newf(LIMIT_FILE, "%s/", new_data);
     auto_text struct text outer = text_newf(LIMIT_FILE, "%s/", entry->fts_path);
@@ -84,23 +92,51 @@ static enum err_code carry_entry(const FTSENT *entry, const char *to, struct err
     return link(entry->fts_path, to) == 0 ? ERR_OK : copy_entry(entry, to, err);
 }
 
-enum err_code carry_other_files(const char *old_data, const char *new_data, struct err *err)
+struct walk {
+    char from[PATH_MAX], to[PATH_MAX];
+    struct text
+        *references; /* the lines of the configuration that name files, and its links' targets */
+};
+
+typedef enum err_code visit_fn(const struct walk *walk, const FTSENT *entry, struct err *err);
+
+/* `new_data` may be NULL. */
+static enum err_code visit_other_files(const char *data, const char *new_data,
+                                       struct text *references, visit_fn *visit, struct err *err)
 {
-    char from[PATH_MAX], to[PATH_MAX], path[LIMIT_PATH];
-    if (realpath(old_data, from) == NULL || realpath(new_data, to) == NULL)
-        return err_errno(err, errno, "could not resolve %s and %s", old_data, new_data);
-    FTS *tree = fts_open((char *[]){ from, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    struct walk walk = { .references = references };
+    if (realpath(data, walk.from) == NULL)
+        return err_errno(err, errno, "could not resolve %s", data);
+    if (new_data != NULL && realpath(new_data, walk.to) == NULL)
+        return err_errno(err, errno, "could not resolve %s", new_data);
+    FTS *tree = fts_open((char *[]){ walk.from, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (tree == NULL)
-        return err_errno(err, errno, "could not read %s", from);
+        return err_errno(err, errno, "could not read %s", walk.from);
     enum err_code code = ERR_OK;
     for (FTSENT *entry; code == ERR_OK && (entry = fts_read(tree)) != NULL;) {
-        if (entry->fts_level == 1 && is_left_behind(entry, to))
+        if (entry->fts_level == 1 && is_left_behind(entry, walk.to))
             (void)fts_set(tree, entry, FTS_SKIP);
         else if (entry->fts_level > 0)
-            code = carry_entry(entry, path_join(path, to, entry->fts_path + strlen(from) + 1), err);
+            code = visit(&walk, entry, err);
     }
     (void)fts_close(tree);
     return code;
+}
+
+static const char *destination(char path[LIMIT_PATH], const struct walk *walk, const FTSENT *entry)
+{
+    return path_join(path, walk->to, entry->fts_path + strlen(walk->from) + 1);
+}
+
+static enum err_code carry_any(const struct walk *walk, const FTSENT *entry, struct err *err)
+{
+    char path[LIMIT_PATH];
+    return carry_entry(entry, destination(path, walk, entry), err);
+}
+
+enum err_code carry_other_files(const char *old_data, const char *new_data, struct err *err)
+{
+    return visit_other_files(old_data, new_data, NULL, carry_any, err);
 }
 
 static bool can_carry(const FTSENT *entry)
@@ -111,43 +147,121 @@ static bool can_carry(const FTSENT *entry)
            (access(entry->fts_path, R_OK) == 0 && entry->fts_statp->st_size <= CONF_FILE_MAX);
 }
 
-typedef enum err_code visit_fn(const FTSENT *entry, struct err *err);
-
-static enum err_code visit_other_files(const char *data, visit_fn *visit, struct err *err)
+static enum err_code check_entry(const struct walk *walk, const FTSENT *entry, struct err *err)
 {
-    char from[LIMIT_PATH];
-    (void)text_copy(from, sizeof(from), data);
-    FTS *tree = fts_open((char *[]){ from, NULL }, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
-    if (tree == NULL)
-        return err_errno(err, errno, "%s", from);
-    enum err_code code = ERR_OK;
-    for (FTSENT *entry; code == ERR_OK && (entry = fts_read(tree)) != NULL;) {
-        if (entry->fts_level == 1 && is_left_behind(entry, ""))
-            (void)fts_set(tree, entry, FTS_SKIP);
-        else
-            code = visit(entry, err);
-    }
-    (void)fts_close(tree);
-    return code;
-}
-
-static enum err_code check_entry(const FTSENT *entry, struct err *err)
-{
+    (void)walk;
     return can_carry(entry) ? ERR_OK : err_set(err, ERR_REFUSED, "%s", entry->fts_path);
 }
 
 enum err_code carry_check(const char *old_data, struct err *err)
 {
-    return visit_other_files(old_data, check_entry, err);
+    return file_is_absent(old_data) ? ERR_OK
+                                    : visit_other_files(old_data, NULL, NULL, check_entry, err);
 }
 
-static enum err_code remove_conf_file(const FTSENT *entry, struct err *err)
+/* ---- configuration only ---- */
+
+/* True if a path ends in the entry's name, or leads through a link of that name. */
+static bool is_referenced(const char *references, const FTSENT *entry)
 {
-    bool matches = entry->fts_info == FTS_F && fnmatch("*.conf", entry->fts_name, 0) == 0;
-    return matches ? file_remove(entry->fts_path, err) : ERR_OK;
+    for (const char *at = references; (at = strstr(at + 1, entry->fts_name)) != NULL;) {
+        const char *end = at + entry->fts_namelen;
+        if (strchr("/'\"=@ \t\n", at[-1]) != NULL &&
+            (strchr("'\", \t\n", end[strspn(end, "/")]) != NULL ||
+             (*end == '/' && entry->fts_info == FTS_SL)))
+            return true;
+    }
+    return false;
 }
 
-enum err_code carry_remove_conf_files(const char *new_data, struct err *err)
+static bool is_configuration(const struct walk *walk, const FTSENT *entry)
 {
-    return visit_other_files(new_data, remove_conf_file, err);
+    static const char *const usual[] = { "*.conf", "*.conf.*",   "*.crt",     "*.crl",
+                                         "*.pem",  "server.key", "pgvigil.*", DATADIR_DYNAMIC,
+                                         "log",    NULL };
+    for (; entry->fts_level > 0; entry = entry->fts_parent)
+        if (is_referenced(text_str(walk->references), entry) ||
+            (entry->fts_level == 1 && matches(usual, entry->fts_name, 0)))
+            return true;
+    return false;
+}
+
+static void add_reference(struct text *references, const char *line)
+{
+    auto_text struct text whole = text_newf(LIMIT_FILE, "\n%s\n", line);
+    if (strstr(text_str(references), text_str(&whole)) == NULL)
+        text_addf(references, "%s\n", line);
+}
+
+/* A file that cannot be read fails when it is carried, or when PostgreSQL needs it. */
+static enum err_code collect_references(const struct walk *walk, const FTSENT *entry,
+                                        struct err *err)
+{
+    static const char *const naming[] = { "include*",
+                                          "ssl_*",
+                                          "hba_file*",
+                                          "ident_file*",
+                                          "krb_server_keyfile*",
+                                          "log_directory*",
+                                          "archive_command*",
+                                          "restore_command*",
+                                          "primary_conninfo*",
+                                          "host*@*",
+                                          "local*@*",
+                                          NULL };
+    auto_text struct text content = text_new(CONF_FILE_MAX);
+    char target[PATH_MAX + 1] = "", *rest;
+    if ((entry->fts_info != FTS_F && entry->fts_info != FTS_SL) || !is_configuration(walk, entry))
+        return ERR_OK;
+    if (readlink(entry->fts_path, target, PATH_MAX) > 0)
+        add_reference(walk->references, target);
+    bool is_read = fnmatch("*.conf", entry->fts_name, 0) == 0 ||
+                   is_referenced(text_str(walk->references), entry);
+    if (is_read && file_read(entry->fts_path, &content, NULL) == ERR_OK && content.len > 0)
+        for (char *line = strtok_r(content.data, "\r\n", &rest); line != NULL;
+             line = strtok_r(NULL, "\r\n", &rest)) {
+            char *quote = strrchr(line, '\''), *tail = quote != NULL ? quote : line;
+            tail[strcspn(tail, "#")] = '\0';
+            if (matches(naming, line + strspn(line, " \t"), FNM_CASEFOLD))
+                add_reference(walk->references, line);
+        }
+    return walk->references->overflow
+               ? err_set(err, ERR_LIMIT, "%s names too many files", entry->fts_path)
+               : ERR_OK;
+}
+
+static enum err_code remove_conf_file(const struct walk *walk, const FTSENT *entry, struct err *err)
+{
+    bool included = entry->fts_info == FTS_F && fnmatch("*.conf", entry->fts_name, 0) == 0 &&
+                    is_configuration(walk, entry);
+    return included ? file_remove(entry->fts_path, err) : ERR_OK;
+}
+
+static enum err_code carry_if_configuration(const struct walk *walk, const FTSENT *entry,
+                                            struct err *err)
+{
+    char path[LIMIT_PATH];
+    (void)destination(path, walk, entry);
+    bool lacking = entry->fts_level == 1 && entry->fts_info != FTS_D && file_is_absent(path);
+    if (!lacking && !is_configuration(walk, entry))
+        return ERR_OK;
+    enum err_code code = dir_make_all(dirname(path), MODE_OF_PGDATA, err);
+    return code == ERR_OK ? carry_any(walk, entry, err) : code;
+}
+
+enum err_code carry_configuration(const char *old_data, const char *new_data, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text references = text_newf(CONF_FILE_MAX, "\n");
+    enum err_code code = ERR_OK;
+    /* An included file can name further ones. */
+    for (size_t known = 0; code == ERR_OK && known < references.len;) {
+        known = references.len;
+        code = visit_other_files(old_data, new_data, &references, collect_references, err);
+    }
+    if (code == ERR_OK && file_exists(path_join(path, old_data, "postgresql.conf")))
+        code = visit_other_files(new_data, NULL, &references, remove_conf_file, err);
+    return code == ERR_OK
+               ? visit_other_files(old_data, new_data, &references, carry_if_configuration, err)
+               : code;
 }
