@@ -1,6 +1,7 @@
 #include "sidecar/core/upgrade/obstacles.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "sidecar/core/lease/failsafe.h"
@@ -86,7 +87,6 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
 static const char *restore_refusal(const struct view *view, const struct upgrade *request)
 {
     const struct restore_request *restore = &request->restore;
-    bool slots = view->upgrade.logical_slots > 0;
     if (view->policy.standby_cluster)
         return "a standby cluster has its source's data; restore the source, or promote this cluster first";
     if (view->policy.pause)
@@ -102,11 +102,33 @@ static const char *restore_refusal(const struct view *view, const struct upgrade
         return "this member is tagged nofailover, so it could not lead the restored cluster; choose another with --member";
     if (restore->leaderless && view->dcs.initialize != 0 && !restore->accepts_unarchived)
         return "the cluster has no leader, so its last commits may not be archived; bring the primary back, or accept \"unarchived\" to restore without them";
-    for (size_t i = 0; i < view->dcs.n_peers; i++)
-        slots |= view->dcs.peers[i].member.upgrade.own_slots;
-    if (slots && !request->accepts_slots)
-        return "logical slots and the standbys' own slots do not survive a restore, and their consumers have changes that it discards; accept \"slots\" to lose them";
     return NULL;
+}
+
+static void add_slots(char why[LIMIT_REASON], const char *member,
+                      const struct upgrade_report *report)
+{
+    bool listed = report->finding == UPGRADE_FOUND_NOTHING && report->detail[0] != '\0';
+    size_t len = strlen(why), room = LIMIT_REASON - len;
+    if (snprintf(why + len, room, ". On %s: %s", member,
+                 listed ? report->detail : "see pg_replication_slots") >= (int)room)
+        memcpy(why + LIMIT_REASON - sizeof("..."), "...", sizeof("..."));
+}
+
+/* This comes last, because the slots' names are in the members' answers. */
+static enum upgrade_verdict judge_lost_slots(const struct view *view,
+                                             const struct upgrade_report *own,
+                                             char why[LIMIT_REASON])
+{
+    static const char loss[] =
+        "replication slots would not survive the restore, and their consumers have changes that it discards; accept \"slots\" to lose them";
+    (void)text_copy(why, LIMIT_REASON, loss);
+    if (view->upgrade.own_slots || view->upgrade.logical_slots > 0)
+        add_slots(why, view->self, own);
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].member.upgrade.own_slots)
+            add_slots(why, view->dcs.peers[i].member.name, &view->dcs.peers[i].member.upgrade);
+    return text_equal(why, loss) ? UPGRADE_POSSIBLE : UPGRADE_REFUSED;
 }
 
 bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_REASON])
@@ -165,6 +187,8 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
             verdict =
                 judge_member(view, member->name, member->upgrade, !request->accepts_space, ret_why);
     }
+    if (verdict == UPGRADE_POSSIBLE && upgrade_is_restore(request) && !request->accepts_slots)
+        return judge_lost_slots(view, &own, ret_why);
     return verdict;
 }
 

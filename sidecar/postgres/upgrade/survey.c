@@ -24,14 +24,19 @@ static void answer(struct upgrade_survey *survey, enum upgrade_finding finding)
     pg_server_changed(survey->server);
 }
 
+static void set_detail(char to[UPGRADE_DETAIL_MAX], const char *detail)
+{
+    int len = (int)strcspn(detail, "\n"), room = UPGRADE_DETAIL_MAX - (int)sizeof("...");
+    (void)snprintf(to, UPGRADE_DETAIL_MAX, "%.*s%s", len < room ? len : room, detail,
+                   len > room ? "..." : "");
+    text_make_printable(to);
+}
+
 static void answer_with_detail(struct upgrade_survey *survey, enum upgrade_finding finding,
                                const char *detail)
 {
-    int len = (int)strcspn(detail, "\n"), room = UPGRADE_DETAIL_MAX - (int)sizeof("...");
     log_warn("upgrade: this member is not ready because of: %s", detail);
-    (void)snprintf(survey->detail, sizeof(survey->detail), "%.*s%s", len < room ? len : room,
-                   detail, len > room ? "..." : "");
-    text_make_printable(survey->detail);
+    set_detail(survey->detail, detail);
     answer(survey, finding);
 }
 
@@ -286,9 +291,11 @@ static bool is_slot_of_pgvigil(const struct upgrade_survey *survey, const struct
     return slots_is_managed(survey->slots, slot) || text_starts_with(slot, SLOT_RESERVED_PREFIX);
 }
 
+/* A member that is ready for a restore lists the slots that it would lose, as its detail. */
 static void count_slots(struct upgrade_survey *survey, struct view *view)
 {
     const struct pg_facts *facts = &probe_state(survey->server->probe)->facts;
+    auto_text struct text lost = text_new(LIMIT_LOG_LINE);
     bool lists = view->dcs.upgrade.phase == UPGRADE_PREPARING;
     if (lists) {
         text_done(&survey->member_slots);
@@ -299,12 +306,16 @@ static void count_slots(struct upgrade_survey *survey, struct view *view)
         bool returns = slot->physical && is_slot_of_pgvigil(survey, view, slot->name);
         view->upgrade.logical_slots += !slot->physical;
         view->upgrade.idle_slots += !slot->physical && !slot->active;
-        view->upgrade.own_slots |=
-            facts->in_recovery && !returns && !slot->synced && !slot->stale &&
-            json_object_get(survey->server->settings->slots, slot->name) == NULL;
+        bool own = !returns && !slot->synced && !slot->stale &&
+                   json_object_get(survey->server->settings->slots, slot->name) == NULL;
+        view->upgrade.own_slots |= own;
+        if (survey->restores && (own || (!slot->physical && survey->runs_restore)))
+            text_addf(&lost, "%s%s", lost.len > 0 ? ", " : "", slot->name);
         if (returns && lists)
             text_addf(&survey->member_slots, "%s,", slot->name);
     }
+    if (survey->finding == UPGRADE_FOUND_NOTHING)
+        set_detail(view->upgrade.detail, text_str(&lost));
 }
 
 void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)

@@ -84,6 +84,10 @@ START_TEST(a_request_needs_its_consents_but_no_standby_or_sound_data)
     record->restore.accepts_predecessor = true;
     view.upgrade.logical_slots = 1;
     fails("slots");
+    view.upgrade.logical_slots = 0;
+    view.upgrade.own_slots = true;
+    (void)text_copy(view.upgrade.detail, UPGRADE_DETAIL_MAX, "barman");
+    fails("On a: barman");
     record->accepts_slots = true;
     ck_assert_int_eq(upgrade_judge(&view, record, why), UPGRADE_POSSIBLE);
     record->phase = UPGRADE_DONE;
