@@ -22,6 +22,7 @@ enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
+#define MARK_OVERDUE "--annotation=" BACKUP_OVERDUE_ANNOTATION "=true"
 
 /* Returns false if the program is stopping or the member's role has changed. The repository has no
  * lock, so a former primary must stop before its successor begins. */
@@ -137,13 +138,18 @@ static enum err_code read_source(const struct agent *agent, struct restore_sourc
     return restore_source_read(json_text_at_path(agent->instructions, "data_dir"), ret_source, err);
 }
 
+static enum err_code read_info(struct agent *agent, json_t **ret_info, struct err *err)
+{
+    static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
+    return pgbackrest_query_json(agent, args, ret_info, err);
+}
+
 /* Every write to a repository follows this check of their owners. `owner` is the path of a system identifier in the instructions. */
 static enum err_code read_catalog_of(struct agent *agent, const char *owner, json_t **ret_catalog,
                                      struct err *err)
 {
-    static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
-    enum err_code code = pgbackrest_query_json(agent, args, &info, err);
+    enum err_code code = read_info(agent, &info, err);
     const struct stanza stanza = stanza_from_info(info);
     struct restore_source source;
     if (code != ERR_OK || (code = read_source(agent, &source, err)) != ERR_OK ||
@@ -250,19 +256,27 @@ static json_t *last_verification(const struct agent *agent, const json_t *catalo
     return result != NULL ? result : json_object_get(catalog, "earlier_verification");
 }
 
+static enum err_code annotate_backup(struct agent *agent, int number, const char *label,
+                                     const char *annotation, struct err *err)
+{
+    auto_text struct text set = text_newf(LIMIT_PATH, "--set=%s", label);
+    auto_text struct text output = text_new(LIMIT_FILE);
+    /* Without --repo, pgBackRest saves the backup.info of each repository that has this label over
+     * the first one's. */
+    auto_text struct text repo = text_newf(LIMIT_NAME, "--repo=%d", number);
+    const char *const args[] = { "annotate",     IO_TIMEOUT, text_str(&repo),
+                                 text_str(&set), annotation, NULL };
+    return pgbackrest_query_text(agent, args, &output, err);
+}
+
 struct dry_run {
     struct agent *agent;
-    const char *verified;
-    bool removes_verified;
-    int full_backups; /* that would be removed */
+    json_t *overdue;
 };
 
 static void on_dry_run_line(void *arg, const char *line)
 {
-    struct dry_run *run = arg;
-    run->removes_verified |= retention_line_removes(line, run->verified);
-    run->full_backups +=
-        strstr(line, "remove expired backup ") != NULL && strchr(line, '_') == NULL;
+    retention_note_overdue(((struct dry_run *)arg)->overdue, line);
 }
 
 static bool dry_run_may_continue(void *arg)
@@ -270,15 +284,11 @@ static bool dry_run_may_continue(void *arg)
     return may_continue(((struct dry_run *)arg)->agent);
 }
 
-/* Sets "expiry_held" in the status if `expire` would remove the newest backup that has passed. */
-static enum err_code hold_verified_backup(struct agent *agent, const json_t *catalog,
-                                          const struct command_line *expire, struct err *err)
+static enum err_code find_overdue(struct agent *agent, const struct command_line *expire,
+                                  json_t *overdue, struct err *err)
 {
-    json_t *verification = last_verification(agent, catalog);
-    struct dry_run run = { agent, json_string_or_empty(verification, "backup") };
+    struct dry_run run = { agent, overdue };
     auto_command struct command_line command = { .n = 0 };
-    if (run.verified[0] == '\0')
-        return ERR_OK;
     for (size_t i = 0; i < expire->n; i++)
         command_add(&command, "%s", expire->args[i]);
     command_add(&command, "--dry-run");
@@ -288,14 +298,47 @@ static enum err_code hold_verified_backup(struct agent *agent, const json_t *cat
                                           .line = on_dry_run_line,
                                           .proceed = dry_run_may_continue,
                                           .arg = &run };
-    enum err_code code = pgbackrest_run(&call, err);
-    if (run.removes_verified) {
-        log_info("backup: none expires until a later one than %s passes verification",
-                 run.verified);
-        json_object_set_new(
-            agent->status, "expiry_held",
-            json_pack("{s:O,s:i}", "verification", verification, "full_backups", run.full_backups));
+    return pgbackrest_run(&call, err);
+}
+
+static enum err_code run_expire(struct agent *agent, const struct command_line *expire,
+                                struct err *err)
+{
+    const char *const *args = (const char *const *)expire->args;
+    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                     .config = &agent->config->backup,
+                                                     .args = args,
+                                                     .line = on_log_line,
+                                                     .proceed = may_continue,
+                                                     .arg = agent },
+                          err);
+}
+
+/* With --set, pgBackRest applies only the retention of WAL, and cannot derive that from one by time.
+ * It always keeps the WAL that a remaining backup needs to become consistent. */
+static enum err_code expire_all_but(struct agent *agent, const struct command_line *expire,
+                                    const json_t *overdue, const char *spared, struct err *err)
+{
+    auto_json json_t *info = NULL;
+    enum err_code code = read_info(agent, &info, err);
+    if (code != ERR_OK)
+        return code;
+    const struct stanza stanza = stanza_from_info(info);
+    const struct partial_expiry plan = retention_spare(&stanza, overdue, spared);
+    if (plan.cuts_wal)
+        code = annotate_backup(agent, stanza.first_repo, spared, MARK_OVERDUE, err);
+    for (size_t set = 0; code == ERR_OK && set < json_array_size(plan.sets); set++) {
+        auto_command struct command_line command = { .n = 0 };
+        for (size_t i = 0; i < expire->n; i++)
+            if (strstr(expire->args[i], "-retention-archive") == NULL)
+                command_add(&command, "%s", expire->args[i]);
+        command_add(&command, "--repo%d-retention-archive-type=full", stanza.first_repo);
+        command_add(&command, "--repo%d-retention-archive=%d", stanza.first_repo,
+                    plan.wal_of_fulls);
+        command_add(&command, "--set=%s", json_string_value(json_array_get(plan.sets, set)));
+        code = run_expire(agent, &command, err);
     }
+    json_decref(plan.sets);
     return code;
 }
 
@@ -319,32 +362,24 @@ static enum err_code expire_backups(struct agent *agent, const json_t *catalog, 
     if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
         (code = add_retention(agent, repo, &expire, err)) != ERR_OK)
         return code;
-    code = hold_verified_backup(agent, catalog, &expire, err);
-    if (code != ERR_OK || json_object_get(agent->status, "expiry_held") != NULL)
+    json_t *verification = last_verification(agent, catalog);
+    const char *verified = json_string_or_empty(verification, "backup");
+    auto_json json_t *overdue = json_object();
+    if (verified[0] != '\0' && (code = find_overdue(agent, &expire, overdue, err)) != ERR_OK)
         return code;
-    const char *const *args = (const char *const *)expire.args;
-    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
-                                                     .config = &agent->config->backup,
-                                                     .args = args,
-                                                     .line = on_log_line,
-                                                     .proceed = may_continue,
-                                                     .arg = agent },
-                          err);
+    if (!json_true_at(overdue, verified))
+        return run_expire(agent, &expire, err);
+    log_info("backup: keeping %s until a later one passes verification", verified);
+    json_object_set_new(agent->status, "expiry_held",
+                        json_pack("{s:O}", "verification", verification));
+    return expire_all_but(agent, &expire, overdue, verified, err);
 }
 
 static enum err_code annotate_latest_backup(struct agent *agent, const json_t *catalog,
                                             const char *annotation, struct err *err)
 {
-    auto_text struct text set =
-        text_newf(LIMIT_PATH, "--set=%s", json_text_at_path(catalog, "latest.label"));
-    auto_text struct text output = text_new(LIMIT_FILE);
-    /* Without --repo, pgBackRest saves the backup.info of each repository that has this label over
-     * the first one's. */
-    auto_text struct text repo =
-        text_newf(LIMIT_NAME, "--repo=%d", (int)json_int_at(catalog, "repo"));
-    const char *const args[] = { "annotate",     IO_TIMEOUT, text_str(&repo),
-                                 text_str(&set), annotation, NULL };
-    return pgbackrest_query_text(agent, args, &output, err);
+    return annotate_backup(agent, (int)json_int_at(catalog, "repo"),
+                           json_text_at_path(catalog, "latest.label"), annotation, err);
 }
 
 /* pgBackRest does not notice a missing file, so only earlier backups may have it. The sidecar can

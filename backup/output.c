@@ -124,8 +124,10 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
-        if (json_object_get(catalog, "recoverable_from") == NULL &&
-            starts_recovery_window(item, generation.archive, archived_since, history))
+        if (stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0')
+            json_object_del(catalog, "recoverable_from");
+        else if (json_object_get(catalog, "recoverable_from") == NULL &&
+                 starts_recovery_window(item, generation.archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
     }
     if (json_true_at_path(catalog, "verification.ok") &&

@@ -5,6 +5,9 @@
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "json/json.h"
+
+enum { RETENTION_MAX = 9999999 }; /* pgBackRest's value for keeping everything */
 
 /* Appends the help of the options that begin with `prefix`, without its layout. */
 static void add_options(struct text *to, const char *help, const char *prefix)
@@ -66,11 +69,42 @@ void retention_add_argument(struct command_line *expire, const char *option, int
         command_add(expire, "--reset-repo%d-%s", repo, option);
 }
 
-/* Backups that stay are named only at the level DETAIL. A label is a prefix of its dependents'. */
-bool retention_line_removes(const char *line, const char *label)
+void retention_note_overdue(json_t *overdue, const char *line)
 {
-    for (const char *at = strstr(line, "INFO: "); at != NULL && *at != '\0'; at++)
-        if (text_starts_with(at, label) && at[strlen(label)] != '_')
-            return true;
-    return false;
+    static const char removal[] = ": remove expired backup ";
+    const char *at = strstr(line, removal);
+    if (at != NULL)
+        json_object_set_new(overdue, at + strlen(removal), json_true());
+    else if (strstr(line, " remove archive") != NULL)
+        json_object_set_new(overdue, "wal", json_true());
+}
+
+/* Labels sort by time, and begin with that of their full backup. */
+static bool is_removed(const json_t *overdue, const char *spared, const char *label)
+{
+    return json_true_at(overdue, label) &&
+           (strncmp(label, spared, strcspn(spared, "_")) != 0 || strcmp(label, spared) > 0);
+}
+
+struct partial_expiry retention_spare(const struct stanza *stanza, const json_t *overdue,
+                                      const char *spared)
+{
+    struct partial_expiry plan = { .sets = json_array() };
+    bool expires_wal = json_true_at(overdue, "wal"), precedes_retention = false;
+    const json_t *backup;
+    int retained = 0;
+    size_t i;
+    json_array_foreach (stanza->backups, i, backup) {
+        const char *label = json_string_or_empty(backup, "label");
+        if (json_int_at_path(backup, "database.repo-key") != stanza->first_repo)
+            continue;
+        retained += strchr(label, '_') == NULL && !json_true_at(overdue, label);
+        precedes_retention |= retained == 0 && text_equal(label, spared);
+        if (is_removed(overdue, spared, label) &&
+            !is_removed(overdue, spared, json_string_or_empty(backup, "prior")))
+            json_array_append_new(plan.sets, json_string(label));
+    }
+    plan.wal_of_fulls = expires_wal && retained > 0 ? retained : RETENTION_MAX;
+    plan.cuts_wal = expires_wal && precedes_retention && json_array_size(plan.sets) > 0;
+    return plan;
 }

@@ -87,8 +87,9 @@ static struct generation choose_generation(const struct stanza *stanza,
     return stanza_current_generation(stanza);
 }
 
+/* Overdue backups are outside the recoverable window. */
 static void read_generation(const struct stanza *stanza, struct generation chosen,
-                            struct catalog *catalog)
+                            bool with_overdue, struct catalog *catalog)
 {
     size_t i;
     const json_t *item;
@@ -112,7 +113,9 @@ static void read_generation(const struct stanza *stanza, struct generation chose
         auto_json json_t *record =
             json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
         json_object_update(catalog->promotions, json_object_get(record, "timelines"));
-        if (parse_backup(item, &catalog->backups[catalog->n]))
+        if (!with_overdue && stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0')
+            catalog->n = 0;
+        else if (parse_backup(item, &catalog->backups[catalog->n]))
             catalog->n++;
     }
 }
@@ -147,7 +150,8 @@ enum err_code catalog_parse(const char *json, const struct generation_wish *wish
     const struct generation generation = choose_generation(&stanza, wish);
     ret_catalog->system_id = generation.system_id;
     ret_catalog->outdated = !generation.current;
-    read_generation(&stanza, generation, ret_catalog);
+    bool with_overdue = wish == NULL || wish->target->backup != NULL || !generation.current;
+    read_generation(&stanza, generation, with_overdue, ret_catalog);
     return ERR_OK;
 }
 

@@ -9,6 +9,9 @@
 
 /* The key of an annotation on a backup whose primary reported damage (H2). Its value is "true". */
 #define BACKUP_DAMAGED_ANNOTATION "pgvigil-damaged"
+/* Likewise on a verified backup that has outlasted the retention. It and the earlier ones have only
+ * the WAL that makes them consistent. */
+#define BACKUP_OVERDUE_ANNOTATION "pgvigil-overdue"
 
 struct stanza {
     const json_t *json;

@@ -194,21 +194,31 @@ static void add_damage_alarm(const struct backups *backups, struct alarms *alarm
         sound != NULL ? sound : "");
 }
 
-/* A weekly verification of weekly full backups ends the hold before either limit. */
+/* A weekly verification stays within the limit. */
 static void add_expiry_alarm(const struct backups *backups, struct alarms *alarms)
 {
-    enum { VERIFIED_WITHIN_S = 8 * 86400, SURPLUS_MAX = 2 };
+    enum { VERIFIED_WITHIN_S = 8 * 86400 };
     const json_t *held = json_object_get(backups->report, "expiry_held");
-    if (held != NULL &&
-        (now_s() - json_int_at_path(held, "verification.time") > VERIFIED_WITHIN_S ||
-         json_int_at(held, "full_backups") > SURPLUS_MAX))
+    if (held != NULL && now_s() - json_int_at_path(held, "verification.time") > VERIFIED_WITHIN_S)
         alarm_raise(
             alarms, ALARM_BACKUP_UNVERIFIED,
-            "no backup expires and the repository grows, because %s is the newest one that "
+            "backup %s is kept past the retention, because it is the newest one that "
             "has passed verification. Verify the latest: run \"kubectl create job verify-now "
             "--from=cronjob/%s-verify\" or \"systemctl start pgvigil-verify\". If you no "
             "longer verify, see docs/runbook.md#backup-unverified",
             json_text_at_path(held, "verification.backup"), backups->server->config->scope);
+}
+
+static void add_unfinished_restore_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    enum { FINISHED_WITHIN_S = 86400 };
+    const struct upgrade *record = &backups->view->dcs.upgrade;
+    if (is_primary(backups) && restore_is_unfinished(record) &&
+        now_s() - record->restored.id / 1000 > FINISHED_WITHIN_S)
+        alarm_raise(
+            alarms, ALARM_BACKUP_FAILING,
+            "no backup expires and the repository grows, because the last restore has been "
+            "unfinished for over a day. If the restored data is right, run \"pgvigilctl restore --finish\"");
 }
 
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
@@ -221,6 +231,8 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     add_expiry_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
+    else
+        add_unfinished_restore_alarm(backups, alarms);
     add_isolated_copy_alarm(backups, alarms);
     if (is_primary(backups) && json_is_false(json_object_get(verification, "ok")))
         alarm_raise(alarms, ALARM_BACKUP_VERIFY_FAILED,

@@ -98,21 +98,34 @@ def failure_in_a_file(context):
 
 @case("backup-verified-is-kept")
 def verified_is_kept(context):
-    """The newest verified backup outlasts the retention until a later one passes. Only a long hold is an alarm."""
+    """Only the newest verified backup outlasts the retention, until a later one passes. A long hold is an alarm."""
     cluster = context.make(shared=True)
     backup.enable(cluster, {**VOLUME, "repo1-retention-full": "1"})
     cluster.start()
     primary = cluster.wait_healthy()
     backup.start(primary)
     context.load(lanes=1, pause=0.05)
-    verified = backup.wait_backups(primary, ["full"])["last"]["label"]
-    Program(cluster.witness).run("verify", "--scratch=/tmp")
-    backup.take(cluster, "full")
-    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == verified
-    assert "backup-unverified" not in primary.alarms()
-    latest = [backup.take(cluster, "full") for _ in range(2)][-1]
+    backup.wait_backups(primary, ["full"])
+    primary.sql("create table steps as select 'a' as step", timeout=30)
+    verified, program = backup.take(cluster, "incr"), Program(cluster.witness)
+    result = {"time": int(time.time()) - 9 * 86400, "ok": True, "backup": verified}
+    backup.pgbackrest(primary, "annotate", f"--set={verified}", f"--annotation=pgvigil-verify={json.dumps(result)}")
+    (segment, moment), = primary.sql("insert into steps values ('b') returning"
+                                     " pg_walfile_name(pg_current_wal_insert_lsn()), now()::text", timeout=30)
+    for _ in range(2):
+        backup.take(cluster, "full")
+    report = backup.wait_backups(primary, ["full", "incr", "full"])
+    assert report["recoverable_from"] == report["last"]["stop"]
+    assert not primary.exec("find", "/shared", "-name", f"{segment}-*")
+    assert "before the end of the oldest backup" in program.restore(f"--time={moment}", ok=False)
+    assert program.steps(f"--backup={verified}", f"--lsn={report['backups'][1]['lsn']}") == "a"
     wait_alarm(primary, "backup-unverified", verified)
-    Program(cluster.witness).run("verify", "--scratch=/tmp")
+
+    program.run("verify", "--scratch=/tmp")
+    latest = backup.take(cluster, "full")
+    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == report["last"]["label"]
+    wait_no_alarms(primary)
+    program.run("verify", "--scratch=/tmp")
     assert backup.wait_backups(primary, ["full"], 120)["last"]["label"] == latest
     wait_no_alarms(primary)
     context.settle()

@@ -373,6 +373,12 @@ def total_loss(context):
         context.load(lanes=1, pause=0.03, table=f"load_{names}")
         backup.wait_backups(primary, ["full"] * (len(names) + 1))
         wait_quiet(*cluster.data)
+    forgotten = record(cluster)
+    forgotten["restored"]["id"] -= 2 * 86400 * 1000
+    cluster.etcd("put", "/service/demo/pgvigil/upgrade", json.dumps(forgotten))
+    wait_alarm(primary, "backup-failing", "pgvigilctl restore --finish")
+    restore(primary, "--finish")
+    wait_quiet(*cluster.data)
     context.settle()
 
 
@@ -404,6 +410,14 @@ def surroundings(context):
         roles.write(cluster, roles.FILE, f"roles: [{{name: shop, login: true, password_file: {roles.PASSWORD_FILE}}}]")
         wait_for("the declared password", lambda: roles.logs_in(primary, "shop", password), 30, 0.3)
     declare("then")
+    extension = f"{PGDATA}/extension"
+    primary.exec("sh", "-c", f"mkdir {extension}; echo then >{extension}/keys")
+    backup.take(cluster)
+    backup.wait_backups(primary, ["full", "incr"])
+    for node in cluster.data[:2]:
+        node.exec("sh", "-c", f"mkdir -p {extension}; echo now | tee {extension}/keys {extension}/later")
+        node.exec("tee", f"{PGDATA}/server.key", stdin=node.name)
+    primary.sql("select pg_create_physical_replication_slot('barman')")
     primary.sql("create subscription news connection 'host=/nowhere' publication p with (connect = false)")
     primary.sql("alter subscription news enable")
     with contextlib.closing(primary.connect()) as connection:
@@ -418,12 +432,14 @@ def surroundings(context):
     declare("now")
     primary.exec("tee", "-a", f"{PGDATA}/postgresql.base.conf", stdin="work_mem = 7MB\n")
     step(context, "b")
-    assert "slots" in restore(primary, "--time", moment.text, ok=False)
+    assert "barman, cdc" in restore(primary, "--time", moment.text, ok=False)
     archive_all(primary)
     wait_for("the last step in the standby clusters", lambda: steps(streaming) == steps(reading) == "ab", 60, 0.5)
 
     assert "subscription news" in restore(primary, "--time", moment.text, "--accept", "slots")
     check_restored(context, moment, "a", cluster.data[:2])
+    for node in cluster.data[:2]:
+        assert node.exec("sh", "-c", f"cat {extension}/* {PGDATA}/server.key").split() == ["then", node.name]
     assert all(roles.logs_in(primary, *login) for login in (*PASSWORDS.items(), ("shop", "now")))
     assert primary.sql("select current_setting('work_mem'), subenabled from pg_subscription") == [("7MB", False)]
     wait_for("the slot's alarm", lambda: any("cdc" in text for text in primary.alarms().values()), 30, 0.5)
