@@ -21,7 +21,7 @@ struct upgrading {
     const struct upgrade_survey *survey;
     struct upgrade record;
     bool archives;
-    bool logical_slots;
+    bool logical_slots, own_slots;
     bool standby_slots; /* a standby has slots that its clone will lack */
     char last_line[ERR_TEXT_MAX];
 };
@@ -35,7 +35,7 @@ void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey, cons
 {
     *op_state(op, struct upgrading) =
         (struct upgrading){ survey, view->dcs.upgrade, view->pg.has_archived,
-                            view->upgrade.logical_slots > 0 };
+                            view->upgrade.logical_slots > 0, view->upgrade.own_slots };
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         op_state(op, struct upgrading)->standby_slots |=
             view->dcs.peers[i].member.upgrade.own_slots;
@@ -173,10 +173,10 @@ static void prepare_restore(struct pg_op *op)
     *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
                                  text_new(LIMIT_FILE) };
     restore_command_add_roles(&op->server->config->postgresql, &job->sql);
-    if (state->logical_slots || state->standby_slots)
+    if (state->logical_slots || state->own_slots || state->standby_slots)
         warnings_add_sql(
             &job->sql,
-            "the logical slots and the standbys' own slots did not survive the restore; create them again, and resynchronize their consumers\n");
+            "logical slots and undeclared physical slots did not survive the restore; create them again, and resynchronize their consumers\n");
     op_work_with_job(op, job, free_restore_job, prepare_restore_files, op_finish);
 }
 
