@@ -202,10 +202,11 @@ static void record_plan_success(struct view *view, enum action action)
 static void record_rewind_result(struct view *view, const struct ended *end)
 {
     bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;
-    bool unrecovered = end->kind == STEP_RECOVER && end->failure.code == ERR_SYSTEM;
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_RECOVER && end->failure.code == ERR_SYSTEM)
+        view->memory.rewinds++;
     view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
     view->memory.rewind_failed =
-        end->plan == OUTCOME_FAILED && (unrecovered || (end->kind == STEP_REWIND && !retried));
+        end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
 }
 
 static void record_resumption_result(struct view *view, const struct ended *end)

@@ -571,12 +571,13 @@ static void plan_rewind(struct plan_builder *plan)
         add_planned_stop(plan, STOP_MS);
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    /* If the recovery fails, pg_rewind tries it again and reports the cause. */
-    if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
-        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
-    /* pg_rewind would trust this control file, and needs the WAL past the fork that this writes. */
-    else if (view->pg.uncompared)
+    /* pg_rewind trusts a standby's control file, which a crashed primary can have too (W3). */
+    bool starting = view->guard.tree_alive && view->pg.state != PG_UP;
+    if (view->pg.uncompared || (starting && may_run_crash_recovery(view)))
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
+    /* If this recovery fails, pg_rewind tries it again and reports the cause. */
+    else if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
+        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
     add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);

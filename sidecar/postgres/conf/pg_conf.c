@@ -194,17 +194,20 @@ static void update_recycling(struct pg_conf *conf, const struct view *view)
 static void track_comparison(struct pg_conf *conf, struct pg_view *pg)
 {
     struct conf_role *role = &conf->role;
+    bool down = pg->state == PG_DOWN;
     if (role->uncompared != 0 && pg->timeline.tli > role->uncompared && !pg->in_backup &&
-        pg->in_recovery && (pg->state == PG_DOWN || pg->standby.streaming)) {
-        log_warn(
-            "this member crashed as the primary, and has replayed a later timeline before its files were compared; run \"pgvigilctl compare\"");
+        (down ? !pg->down.was_primary : pg->state == PG_UP && pg->standby.streaming)) {
+        if (conf->reported_uncompared != role->uncompared)
+            log_warn(
+                "this member crashed as the primary, and has replayed a later timeline before its files were compared; run \"pgvigilctl compare\"");
+        conf->reported_uncompared = role->uncompared;
         role->uncompared = 0;
     }
-    bool marked = role->uncompared != 0 && !pg->in_backup &&
-                  (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared);
-    bool found = pg->dir == DATA_DIR_VALID && scan_result_ends_as_primary(conf->found);
-    pg->uncompared = pg->state == PG_DOWN ? (marked || found) && !pg->down.was_primary
-                                          : marked && role->standby && pg->in_recovery;
+    if (down && pg->down.was_primary)
+        pg->uncompared = scan_result_stopped_in_crash_recovery(conf->found);
+    else
+        pg->uncompared = role->uncompared != 0 && !pg->in_backup && (down || pg->in_recovery) &&
+                         (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared);
 }
 
 void conf_fill_view(struct pg_conf *conf, struct view *view)

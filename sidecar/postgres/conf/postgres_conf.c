@@ -284,10 +284,6 @@ void conf_update_role(struct pg_conf *conf)
 void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery)
 {
     struct conf_role *role = &conf->role;
-    if (!in_recovery && !role->standby && role->uncompared != 0) {
-        role->uncompared = 0;
-        role_changed(conf);
-    }
     if (!conf->role_known || role->standby == in_recovery)
         return;
     /* Keep the synchronous_standby_names that is currently in postgresql.conf. */

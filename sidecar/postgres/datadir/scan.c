@@ -404,7 +404,8 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->system_id = scan->state.result.control.system_id;
     pg->timeline = scan->state.result.timeline;
     pg->position = controldata_wal_position(&scan->state.result.control);
-    pg->down.clean_stop = controldata_is_shut_down(&scan->state.result.control);
+    pg->down.clean_stop = controldata_is_shut_down(&scan->state.result.control) &&
+                          !scan_result_stopped_in_crash_recovery(&scan->state.result);
     pg->down.was_primary = scan_result_was_primary(&scan->state.result);
     pg->down.rewinding = scan->state.result.dir.rewinding;
     pg->down.restoring = scan->state.result.dir.restoring;

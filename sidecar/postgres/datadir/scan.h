@@ -25,11 +25,25 @@ struct scan_state {
     char *config;              /* the data directory's copy of etcd's /config, or NULL */
 };
 
+/* A fast shutdown during a primary's crash recovery leaves a standby's state in the control file
+ * (W3). A primary has no minimum recovery point, except before its timeline's first checkpoint. */
+static inline bool scan_result_stopped_in_crash_recovery(const struct scan_result *found)
+{
+    const struct controldata *control = &found->control;
+    const struct datadir *dir = &found->dir;
+    bool promoted = control->minimum_recovery_tli > control->checkpoint_tli &&
+                    !dir->standby_signal && !dir->restoring && !dir->rewinding;
+    return found->control_known && control->state == CONTROL_SHUT_DOWN_IN_RECOVERY &&
+           !dir->backup_label && !control->in_backup &&
+           (control->minimum_recovery_end == LSN_NONE || promoted);
+}
+
 /* Returns whether the data directory last ran as a primary. */
 static inline bool scan_result_was_primary(const struct scan_result *found)
 {
     return found->control_known && !found->dir.backup_label &&
-           controldata_was_primary(&found->control);
+           (controldata_was_primary(&found->control) ||
+            scan_result_stopped_in_crash_recovery(found));
 }
 
 /* Returns whether recovery has yet to reach the end of a base backup. Until then, the data files
@@ -37,16 +51,6 @@ static inline bool scan_result_was_primary(const struct scan_result *found)
 static inline bool scan_result_in_backup(const struct scan_result *found)
 {
     return found->dir.backup_label || (found->control_known && found->control.in_backup);
-}
-
-/* A fast shutdown during crash recovery leaves a standby's state in the control file, but no minimum
- * recovery point. The data files are still those of a crashed primary (W3). */
-static inline bool scan_result_ends_as_primary(const struct scan_result *found)
-{
-    return scan_result_was_primary(found) ||
-           (found->control_known && !scan_result_in_backup(found) &&
-            found->control.state == CONTROL_SHUT_DOWN_IN_RECOVERY &&
-            found->control.minimum_recovery_end == LSN_NONE);
 }
 
 struct datadir_scan_spec {

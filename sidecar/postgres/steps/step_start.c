@@ -137,7 +137,7 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
     role.cancel_blocking_queries = false;
     if (!op->step.uncompared)
         role.uncompared = 0;
-    else if (scan_result_ends_as_primary(op->found))
+    else if (scan_result_was_primary(op->found))
         role.uncompared = controldata_timeline(&op->found->control);
     if (op->host[0] != '\0' || op->remote) {
         memcpy(role.upstream, op->step.name, sizeof(role.upstream));
@@ -164,9 +164,6 @@ void pg_start_primary(struct pg_op *op)
                               .sync_names_any = op->step.any };
     if (op->step.sync_names == SYNC_NAMES_EMPTY && op->step.names.n > 0)
         role.sync_names = SYNC_NAMES_LIST;
-    /* Until a promotion's first checkpoint, the control file cannot show an interrupted recovery. */
-    if (scan_result_was_primary(op->found) && op->found->control.minimum_recovery_end != LSN_NONE)
-        role.uncompared = controldata_timeline(&op->found->control);
     conf_set_role(op->conf, &role);
     wait_for_scan(op);
 }

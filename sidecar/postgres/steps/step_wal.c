@@ -103,7 +103,7 @@ static void end_search(struct pg_op *op, enum fact has_record)
     bool ends =
         has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
     bool uncompared = conf_role(op->conf)->uncompared == controldata_timeline(control);
-    if (ends && (scan_result_ends_as_primary(op->found) || uncompared)) {
+    if (ends && (scan_result_was_primary(op->found) || uncompared)) {
         pg_check_leftovers(op);
         return;
     }
@@ -204,7 +204,7 @@ void pg_trim_wal(struct pg_op *op)
     char position[LSN_TEXT_MAX];
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
         !scan->result.control_known || scan_result_in_backup(&scan->result) ||
-        scan_result_ends_as_primary(&scan->result) ||
+        scan_result_was_primary(&scan->result) ||
         controldata_wal_position(&scan->result.control) > op->step.lsn) {
         op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
         return;

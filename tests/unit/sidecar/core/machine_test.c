@@ -227,10 +227,10 @@ START_TEST(only_a_failure_of_pg_rewind_or_its_recovery_is_remembered)
     ck_assert(view.memory.rewind_checked);
     begin(ACT_REWIND, STEP_RECOVER);
     finish(ERR_LIMIT);
-    ck_assert(!view.memory.rewind_failed);
+    ck_assert_uint_eq(view.memory.rewinds, 1);
     begin(ACT_REWIND, STEP_RECOVER);
     finish(ERR_SYSTEM);
-    ck_assert(view.memory.rewind_failed);
+    ck_assert_uint_eq(view.memory.rewinds, 2);
 }
 END_TEST
 

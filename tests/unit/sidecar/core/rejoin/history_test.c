@@ -184,6 +184,7 @@ START_TEST(diverged_while_starting)
     view.pg.in_backup = _i == 1;
     struct plan plan = plan_for_decision(&view, &decision);
     ck_assert_int_eq(plan.steps[plan.n - 2].recovers, !view.pg.in_backup);
+    ck_assert_int_eq(plan.steps[plan.n - 4].kind == STEP_RECOVER, !view.pg.in_backup);
 }
 END_TEST
 
