@@ -28,6 +28,8 @@ static const struct {
     { "autoprewarm.blocks", "now", "then", false },
     { "pg_tde/1664_keys", "now", "then", false },
     { "pg_tde/provider.conf", "now", "then", false },
+    { "standby.conf", "primary_conninfo = 'connect_timeout=''5'''", NULL, true },
+    { "store/5/16384", "now", "then", false },
     { "orioledb_data/2.xid", "now", NULL, false },
 };
 
