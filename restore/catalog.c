@@ -113,10 +113,11 @@ static void read_generation(const struct stanza *stanza, struct generation chose
         auto_json json_t *record =
             json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
         json_object_update(catalog->promotions, json_object_get(record, "timelines"));
-        if (!with_overdue && stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0')
+        bool overdue = stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0';
+        if (overdue && !with_overdue)
             catalog->n = 0;
         else if (parse_backup(item, &catalog->backups[catalog->n]))
-            catalog->n++;
+            catalog->backups[catalog->n++].overdue = overdue;
     }
 }
 
@@ -223,6 +224,11 @@ static enum err_code find_backup_by_label(const struct catalog *catalog,
         if (!ends_before_target(&catalog->backups[i], target))
             return err_set(err, ERR_INVALID, "backup %s ended after the target %s %s",
                            target->backup, target_kind_name(target), target->text);
+        char end[LSN_TEXT_MAX];
+        if (catalog->backups[i].overdue && target->kind == TARGET_LATEST && !catalog->outdated)
+            return err_set(err, ERR_INVALID,
+                           "the WAL after backup %s has expired; use the target lsn %s",
+                           target->backup, lsn_format(catalog->backups[i].end, end));
         *ret_index = i;
         return ERR_OK;
     }

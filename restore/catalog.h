@@ -16,6 +16,7 @@ struct backup {
     struct wall began;
     struct wall ended; /* rounded up, since pgBackRest records whole seconds */
     bool damaged;      /* it has page checksum errors, or lacks a file that the primary had lost */
+    bool overdue;      /* the WAL after it has expired */
     uint64_t size;     /* of the restored files */
 };
 

@@ -43,6 +43,8 @@ static const struct {
     { { .lsn = "0/9000000", .backup = "a" }, "a" },
     { { .lsn = "0/3000000", .backup = "b" }, NULL },
     { { .latest = "true", .backup = "c" }, NULL },
+    { { .latest = "true", .backup = "b" }, "b" },
+    { { .latest = "true", .backup = "a" }, NULL }, /* it is overdue */
 };
 
 START_TEST(chooses_the_newest_backup_that_leads_to_the_target)
@@ -55,6 +57,7 @@ START_TEST(chooses_the_newest_backup_that_leads_to_the_target)
     ck_assert_str_eq(catalog.version, "17");
     ck_assert_uint_eq(segment_timeline(catalog.last_segment), 3);
     catalog.last_archived.ms = 600000;
+    catalog.backups[0].overdue = true;
     catalog_filter_by_timeline(&catalog, &timeline);
     ck_assert_int_eq(target_parse(&choices[_i].words, &target, NULL), ERR_OK);
     enum err_code code =
