@@ -1,8 +1,11 @@
 """Data directories that an administrator has restored with pgBackRest."""
 
+import signal
+
 from lab import backup
 from lab.cluster import wait_for
 from lab.docker import run
+from lab.proc import SIDECAR
 from scenarios.members import roles
 from scenarios.restore import PGDATA, SOURCE, archive_all, step, with_backups
 
@@ -52,6 +55,7 @@ def restore_by_hand_is_left_alone(context):
     time = step(cluster, "a")
     step(cluster, "b")
     archive_all(primary)
+    assert primary.signal(SIDECAR, signal.SIGSTOP)  # or it removes the standby from /sync
     for node in (standby, primary):
         node.kill()
     fingerprint = restore_by_hand(primary, f"--type=time '--target={time}'", "test -f recovery.signal")
