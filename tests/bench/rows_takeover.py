@@ -9,7 +9,7 @@ from samples import Row, median
 from lab.cluster import IMAGE, Cluster
 from lab.released import V0_3_0, node_image
 
-SAMPLES, TABLES, BATCH = 10, 50000, 1000
+SAMPLES, TABLE_SAMPLES, TABLES, BATCH = 20, 5, 50000, 1000
 RELEASED, EMPTY, OWN, OWN_TABLES = "takeover-0.3.0", "takeover-empty", "takeover-own", "takeover-own-tables"
 
 
@@ -20,14 +20,14 @@ def rows(samples):
             Row(EMPTY, "write gap, postmaster killed, empty", "s", SAMPLES,
                 [("median ≤ 1.2 times 0.3.0's", within(RELEASED, lambda s: 1.2 * s))]),
             Row(OWN, "  less PostgreSQL's promotion", "s", SAMPLES),
-            Row(OWN_TABLES, f"  the same with {TABLES:,} tables", "s", SAMPLES,
+            Row(OWN_TABLES, f"  the same with {TABLES:,} tables", "s", TABLE_SAMPLES,
                 [("median ≤ 0.2 s more", within(OWN, lambda s: s + 0.2))])]
 
 
-def start(bench, image, tables):
+def start(bench, tables):
     if bench.cluster is not None:
         return
-    bench.cluster = Cluster(bench.name, bench.lane, image=image)
+    bench.cluster = Cluster(bench.name, bench.lane)
     bench.cluster.make()
     bench.cluster.start()
     primary = wait_ready(bench.cluster)
@@ -44,22 +44,34 @@ def crash(cluster):
     return gap, gap - phases.promotion_seconds(cluster.wait_leader(), since)
 
 
-def run(bench):
-    released, empty, _, with_tables = rows(bench.samples)
+def against_release(bench, row):
+    """The two clusters take turns, because a machine's speed drifts by more than their difference."""
+    released = Cluster(f"{bench.name}r", bench.lane + 1, image=node_image(IMAGE, V0_3_0))
 
-    def empty_once(_):
+    def once(_):
+        wait_ready(bench.cluster)
+        bench.samples.add(RELEASED, crash(released)[0])
+        wait_ready(released)
         gap, own = crash(bench.cluster)
         bench.samples.add(OWN, own)
         return gap, {}
+    try:
+        released.make()
+        released.start()
+        bench.repeat(row, once, lambda: start(bench, 0))
+    finally:
+        released.destroy()
+
+
+def run(bench):
+    _, empty, _, with_tables = rows(bench.samples)
 
     def tables_once(_):
         gap, own = crash(bench.cluster)
         return own, {"gap": round(gap, 3)}
     bench.drop()
-    bench.repeat(released, lambda _: (crash(bench.cluster)[0], {}),
-                 lambda: start(bench, node_image(IMAGE, V0_3_0), 0))
+    if bench.wanted.search(empty.name):
+        against_release(bench, empty)
     bench.drop()
-    bench.repeat(empty, empty_once, lambda: start(bench, IMAGE, 0))
-    bench.drop()
-    bench.repeat(with_tables, tables_once, lambda: start(bench, IMAGE, TABLES))
+    bench.repeat(with_tables, tables_once, lambda: start(bench, TABLES))
     bench.drop()
