@@ -96,6 +96,12 @@ static void start_round(void *arg)
 {
     struct flush_watch *watch = arg;
     const struct member_io *io = watch->io;
+    /* Only the holder of the leader key acts on them, and its successor needs etcd's time. */
+    if (!io->view->holds_leader_key && is_within(watch->hurried_at, loop_now(io->loop), HURRY_MS)) {
+        watch->hurried_at = MONO_NEVER;
+        source_arm_in(watch->timer, IDLE_MS);
+        return;
+    }
     watch->pending = io->view->n;
     for (size_t at = 0; at < io->view->n; at++) {
         char url[LIMIT_URL + 16];

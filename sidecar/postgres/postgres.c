@@ -391,7 +391,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
     passwords_check_if_due(postgres->passwords, view);
     ssl_check_update(postgres->ssl);
-    checkup_update(postgres->checkup);
+    checkup_update(postgres->checkup, view);
     grants_update(&postgres->grants, view);
     oid_gap_update(&postgres->oid_gap, view);
     peer_logins_update(postgres->peer_logins, view);

@@ -76,10 +76,10 @@ static void on_answer(void *arg, const struct session_answer *answer)
     run_queries_from(checkup, connected ? checkup->at + 1 : CHECKUP_QUERIES);
 }
 
-void checkup_update(struct checkup *checkup)
+void checkup_update(struct checkup *checkup, const struct view *view)
 {
     struct upkeep *upkeep = &checkup->upkeep;
-    if (upkeep->server->state != PG_UP) {
+    if (upkeep->server->state != PG_UP || (view->lease.owns_key && view_needs_promotion(view))) {
         upkeep_cancel(upkeep);
         upkeep_schedule_in(upkeep, SETTLE_MS);
         for (size_t i = 0; i < CHECKUP_QUERIES && upkeep->server->state == PG_DOWN; i++)

@@ -8,7 +8,7 @@ struct checkup;
 
 struct checkup *checkup_new(const struct pg_server *server);
 struct checkup *checkup_free(struct checkup *checkup);
-/* Call in every cycle. */
-void checkup_update(struct checkup *checkup);
+/* Call in every cycle. Nothing is asked while clients wait for this server's promotion. */
+void checkup_update(struct checkup *checkup, const struct view *view);
 /* The databases whose collation version differs from this server's, or "". */
 const char *checkup_collations(const struct checkup *checkup);
