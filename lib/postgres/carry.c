@@ -161,6 +161,13 @@ enum err_code carry_check(const char *old_data, struct err *err)
 
 /* ---- configuration only ---- */
 
+static bool is_in_include_line(const char *references, const char *at)
+{
+    while (at > references && at[-1] != '\n')
+        at--;
+    return fnmatch("include*", at + strspn(at, " \t"), FNM_CASEFOLD) == 0;
+}
+
 /* True if a path ends in the entry's name, or leads through a link of that name. Below the top
  * level, a bare word such as the 5 of a timeout is no path. */
 static bool is_referenced(const char *references, const FTSENT *entry)
@@ -168,7 +175,8 @@ static bool is_referenced(const char *references, const FTSENT *entry)
     bool may_be_bare = entry->fts_level == 1 || strchr(entry->fts_name, '.') != NULL;
     for (const char *at = references; (at = strstr(at + 1, entry->fts_name)) != NULL;) {
         const char *end = at + entry->fts_namelen;
-        if (strchr(may_be_bare ? "/'\"=@ \t\n" : "/@\n", at[-1]) != NULL &&
+        bool bare = may_be_bare || is_in_include_line(references, at);
+        if (strchr(bare ? "/'\"=@ \t\n" : "/@\n", at[-1]) != NULL &&
             (strchr("'\", \t\n", end[strspn(end, "/")]) != NULL ||
              (*end == '/' && entry->fts_info == FTS_SL)))
             return true;

@@ -29,6 +29,9 @@ static const struct {
     { "pg_tde/1664_keys", "now", "then", false },
     { "pg_tde/provider.conf", "now", "then", false },
     { "standby.conf", "primary_conninfo = 'connect_timeout=''5'''", NULL, true },
+    { "more.conf", "include 'custom/main.conf'", NULL, true },
+    { "custom/main.conf", "include 'tuning'", "then", true },
+    { "custom/tuning", "now", "then", true },
     { "store/5/16384", "now", "then", false },
     { "orioledb_data/2.xid", "now", NULL, false },
 };
