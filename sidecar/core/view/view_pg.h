@@ -171,7 +171,8 @@ struct pg_primary_view {
     /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
     FIELD(lsn_t, position)                                                                         \
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
-    /* a crashed primary that has started as a standby before there was a leader (W3) */           \
+    /* A crashed primary whose control file is a standby's: it has started as one without a */     \
+    /* leader, or was shut down during crash recovery (W3). */                                     \
     FIELD(bool, uncompared)                                                                        \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \

@@ -105,8 +105,8 @@ static enum err_code write_settings(const struct conf_write *write, struct err *
     return code;
 }
 
-static enum err_code set_signal_file(const struct pg_paths *paths, enum conf_signal signal,
-                                     struct err *err)
+enum err_code conf_write_signal(const struct pg_paths *paths, enum conf_signal signal,
+                                struct err *err)
 {
     char standby[LIMIT_PATH];
     char recovery[LIMIT_PATH];
@@ -171,7 +171,7 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     if (code == ERR_OK && write->starting)
         code = timelines_release_unused(paths->data, err);
     if (code == ERR_OK)
-        code = set_signal_file(paths, write->signal, err);
+        code = conf_write_signal(paths, write->signal, err);
     return code;
 }
 

@@ -35,6 +35,10 @@ struct conf_write {
 /* Writes the configuration files; the password file first, as primary_conninfo refers to it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
 
+/* Creates or removes only the signal files. */
+enum err_code conf_write_signal(const struct pg_paths *paths, enum conf_signal signal,
+                                struct err *err);
+
 /* Creates only the state directory and the password file, which tools need before PGDATA exists. */
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err);

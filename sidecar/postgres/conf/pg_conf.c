@@ -203,10 +203,8 @@ static void track_comparison(struct pg_conf *conf, struct pg_view *pg)
         conf->reported_uncompared = role->uncompared;
         role->uncompared = 0;
     }
-    bool interrupted =
-        pg->dir == DATA_DIR_VALID && scan_result_stopped_in_crash_recovery(conf->found);
-    if (down && (pg->down.was_primary || interrupted))
-        pg->uncompared = interrupted;
+    if (down && pg->down.was_primary)
+        pg->uncompared = scan_result_stopped_in_crash_recovery(conf->found);
     else
         pg->uncompared = role->uncompared != 0 && !pg->in_backup && (down || pg->in_recovery) &&
                          (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared);

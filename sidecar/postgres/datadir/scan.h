@@ -38,14 +38,12 @@ static inline bool scan_result_stopped_in_crash_recovery(const struct scan_resul
            (control->minimum_recovery_end == LSN_NONE || promoted);
 }
 
-/* Returns whether the data directory last ran as a primary. A missing standby.signal does not
- * prove that, because a failed rewind removes it too. */
+/* Returns whether the data directory last ran as a primary. */
 static inline bool scan_result_was_primary(const struct scan_result *found)
 {
     return found->control_known && !found->dir.backup_label &&
            (controldata_was_primary(&found->control) ||
-            (scan_result_stopped_in_crash_recovery(found) &&
-             found->control.minimum_recovery_end == LSN_NONE));
+            scan_result_stopped_in_crash_recovery(found));
 }
 
 /* Returns whether recovery has yet to reach the end of a base backup. Until then, the data files

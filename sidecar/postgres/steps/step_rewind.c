@@ -24,6 +24,7 @@ struct rewind {
     bool as_superuser;   /* the source has refused the rewind role */
     bool spare_database; /* it has refused postgresql.database to the current role */
     struct err refusal;  /* of the configured login, which is the one to repair */
+    bool standby_signal; /* it existed before the rewind */
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
     struct err err;
     char moved_log[LIMIT_PATH]; /* see rewind_obstacles_keep_log */
@@ -83,6 +84,7 @@ static lsn_t parse_fork_lsn(const char *output)
 struct cleanup_job {
     uint64_t segment_size;
     lsn_t fork;
+    bool standby_signal;
     char moved_log[LIMIT_PATH];
     char *hba; /* pg_hba.conf after a rewind from a standby cluster's remote; otherwise NULL */
 };
@@ -105,6 +107,12 @@ static enum err_code restore_wal(const struct pg_paths *paths, const struct clea
     return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
 
+/* Without this file, a standby whose rewind has failed would pass for a primary. */
+static enum err_code restore_standby_signal(const struct pg_paths *paths, struct err *err)
+{
+    return conf_write_signal(paths, CONF_SIGNAL_STANDBY, err);
+}
+
 /* Restores the files that were set aside for pg_rewind, and syncs the file system. pg_rewind runs
  * crash recovery without fsync, and the control file then shows a clean shutdown, so writes lost in
  * a power failure would never be replayed. */
@@ -122,6 +130,8 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
         code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
     if (code == ERR_OK && job->hba != NULL)
         code = inherited_remove_source_config(paths->data, job->hba, err);
+    if (job->standby_signal) /* a full volume must not make the rewind count as interrupted */
+        (void)restore_standby_signal(paths, NULL);
     if (code == ERR_OK)
         code = dir_sync_filesystem(paths->data, err);
     return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
@@ -195,6 +205,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
+    job->standby_signal = op_state(op, struct rewind)->standby_signal;
     job->fork = parse_fork_lsn(result->output);
     if (op->remote && err.code == ERR_OK)
         job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
@@ -255,6 +266,7 @@ struct recovery_job {
     uint64_t segment_size;
     uint64_t wal_to_copy; /* 0: the free space is not checked */
     bool no_server;
+    bool standby_signal;        /* result */
     struct conf_survey *survey; /* result */
     char moved_log[LIMIT_PATH]; /* result */
 };
@@ -267,13 +279,13 @@ static void drop_recovery_job(void *arg)
     free(job);
 }
 
-static enum err_code write_for_recovery(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code write_configuration(const struct pg_paths *paths, struct recovery_job *job,
+                                         enum conf_signal signal, struct err *err)
 {
-    struct recovery_job *job = arg;
     const struct conf_write write = {
         .paths = paths,
         .files = &job->files,
-        .signal = CONF_SIGNAL_NONE,
+        .signal = signal,
         .starting = true,
         .exclusive = job->no_server,
         .ret_survey = &job->survey,
@@ -282,6 +294,8 @@ static enum err_code write_for_recovery(const struct pg_paths *paths, void *arg,
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
+    char path[LIMIT_PATH];
+    job->standby_signal = file_exists(path_join(path, paths->data, "standby.signal"));
     auto_close int lock_fd = -1;
     enum err_code code = write_lock_acquire(paths, &lock_fd, err);
     if (code == ERR_OK)
@@ -302,8 +316,8 @@ static enum err_code check_space(const struct pg_paths *paths, uint64_t wal_to_c
 }
 
 /* pg_rewind runs crash recovery itself, in single-user mode, which standby.signal forbids. The file
- * is removed here, and the next start as a standby recreates it. The configuration is written
- * first, because that recovery reads it.
+ * is removed for as long as the rewind is marked as running. The configuration is written first,
+ * because that recovery reads it.
  *
  * An interrupted pg_rewind is never run again. It recovers without fsync and then replaces the WAL
  * that a second run would read. Near its end it also writes a backup_label, which a second crash
@@ -312,7 +326,7 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
 {
     static const char content[] = "pg_rewind\n";
     struct recovery_job *job = arg;
-    enum err_code code = write_for_recovery(paths, job, err);
+    enum err_code code = write_configuration(paths, job, CONF_SIGNAL_KEEP, err);
     if (code == ERR_OK)
         code = check_space(paths, job->wal_to_copy, err);
     if (code != ERR_OK)
@@ -324,8 +338,14 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
         wal_pin(paths);
         code = file_replace(paths->rewinding, content, strlen(content), 0600, err);
     }
-    if (code != ERR_OK) /* the member may have to start without a rewind */
+    if (code == ERR_OK)
+        code = conf_write_signal(paths, CONF_SIGNAL_NONE, err);
+    if (code != ERR_OK) { /* the member may have to start without a rewind */
         (void)rewind_obstacles_restore(paths, NULL);
+        if (job->standby_signal)
+            (void)restore_standby_signal(paths, NULL);
+        (void)file_remove(paths->rewinding, NULL);
+    }
     return code;
 }
 
@@ -340,6 +360,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     struct recovery_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
     memcpy(op_state(op, struct rewind)->moved_log, job->moved_log, LIMIT_PATH);
+    op_state(op, struct rewind)->standby_signal = job->standby_signal;
     if (code == ERR_OK)
         run_rewind(op);
     else
@@ -393,8 +414,11 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     if (tool_check_result(result, "postgres --single", &err) == ERR_SYSTEM)
         note_lack_of_space(op, &err, result->output);
+    op_state(op, struct rewind)->err = err;
     if (err.code == ERR_SYSTEM && fallback_on_recovery_failure(op->conf, result->output))
         prepare_recovery(op);
+    else if (op_state(op, struct rewind)->standby_signal)
+        op_work(op, restore_standby_signal, after_cleanup);
     else
         op_finish(op, err.code, &err);
 }
@@ -409,12 +433,19 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
         fail_preparation(op, *err);
         return;
     }
+    if (job->standby_signal) /* a retry no longer finds it */
+        op_state(op, struct rewind)->standby_signal = true;
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
     arguments_add(&arguments, "template1");
     op_run_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
                 after_recovery);
+}
+
+static enum err_code write_for_recovery(const struct pg_paths *paths, void *job, struct err *err)
+{
+    return write_configuration(paths, job, CONF_SIGNAL_NONE, err);
 }
 
 static void prepare_recovery(struct pg_op *op)

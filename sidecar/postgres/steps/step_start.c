@@ -137,7 +137,7 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
     role.cancel_blocking_queries = false;
     if (!op->step.uncompared)
         role.uncompared = 0;
-    else if (scan_result_was_primary(op->found) || scan_result_stopped_in_crash_recovery(op->found))
+    else if (scan_result_was_primary(op->found))
         role.uncompared = controldata_timeline(&op->found->control);
     if (op->host[0] != '\0' || op->remote) {
         memcpy(role.upstream, op->step.name, sizeof(role.upstream));

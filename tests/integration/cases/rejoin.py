@@ -3,10 +3,10 @@ import os
 import signal
 
 from lab import backup
-from lab.cluster import DATA, wait_for
+from lab.cluster import BIN, DATA, wait_for
 from scenarios import evidence
 from scenarios.members import roles, streaming
-from scenarios.rejoin import old_directories, write_wal
+from scenarios.rejoin import PGDATA, catch_up, old_directories, write_wal
 from scenarios.restore import SOURCE, archive_all
 
 from . import case, now
@@ -186,6 +186,21 @@ def stopped_standby_past_the_fork(context):
     context.writer.wait_writes()
     third.start()
     follows_without_rewind(context, third)
+
+
+@case("standby-rewind-fails")
+def standby_rewind_fails(context):
+    """A standby has replayed past the fork. A failed rewind leaves it a standby, and a later one succeeds."""
+    cluster, primary, sync, third = up_with_delayed(context, "0", dcs={"postgresql": {"auto_reclone": False}})
+    third.exec("chmod", "a-x", f"{BIN}/pg_rewind", user="root")
+    lose_primary_with_surplus(cluster, primary, sync, third, before_crash=lambda: catch_up(primary, third))
+    wait_for("the alarm", lambda: "reinit-required" in third.alarms(), 120, 0.3)
+    third.exec("chmod", "a+x", f"{BIN}/pg_rewind", user="root")
+    third.exec("test", "-f", f"{PGDATA}/standby.signal")
+    third.stop()
+    third.start()
+    wait_for("n3 streams", lambda: "n3" in streaming(sync), 120, 0.3)
+    rejoined_by_rewind(context, third)
 
 
 @case("delayed-standby-restarted", short=True)
