@@ -139,12 +139,20 @@ def after_restart_in_place(context):
     assert_equal_copies(context, new, old)
 
 
-def stop_during_crash_recovery(context, checkpoint_past_fork):
+def stop_during_crash_recovery(context, checkpoint_past_fork=False, just_promoted=False):
     old, new = with_table(context, dcs=ASYNC)
     old.sql("create extension pg_buffercache; create table slow (t text) with (fillfactor = 10)", timeout=30)
     old.sql("vacuum freeze t", timeout=30)
     old.sql("checkpoint", timeout=60)
     catch_up(old, new)
+    if just_promoted:
+        old, new = new, old
+        old.sql("checkpoint", timeout=60)  # after a replayed checkpoint, the shutdown would leave another state
+        assert old.signal("checkpointer", signal.SIGSTOP)
+        new.kill()
+        assert context.cluster.wait_leader(90, other_than=new) is old
+        wait_for("the promotion", lambda: old.sql("select pg_is_in_recovery()") == [(False,)], 30)
+        assert old.sql("select timeline_id from pg_control_checkpoint()") == [(1,)]
     new.stop()
     if checkpoint_past_fork:
         old.sql("checkpoint", timeout=60)
@@ -173,13 +181,19 @@ def stop_during_crash_recovery(context, checkpoint_past_fork):
 @case("crash-recovery-interrupted")
 def recovery_interrupted(context):
     """A shutdown during crash recovery leaves a standby's control file. Pages from past the fork are still rewound."""
-    stop_during_crash_recovery(context, checkpoint_past_fork=False)
+    stop_during_crash_recovery(context)
 
 
 @case("crash-recovery-interrupted-past-the-fork")
 def recovery_interrupted_past_fork(context):
     """The same with a checkpoint past the fork, at which pg_rewind alone would stop reading."""
     stop_during_crash_recovery(context, checkpoint_past_fork=True)
+
+
+@case("crash-recovery-interrupted-after-promotion")
+def recovery_interrupted_after_promotion(context):
+    """The same before the first checkpoint of its timeline, when it still has a minimum recovery point."""
+    stop_during_crash_recovery(context, just_promoted=True)
 
 
 @case("leftover-dropped-tablespace")
