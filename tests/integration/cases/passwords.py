@@ -177,6 +177,8 @@ def password_rotation_failover(context):
         writer.wait_writes(30, after=began + 2 * cluster.ttl)
     finally:
         thaw_etcd(cluster)
+    # etcd shows the old keys for a moment, before it expires their leases.
+    wait_for("a renewed lease", lambda: "failsafe: no longer active" in old.logs(), 30, 0.2)
     assert old.postmaster() == postmaster
     assert cluster.wait_healthy() is old
 
