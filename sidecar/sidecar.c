@@ -271,13 +271,15 @@ void sidecar_send(void *arg, const struct machine_event *event)
 /* --- the cycle --- */
 
 /* Lets the local etcd member move Raft leadership off the primary's node. A transfer drops the
- * proposals in flight, so it is allowed only while no plan, such as a promotion, is running. */
+ * proposals in flight, so it is allowed only while no plan, such as a promotion, is running. It
+ * also voids a renewal, so it must not follow an election that has voided one already. */
 static void report_leader_to_etcd_member(const struct sidecar *sidecar)
 {
     const struct view *view = &sidecar->view;
     if (sidecar->etcd_member == NULL)
         return;
-    bool lease_is_recent = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
+    bool lease_is_recent = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2 &&
+                           lease_keeper_stats(sidecar->keeper)->last == LEASE_CONFIRMED;
     bool idle = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
     etcd_member_set_leader(sidecar->etcd_member, view->dcs.leader_exists ? view->dcs.leader : "",
                            lease_is_recent && idle);
