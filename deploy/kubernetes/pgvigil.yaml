@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 data:
   data.yml: |
     scope: "db"
@@ -419,8 +419,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
   annotations:
     pgvigil/revision: "4f4f430d04af3800"
     pgvigil/restore: "none"
@@ -456,8 +456,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"4f4f430d04af3800\",\"roles\":[]}"
 
@@ -471,8 +471,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -548,8 +548,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -565,8 +565,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -590,8 +590,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -613,8 +613,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: 0.7.0
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -635,8 +635,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -655,7 +655,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
@@ -702,7 +702,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:0.6.0
+          image: pgvigil/controller:0.7.0
           imagePullPolicy: Never
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -768,8 +768,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -788,7 +788,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
@@ -818,7 +818,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout 4f4f430d04af3800 --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -853,7 +853,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -876,8 +876,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
   annotations:
     pgvigil/revision: "4f4f430d04af3800"
 spec:
@@ -900,7 +900,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
@@ -943,7 +943,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -965,7 +965,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.6.0
+          image: pgvigil/etcd:0.7.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -992,7 +992,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1062,8 +1062,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.6.0"
-    helm.sh/chart: pgvigil-0.6.0
+    app.kubernetes.io/version: "0.7.0"
+    helm.sh/chart: pgvigil-0.7.0
   annotations:
     pgvigil/revision: "4f4f430d04af3800"
     pgvigil/replicas: "2"
@@ -1086,7 +1086,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.6.0"
+        app.kubernetes.io/version: "0.7.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
@@ -1121,7 +1121,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -1143,7 +1143,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.6.0
+          image: pgvigil/etcd:0.7.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1169,7 +1169,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:0.6.0
+          image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]

@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 0.5.0, with TLS, backups, declared roles, slots and the pooler in use."""
+"""Upgrade from releases 0.2.0 to 0.6.0, with TLS, backups, declared roles, slots and the pooler in use."""
 
 import re
 
@@ -142,9 +142,15 @@ def upgrade_with_features(context, version):
     return context.settle(began, moves=2)
 
 
+@case("upgrade-from-0.6.0", own=True, **VALUES)
+def upgrade_from_0_6_0(context):
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    return upgrade_with_features(context, released.V0_6_0)
+
+
 @case("upgrade-from-0.5.0", own=True, **VALUES)
 def upgrade_from_0_5_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    """The same upgrade from 0.5.0."""
     return upgrade_with_features(context, released.V0_5_0)
 
 
