@@ -2,6 +2,7 @@
 site_name: pgvigil
 use_directory_urls: false
 hooks: [scripts/docs/hooks.py]
+extra_css: [site.css]
 
 theme:
   name: material
@@ -14,6 +15,7 @@ theme:
 
 markdown_extensions:
   - pymdownx.highlight
+  - pymdownx.quotes: {callouts: true} # GitHub's "> [!WARNING]"
   - pymdownx.superfences
   - toc:
       permalink: true
