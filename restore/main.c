@@ -1,5 +1,5 @@
-/* pgvigil-restore: restores and verifies pgBackRest backups. It is linked statically, because it
- * runs in PostgreSQL's image. */
+/* pgvigil-restore: restores and verifies pgBackRest backups, and archives and fetches WAL. It is
+ * linked statically, because it runs in PostgreSQL's image. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "sidecar/api/routes.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
-#include "sidecar/core/upgrade/upgrade.h"
+#include "sidecar/core/view/superseded.h"
 #include "json/json.h"
 
 /* The condition that a health check path tests; health_status() evaluates them. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "sidecar/core/upgrade/upgrade.h"
+#include "sidecar/core/view/superseded.h"
 
 enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
 

@@ -8,7 +8,7 @@
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
-#include "sidecar/core/upgrade/upgrade.h"
+#include "sidecar/core/view/superseded.h"
 
 enum { ANNOUNCE_MS = 5000 };
 

@@ -12,8 +12,8 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/sync.h"
-#include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/cluster_kind.h"
+#include "sidecar/core/view/superseded.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
 static const char *const step_names[] = { STEPS(STEP_NAME) };

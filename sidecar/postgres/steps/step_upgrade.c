@@ -108,7 +108,7 @@ static void after_restore(struct pg_op *op, const struct tool_result *result)
     op_set_progress(op, "", -1);
     op_rescan(op);
     op->cleanup = NULL;
-    op_finish(op, restore_command_result(result, &err), &err);
+    op_finish(op, restore_in_place_result(result, &err), &err);
 }
 
 static void add_parameter(const struct pg_op *op, struct arguments *arguments, const char *option,
@@ -124,13 +124,13 @@ static void run_restore(struct pg_op *op, enum err_code code, const struct err *
 {
     const struct upgrading *state = op_state(op, struct upgrading);
     const struct job *job = op->job;
-    struct restore_command command = state->survey->restore;
+    struct restore_in_place command = state->survey->restore;
     auto_arguments struct arguments arguments = { .n = 0 };
     char path[LIMIT_PATH];
     if (op_fail_if_error(op, code, err))
         return;
     command.request = state->record.restore;
-    restore_command_build(&command, op->server, &arguments);
+    restore_in_place_build(&command, op->server, &arguments);
     arguments_add(&arguments, "--repository-id=%llu",
                   (unsigned long long)command.request.system_id);
     arguments_add(&arguments, "--database=%s", op->server->config->postgresql.database);
@@ -172,7 +172,7 @@ static void prepare_restore(struct pg_op *op)
     struct restore_job *job = mem_struct(struct restore_job);
     *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
                                  text_new(LIMIT_FILE) };
-    restore_command_add_roles(&op->server->config->postgresql, &job->sql);
+    restore_in_place_add_roles(&op->server->config->postgresql, &job->sql);
     if (state->logical_slots || state->own_slots || state->standby_slots)
         warnings_add_sql(
             &job->sql,

@@ -61,7 +61,7 @@ static void on_target_checked(void *arg, const struct tool_result *result)
     auto_json json_t *plan = last != NULL ? json_loads(last, 0, NULL) : NULL;
     struct err err = { .text = "pgvigil-restore has printed no plan" };
     survey->repository_id = strtoull(json_string_or_empty(plan, "system_id"), NULL, 10);
-    if (restore_command_result(result, &err) != ERR_OK || survey->repository_id == 0) {
+    if (restore_in_place_result(result, &err) != ERR_OK || survey->repository_id == 0) {
         refuse_restore(survey, err.text);
     } else {
         bool behind = needs_all_wal(survey) && survey->repository_id == survey->restore.system_id &&
@@ -77,7 +77,7 @@ static void check_target(struct upgrade_survey *survey, const PGresult *wal)
 {
     const struct pg_server *server = survey->server;
     auto_arguments struct arguments arguments = { .n = 0 };
-    restore_command_build(&survey->restore, server, &arguments);
+    restore_in_place_build(&survey->restore, server, &arguments);
     arguments_add(&arguments, "--check=true");
     if (wal != NULL && needs_all_wal(survey))
         arguments_add(&arguments, "--file=%s", PQgetvalue(wal, 0, 0));
@@ -259,7 +259,7 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
     survey->major = view->dcs.survey_major;
     survey->restores = view->dcs.survey_restore.kind[0] != '\0';
     survey->runs_restore = view->pg.repository && text_equal(view->dcs.survey_member, view->self);
-    survey->restore = restore_command_from_view(view, &view->dcs.survey_restore);
+    survey->restore = restore_in_place_from_view(view, &view->dcs.survey_restore);
     survey->checked_in = server->state;
     survey->repository_id = 0;
     if (survey->restores && ssl_check_error(survey->ssl)[0] == '\0')

@@ -7,7 +7,7 @@
 #include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/archiver.h"
-#include "sidecar/postgres/upgrade/restore_command.h"
+#include "sidecar/postgres/upgrade/restore_in_place.h"
 #include "sidecar/postgres/version.h"
 
 struct upgrade_survey {
@@ -30,7 +30,7 @@ struct upgrade_survey {
 
     bool restores;                  /* the survey is for a restore */
     bool runs_restore;              /* which this member would run */
-    struct restore_command restore; /* as it was checked */
+    struct restore_in_place restore; /* as it was checked */
     struct session *session;
     enum pg_state checked_in; /* the state of the server when that check began */
     char answer[RESTORE_ANSWER_MAX];

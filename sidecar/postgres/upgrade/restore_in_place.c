@@ -1,4 +1,4 @@
-#include "sidecar/postgres/upgrade/restore_command.h"
+#include "sidecar/postgres/upgrade/restore_in_place.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -9,10 +9,10 @@
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/upgrade/files.h"
 
-struct restore_command restore_command_from_view(const struct view *view,
+struct restore_in_place restore_in_place_from_view(const struct view *view,
                                                  const struct restore_request *request)
 {
-    return (struct restore_command){
+    return (struct restore_in_place){
         .request = *request,
         .system_id = view->dcs.initialize,
         .timeline = request->leaderless ? 0 : view->pg.timeline.tli,
@@ -34,7 +34,7 @@ static void add_target(const struct restore_request *request, struct arguments *
         arguments_add(arguments, "--backup=%s", request->backup);
 }
 
-void restore_command_build(const struct restore_command *command, const struct pg_server *server,
+void restore_in_place_build(const struct restore_in_place *command, const struct pg_server *server,
                            struct arguments *arguments)
 {
     const struct config_backup *backup = &server->config->backup;
@@ -58,7 +58,7 @@ void restore_command_build(const struct restore_command *command, const struct p
     arguments_add(arguments, "--first-timeline=%u", command->first_timeline);
 }
 
-enum err_code restore_command_result(const struct tool_result *result, struct err *err)
+enum err_code restore_in_place_result(const struct tool_result *result, struct err *err)
 {
     static const char prefix[] = "error: ";
     enum err_code code = command_check_result(result, BACKUP_WRAPPER, err);
@@ -71,7 +71,7 @@ enum err_code restore_command_result(const struct tool_result *result, struct er
     return code;
 }
 
-void restore_command_add_roles(const struct config_postgresql *pg, struct text *sql)
+void restore_in_place_add_roles(const struct config_postgresql *pg, struct text *sql)
 {
     const struct config_login *const logins[] = { &pg->rewind, &pg->replication, &pg->superuser };
     for (size_t i = 0; i < sizeof(logins) / sizeof(logins[0]); i++) {
