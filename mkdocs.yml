@@ -46,7 +46,6 @@ nav:
       - install/migration.md
       - install/support.md
       - upgrading.md
-      - upgrading-older.md
   - Configure:
       - configure/applications.md
       - configure/settings.md
