@@ -208,7 +208,7 @@ printf '\n'
 printf '%s\n' "${table[@]}"
 if [ "$skipped" != 0 ]; then
 	echo "Skipped:"
-	sed -n 's/^skip */    /Ip' "$logs"/*.log | sed -E 's/ +[0-9.]+ s  /: /'
+	sed -n 's/^skip */    /Ip' "$logs"/*.log | sed -E 's/ +[0-9.]+ s  (CPU +[0-9.]+ s  )?/: /'
 fi
 printf 'Total time: %d s\n' "$SECONDS"
 printf '%d passed, %d failed, %d skipped\n' "$passed" "$failed" "$skipped" | tee "$logs/totals"

@@ -211,6 +211,7 @@ class Results:
         self.recorder = recorder
         self.running = collections.defaultdict(list)
         self.counts = collections.Counter()
+        self.cpu = collections.Counter()
         self.uncollected = set()
         self.started = False
         self.left = 0  # cases that MINUTES kept from starting
@@ -242,13 +243,16 @@ class Results:
         words = failures or skips or [str(text) for key, text in properties if key == "words"]
         notes = [text for key, text in properties if key == "note"]
         seconds = sum(report.duration for report in reports if report.when == "call")
+        cpu = {key.removeprefix("cpu_"): value for key, value in properties if key.startswith("cpu_")}
+        self.cpu.update(cpu)
         self.counts[outcome] += 1
         if any(key == EARLIER for key, _ in properties):
             self.counts[EARLIER] += 1
         elif self.recorder:
             recorded = journal.FAILED if failures else journal.SKIPPED if skips else journal.PASSED
-            self.recorder.record(case_name(nodeid), recorded, seconds, "\n".join(words))
-        print(f"{outcome:4} {case_name(nodeid):44} {seconds:6.1f} s  " + "\n     ".join(words + notes), flush=True)
+            self.recorder.record(case_name(nodeid), recorded, seconds, "\n".join(words), sum(cpu.values()))
+        cost = f"{seconds:6.1f} s  " + (f"CPU {sum(cpu.values()):5.1f} s  " if cpu else "")
+        print(f"{outcome:4} {case_name(nodeid):44} {cost}" + "\n     ".join(words + notes), flush=True)
 
     def pytest_sessionfinish(self, session, exitstatus):
         for nodeid, reports in list(self.running.items()):  # interrupted before the end of their teardown
@@ -267,6 +271,8 @@ class Results:
 
     def pytest_unconfigure(self):
         if self.started and not (self.config.option.list or self.config.option.collectonly):
+            if self.cpu:
+                print("CPU time: " + ", ".join(f"{part} {seconds:.0f} s" for part, seconds in self.cpu.items()))
             if self.counts[EARLIER]:
                 where = f"since {self.recorder.since}" if self.recorder.since else f"on {self.recorder.revision}"
                 print(f"{self.counts[EARLIER]} case(s) had passed {where} and were not repeated; RERUN=1 repeats them.")

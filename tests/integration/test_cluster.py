@@ -8,7 +8,8 @@ import pytest
 import cases
 from cases import CASES, Skip
 from lab.cluster import PG
-from lab.engine import ENGINE_ERROR
+from lab.cpu import CpuMeter
+from lab.engine_api import ENGINE_ERROR
 from lab.released import NoHistory
 from suite import features
 
@@ -103,9 +104,11 @@ def context(case, lane, build, failure, record_property, pytestconfig):
     cases.processes = option.processes or NATIVE
     if cases.processes and case.name not in WITHOUT_CONTAINERS:
         pytest.skip("needs a container engine")
+    meter = CpuMeter(lane.name, has_containers=not cases.processes)
     lane.prepare()
     context = cases.Context(case, lane.name, lane.number)
     yield context
+    meter.stop()
     error = failure()
     folder = build / "integration" / case.name
     try:
@@ -121,6 +124,8 @@ def context(case, lane, build, failure, record_property, pytestconfig):
             close(context, lane, interrupted=error is not None)
             if error and ENGINE_ERROR in error:
                 lane.move()
+    record_property("cpu_containers", round(meter.containers(), 1))
+    record_property("cpu_harness", round(meter.harness(), 1))
 
 
 def test_cluster(case, context, record_property):

@@ -2,13 +2,7 @@
 import os
 import subprocess
 
-
-class CommandFailed(Exception):
-    """The command and what it said; `said` is the latter alone."""
-
-    def __init__(self, text, said=""):
-        super().__init__(text)
-        self.said = said
+from .engine_api import CommandFailed, NotFound, state
 
 
 def run(*argv, timeout=60, check=True, stdin=None):

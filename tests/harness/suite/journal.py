@@ -34,9 +34,9 @@ class Journal:
         """Also reads the results of this commit and its descendants. Raises ValueError unless HEAD is one of them."""
         self.counted.update(descendants(root, commit, (path.name for path in self.directory.parent.glob("*"))))
 
-    def append(self, suite: str, case: str, outcome: str, seconds: float = 0, text: str = "") -> None:
+    def append(self, suite: str, case: str, outcome: str, seconds: float = 0, text: str = "", cpu: float = 0) -> None:
         entry = {"time": time.time(), "suite": suite, "case": case, "outcome": outcome, "seconds": round(seconds, 1),
-                 "text": text[:500]}
+                 "cpu": round(cpu, 1), "text": text[:500]}
         self.directory.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
             file.write(json.dumps(entry) + "\n")

@@ -64,11 +64,11 @@ class Recorder:
         if case_name(nodeid) not in self.passed:
             self.record(case_name(nodeid), UNFINISHED)
 
-    def record(self, case: str, outcome: str, seconds: float = 0, text: str = "") -> None:
+    def record(self, case: str, outcome: str, seconds: float = 0, text: str = "", cpu: float = 0) -> None:
         # Cases read the chart and scripts from the tree while they run.
         unchanged = revision(self.root) == self.revision
         if unchanged and (outcome == UNFINISHED or image_ids(self.root, self.suite) == self.images):
-            self.journal.append(self.suite, case, outcome, seconds, text)
+            self.journal.append(self.suite, case, outcome, seconds, text, cpu)
         elif outcome != UNFINISHED:
             self.unrecorded += 1
 
