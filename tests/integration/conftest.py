@@ -8,9 +8,10 @@ import pytest
 from lab import lanes, released
 from lab.cluster import IMAGE, Cluster
 from lab.docker import docker
-from lab.engine import create_network, on_fresh_network, remove_network
+from lab.engine import create_network, kept_networks, on_fresh_network, remove_network
 from lab.processes import ProcessCluster
 from suite.journal import build_directory
+from suite.longest_first import LongestFirst
 from suite.reservation import reserve
 
 CLAIMED = pytest.StashKey[list]()
@@ -34,6 +35,7 @@ def remove_clusters(config, name, number):
     ProcessCluster(name, number).destroy()
     if not has_engine(config):
         return
+    kept_networks.discard(f"pgvigil={name}")
     labels = {label for listing in (("ps", "-a"), ("volume", "ls"), ("network", "ls"))
               for label in docker(*listing, "--filter", "label=pgvigil", "--format", '{{.Label "pgvigil"}}').split()}
     for label in sorted(labels, reverse=True):  # NAME last: the others may use its network
@@ -78,7 +80,12 @@ class CurrentLane:
     def clear(self):
         remove_clusters(self.config, self.name, self.number)
 
+    def remove_network(self):
+        if f"pgvigil={self.name}" in kept_networks:
+            remove_network(f"pgvigil={self.name}")
+
     def move(self):
+        self.remove_network()
         self.name, self.number = claim_lane(self.config)
 
     def prepare(self):
@@ -88,7 +95,7 @@ class CurrentLane:
                 self.move()
             cluster = Cluster(self.name, self.number)
             create_network(cluster.network, f"{cluster.subnet}.0/24", f"pgvigil={self.name}")
-            remove_network(f"pgvigil={self.name}")
+            kept_networks.add(f"pgvigil={self.name}")
 
         if has_engine(self.config) and not self.config.option.keep:
             on_fresh_network(try_network)
@@ -96,7 +103,9 @@ class CurrentLane:
 
 @pytest.fixture(scope="session")
 def lane(pytestconfig):
-    return CurrentLane(pytestconfig)
+    current = CurrentLane(pytestconfig)
+    yield current
+    current.remove_network()
 
 
 def pytest_configure_node(node):
@@ -117,6 +126,7 @@ def pytest_xdist_auto_num_workers(config):
 
 
 def pytest_configure(config):
+    config.pluginmanager.register(LongestFirst(config, "integration"))
     # Cases take from seconds to minutes, so they are handed out one at a time (pytest-xdist 3.2 and later).
     if getattr(config.option, "maxschedchunk", 1) is None:
         config.option.maxschedchunk = 1

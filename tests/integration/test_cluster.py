@@ -7,6 +7,7 @@ import pytest
 
 import cases
 from cases import CASES, Skip
+from lab import pace
 from lab.cluster import PG
 from lab.cpu import CpuMeter
 from lab.engine_api import ENGINE_ERROR
@@ -41,6 +42,9 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers")
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package",)
+# The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
+FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
+             "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
           "other_etcd": MAIN_ETCD, "timed": TIMED}
@@ -105,7 +109,10 @@ def context(case, lane, build, failure, record_property, pytestconfig):
     if cases.processes and case.name not in WITHOUT_CONTAINERS:
         pytest.skip("needs a container engine")
     meter = CpuMeter(lane.name, has_containers=not cases.processes)
+    pace.relaxed = not (option.timed or case.function.__module__.removeprefix("cases.") in FULL_RATE)
     lane.prepare()
+    if case.demo:  # it creates its own
+        lane.remove_network()
     context = cases.Context(case, lane.name, lane.number)
     yield context
     meter.stop()

@@ -9,6 +9,7 @@ import urllib.request
 import psycopg2
 import yaml
 
+from . import engine_api, etcd_gateway, pace
 from .docker import CommandFailed, docker, in_network_of, is_running, pid_of, run
 from .engine import create_network, remove_labelled
 from .proc import live_process
@@ -25,11 +26,12 @@ class Timeout(Exception):
     pass
 
 
-def wait_for(what, look, timeout, pause=0.05):
+def wait_for(what, look, timeout, pause=None):
     """Waits until look() is true and returns it; else says what was seen last."""
     end = time.monotonic() + timeout
     last = None
     while True:
+        polled = time.monotonic()
         try:
             last = look()
             if last:
@@ -38,7 +40,7 @@ def wait_for(what, look, timeout, pause=0.05):
             last = error
         if time.monotonic() > end:
             raise Timeout(f"{what}: not within {timeout} s; last seen: {last!r}")
-        time.sleep(pause)
+        time.sleep(pace.poll_pause(polled - end + timeout, time.monotonic() - polled) if pause is None else pause)
 
 
 class Node:
@@ -65,6 +67,8 @@ class Node:
         command = ["pgvigil-sidecar"] + (["--witness"] if self.witness else []) + ["/etc/pgvigil/pgvigil.yml"]
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
+        # A short lease cannot wait for the CPU behind the clusters of other lanes.
+        options += ["--cpu-shares", "4096"] if self.cluster.ttl <= 3 else []
         options += self.cluster.docker_options
         if self.cluster.shared:
             docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
@@ -78,7 +82,6 @@ class Node:
     def configure(self, config):
         """Writes the node's configuration into its container, which may be stopped."""
         import io
-        import subprocess
         import tarfile
         content = yaml.safe_dump(config, sort_keys=False).encode()
         packed = io.BytesIO()
@@ -86,11 +89,10 @@ class Node:
             entry = tarfile.TarInfo("pgvigil.yml")
             entry.size, entry.mode, entry.uid, entry.gid = len(content), 0o600, 999, 999
             tar.addfile(entry, io.BytesIO(content))
-        subprocess.run(["docker", "cp", "-", f"{self.container}:/etc/pgvigil/"], input=packed.getvalue(),
-                       check=True, capture_output=True, timeout=60)
+        engine_api.request("PUT", f"/containers/{self.container}/archive", packed.getvalue(), path="/etc/pgvigil/")
 
     def start(self):
-        docker("start", self.container)
+        engine_api.request("POST", f"/containers/{self.container}/start")
 
     def stop(self, grace=30):
         docker("stop", "-t", str(grace), self.container, timeout=grace + 60)
@@ -183,9 +185,15 @@ class Node:
         return len(pids)
 
     def logs(self, since=None):
-        more = ["--since", since] if since else []
+        if not since:
+            try:
+                return engine_api.logs(self.container)
+            except CommandFailed as error:
+                if not error.said:
+                    raise
+                return error.said
         import subprocess
-        done = subprocess.run(["docker", "logs", *more, self.container], capture_output=True, text=True,
+        done = subprocess.run(["docker", "logs", "--since", since, self.container], capture_output=True, text=True,
                               errors="replace", timeout=60)
         return done.stdout + done.stderr
 
@@ -423,7 +431,9 @@ class Cluster:
 
     def key(self, name):
         """A key of the cluster; None when it is absent."""
-        out = self.etcd("get", f"/service/demo/{name}", "-w", "json")
+        # A case with TLS or an external etcd replaces the method etcd.
+        urls = (f"http://{n.ip}:{n.etcd_port}" for n in self.voters if "etcd" not in vars(self) and n.running)
+        out = etcd_gateway.get(urls, f"/service/demo/{name}") or self.etcd("get", f"/service/demo/{name}", "-w", "json")
         import base64
         kvs = json.loads(out).get("kvs")
         return base64.b64decode(kvs[0].get("value", "")).decode() if kvs else None

@@ -32,11 +32,14 @@ def host_path(path):
 
 
 def pid_of(container):
-    return int(docker("inspect", "-f", "{{.State.Pid}}", container))
+    return state(container)["Pid"]
 
 
 def is_running(container):
-    return docker("inspect", "-f", "{{.State.Running}}", container, check=False) == "true"
+    try:
+        return state(container)["Running"]
+    except NotFound:
+        return False
 
 
 def in_network_of(container, *argv, **more):

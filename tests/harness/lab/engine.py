@@ -8,9 +8,10 @@ import sys
 from collections.abc import Callable
 
 from .docker import CommandFailed, docker
+from .engine_api import labelled, request
 
-ENGINE_ERROR = "Error response from daemon"
 NETWORK_ATTEMPTS = 3
+kept_networks: set[str] = set()  # the labels of those that a lane keeps from case to case
 
 
 def on_fresh_network(set_up: Callable[[int], None]) -> None:
@@ -23,38 +24,36 @@ def on_fresh_network(set_up: Callable[[int], None]) -> None:
     set_up(NETWORK_ATTEMPTS - 1)
 
 
-def _labelled(label: str, *listing: str) -> list[str]:
-    return str(docker(*listing, "--filter", f"label={label}")).split()
-
-
 def create_network(name: str, subnet: str, label: str) -> None:
     """An empty network with this name, subnet and label is used again."""
-    if name not in _labelled(label, "network", "ls", "--format", "{{.Name}}"):
+    if name not in [network["Name"] for network in labelled("/networks", label)]:
         docker("network", "create", "--label", label, "--subnet", subnet, name)
         return
-    network = json.loads(docker("network", "inspect", name))[0]
+    network = json.loads(request("GET", f"/networks/{name}"))
     if users := sorted(endpoint["Name"] for endpoint in network["Containers"].values()):
         raise CommandFailed(f"the network {name} is still used by {', '.join(users)}; remove them with docker rm -f")
     if subnet not in [pool["Subnet"] for pool in network["IPAM"]["Config"]]:
         raise CommandFailed(f"the network {name} does not have the subnet {subnet}; remove it with docker network rm")
 
 
-def _remove(*command: str) -> None:
+def _remove(path: str) -> None:
     try:
-        docker(*command, timeout=300)
+        request("DELETE", path, timeout=300, force="1", v="1")
     except CommandFailed as error:
         print(f"warning: {error}", file=sys.stderr)
 
 
 def remove_network(label: str) -> None:
-    if networks := _labelled(label, "network", "ls", "-q"):
-        _remove("network", "rm", *networks)
+    kept_networks.discard(label)
+    for network in labelled("/networks", label):
+        _remove(f"/networks/{network['Id']}")
 
 
 def remove_labelled(label: str) -> None:
     """Removes containers, volumes and networks. A failure is reported, and does not keep the rest."""
-    for container in _labelled(label, "ps", "-aq"):  # one command would remove them at the same time
-        _remove("rm", "-f", "-v", container)
-    if volumes := _labelled(label, "volume", "ls", "-q"):
-        _remove("volume", "rm", "-f", *volumes)
-    remove_network(label)
+    for container in labelled("/containers/json", label):
+        _remove(f"/containers/{container['Id']}")
+    for volume in labelled("/volumes", label)["Volumes"] or []:
+        _remove(f"/volumes/{volume['Name']}")
+    if label not in kept_networks:
+        remove_network(label)

@@ -30,7 +30,7 @@ class _Connection(http.client.HTTPConnection):
         self.sock.connect((os.environ.get("DOCKER_HOST") or "/var/run/docker.sock").removeprefix("unix://"))
 
 
-def request(method: str, path: str, tar: bytes | None = None, timeout: float = 60, **query: str) -> bytes:
+def request(method: str, path: str, /, tar: bytes | None = None, timeout: float = 60, **query: str) -> bytes:
     connection = _Connection("localhost", timeout=timeout)
     try:
         connection.request(method, f"{path}?{urllib.parse.urlencode(query)}", tar)

@@ -48,10 +48,12 @@ def _build(version: Version, folder: Path) -> None:
         archive, source = f"{scratch}/source.tar", f"{scratch}/source"
         run("git", "-C", str(REPOSITORY), "archive", "--prefix=source/", "-o", archive, version.commit)
         run("tar", "-xf", archive, "-C", scratch)
+        # Unoptimized code compiles faster, but a benchmark compares with 0.3.0.
+        flags = ["OPTIMIZE=-O2"] if version == V0_3_0 else ["OPTIMIZE=-O0", "HARDEN=-fPIE"]
         # A clean environment keeps the calling make's variables out. The low priority protects the time bounds of
         # cases that run alongside.
         run("env", "-i", f"PATH={os.environ['PATH']}", "nice", "make", "-C", source, f"-j{os.cpu_count() or 1}",
-            "CCACHE=", "OPTIMIZE=-O2", "all", timeout=1800)
+            "CCACHE=", *flags, "all", timeout=1800)
         shutil.move(source, folder)
 
 

@@ -21,8 +21,8 @@ class Ack:
 
 
 class Writer:
-    def __init__(self, cluster, lanes=2, table="load", synchronous_commit="on", pause=0.002):
-        self.cluster, self.table, self.pause = cluster, table, pause
+    def __init__(self, cluster, lanes=2, table="load", synchronous_commit="on", pause=0.002, poll=0.02):
+        self.cluster, self.table, self.pause, self.poll = cluster, table, pause, poll
         self.synchronous_commit = synchronous_commit
         self.acks = []            # appended by all threads; list.append is atomic
         self.warned = []          # commits that came back with a warning: not acknowledged
@@ -60,7 +60,7 @@ class Writer:
         try:
             if node.rest("/primary", timeout=0.5)[0] == 200:
                 return True
-            self.ending.wait(0.02)
+            self.ending.wait(self.poll)
             return False
         except OSError:
             self.ending.wait(0.1)
@@ -135,9 +135,8 @@ class Writer:
         began = after if after is not None else time.monotonic()
         end = time.monotonic() + timeout
         while time.monotonic() < end:
-            last = self.last_ack()
-            if last is not None and last > began:
-                return last - began
+            if self.acks and (last := self.acks[-1]).sent > began:
+                return last.at - began
             time.sleep(0.01)
         raise TimeoutError(f"no commit acknowledged for {timeout} s; last leader: {self.cluster.leader()}")
 

@@ -3,6 +3,7 @@ import os
 import re
 import time
 
+from lab import pace
 from lab.cluster import Cluster, wait_for
 from lab.copies import compare_if_whole, insist
 from lab.processes import ProcessCluster
@@ -62,7 +63,7 @@ class Context:
 
     def load(self, **options):
         """A writer on the cluster. settle() looks for its commits, check_primaries() for two nodes that took them at once."""
-        self.writer = Writer(self.cluster, **options).start()
+        self.writer = Writer(self.cluster, **pace.writer_options() | options).start()
         self.writer.wait_writes(30)
         return self.writer
 
