@@ -7,7 +7,7 @@ import pytest
 
 import cases
 from cases import CASES, Skip
-from lab import pace
+from lab import faults, pace
 from lab.cluster import PG
 from lab.cpu import CpuMeter
 from lab.engine_api import ENGINE_ERROR
@@ -15,6 +15,9 @@ from lab.released import NoHistory
 from suite import features
 
 NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
+
+for module in pkgutil.iter_modules(cases.__path__):
+    importlib.import_module(f"cases.{module.name}")
 
 # What a PostgreSQL other than 17 must pass: PG=15, 16 or 18 in the environment.
 MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
@@ -36,10 +39,11 @@ WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standb
 TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-replay", "switchover", "container-stop",
          "switchover-archiver-hung", "switchover-consumers-stalled", "restore-command-hung", "node-killed-ttl3",
          "node-killed-ttl10", "node-killed-with-raft-leader-ttl3", "node-killed-with-raft-leader-ttl10",
-         "partition-primary-from-all", "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",
+         "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",
          "stall-requests", "standby-stopped", "standby-killed", "standby-returns-with-everything",
          "standby-silent-ttl3", "standby-silent-ttl10", "sidecar-restarted", "witness-lost-ttl10", "pooler-node-lost",
-         "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers")
+         "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
+         *(name for name in CASES if name.startswith("partition-")))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package",)
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
@@ -48,9 +52,6 @@ FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "pow
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
           "other_etcd": MAIN_ETCD, "timed": TIMED}
-
-for module in pkgutil.iter_modules(cases.__path__):
-    importlib.import_module(f"cases.{module.name}")
 
 
 def describe(case):
@@ -110,6 +111,7 @@ def context(case, lane, build, failure, record_property, pytestconfig):
         pytest.skip("needs a container engine")
     meter = CpuMeter(lane.name, has_containers=not cases.processes)
     pace.relaxed = not (option.timed or case.function.__module__.removeprefix("cases.") in FULL_RATE)
+    faults.injected = faults.Faults()
     lane.prepare()
     if case.demo:  # it creates its own
         lane.remove_network()
@@ -140,6 +142,8 @@ def test_cluster(case, context, record_property):
         record_property("words", case.run(context) or "")
     except (Skip, NoHistory) as reason:
         pytest.skip(str(reason))
+    idle = faults.injected.ineffective()
+    assert case.soak or not idle, "; ".join(idle)  # a random fault can hit a member that is already down
     context.check_primaries()
     if reasons := context.check_copies():
         record_property("note", f"copies not compared: {'; '.join(reasons)}")

@@ -9,7 +9,7 @@ import urllib.request
 import psycopg2
 import yaml
 
-from . import engine_api, etcd_gateway, pace
+from . import engine_api, etcd_gateway, faults, pace
 from .docker import CommandFailed, docker, in_network_of, is_running, pid_of, run
 from .engine import create_network, remove_labelled
 from .proc import live_process
@@ -95,10 +95,12 @@ class Node:
         engine_api.request("POST", f"/containers/{self.container}/start")
 
     def stop(self, grace=30):
+        faults.injected.cut_ends(self.container)
         docker("stop", "-t", str(grace), self.container, timeout=grace + 60)
 
     def kill(self):
         """The node is gone at once: every process of it, and its network with them."""
+        faults.injected.cut_ends(self.container)
         docker("kill", self.container)
 
     def remove(self, volume=True):
@@ -182,6 +184,7 @@ class Node:
                 os.kill(pid, signum)
             except ProcessLookupError:
                 pass
+        faults.injected.signal_sent(self.container, pattern, signum, len(pids))
         return len(pids)
 
     def logs(self, since=None):
@@ -208,8 +211,10 @@ class Node:
         for way, hook, matches in (("in", "prerouting priority -400", inbound), ("out", "postrouting priority 400", outbound)):
             if matches:
                 rules.append(f"add chain inet cut {way} {{ type filter hook {hook}; }}")
-                rules += [f"add rule inet cut {way} {match} drop" for match in matches]
+                rules += [f"add rule inet cut {way} {match} counter drop" for match in matches]
+        faults.injected.cut_ends(self.container)
         self._nft("\n".join(rules) + "\n")
+        faults.injected.cut_begins(self.container)
 
     def cut(self, others=None, inbound=True, outbound=True):
         """Drops packets from and to the given nodes, or all."""
@@ -229,7 +234,7 @@ class Node:
         """Until heal(), this node neither streams from `primary` nor fetches its unsent WAL after a crash."""
         self.cut_ports([primary], [primary.pg_port])
         self._nft("add chain inet cut rest { type filter hook output priority 0; }\n"
-                  f"add rule inet cut rest ip daddr {primary.ip} tcp dport {primary.rest_port} reject with tcp reset\n")
+                  f"add rule inet cut rest ip daddr {primary.ip} tcp dport {primary.rest_port} counter reject with tcp reset\n")
 
     def cut_new_connections(self, other, port):
         """Makes this node's connection attempts to a port of the other time out."""
@@ -240,6 +245,7 @@ class Node:
         self._drop([], [f"oifname eth0 numgen random mod 100 < {percent}"])
 
     def heal(self):
+        faults.injected.cut_ends(self.container)
         self._nft("add table inet cut\ndelete table inet cut\n")
 
     # --- from outside ---

@@ -160,8 +160,7 @@ def _state(node: Node) -> str:
         return "accepts no login"
 
 
-def compare_if_whole(members: Sequence[Node], timeout: float = 20) -> list[str]:
-    """Compares the standbys that are streaming now. Returns why others were left out, or raises Different."""
+def _compare_streaming(members: Sequence[Node], timeout: float) -> list[str]:
     states = {node: _state(node) for node in members}
     primaries = [node for node in members if states[node] == "primary"]
     standbys = [node for node in members if states[node] == "standby"]
@@ -169,8 +168,13 @@ def compare_if_whole(members: Sequence[Node], timeout: float = 20) -> list[str]:
     if len(primaries) != 1:
         return [*reasons, f"{len(primaries)} primaries were found"]
     for standby in standbys:
-        try:
-            compare(primaries[0], [standby], timeout)
-        except NotCompared as error:
-            reasons.append(f"{standby}: {error}")
+        compare(primaries[0], [standby], timeout)
     return reasons
+
+
+def compare_if_whole(members: Sequence[Node], timeout: float = 20) -> list[str]:
+    """Compares the standbys that stream. Returns why others were left out, or raises Different or NotCompared."""
+    try:
+        return _compare_streaming(members, timeout)
+    except NotCompared:  # a member may have stopped or changed its role meanwhile
+        return _compare_streaming(members, 4 * timeout)

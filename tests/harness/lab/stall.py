@@ -29,7 +29,7 @@ def install(nodes: list[Any]) -> None:
 def hang(node: Any, sidecar: bool = False, writes: bool = False, ms: int = 0, directory: str = VOLUME) -> None:
     """fsync and fdatasync of PostgreSQL hang below `directory`, or take `ms`. etcd's directory is elsewhere."""
     words = f"{'all' if sidecar else 'postgres'} {'write' if writes else 'sync'} {ms} {directory}"
-    node.exec("sh", "-c", f"echo {words} >/tmp/hang.new && mv /tmp/hang.new /tmp/hang")
+    node.exec("sh", "-c", f"grep hang.so /proc/self/maps && echo {words} >/tmp/hang.new && mv /tmp/hang.new /tmp/hang")
 
 
 def end_stall(node: Any) -> None:

@@ -11,7 +11,7 @@ from lab import leader_key
 from lab.cluster import Cluster, Node
 from scenarios import Config
 
-SIDECAR = pathlib.Path(__file__).resolve().parents[3] / "sidecar"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 def rule(node: Node) -> str | None:
@@ -33,16 +33,27 @@ def events(cluster: Cluster, kind: str) -> list[Config]:
 
 
 @functools.cache
-def _literals() -> str:
-    source = "".join(path.read_text(encoding="utf-8") for path in SIDECAR.rglob("*.[ch]"))
+def _literals(folder: str) -> str:
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / folder).rglob("*.[ch]"))
     source = re.sub(r'"\s*\n\s*"', "", source)
     return "\n".join(re.findall(r'''(?s)/\*.*?\*/|'(?:\\.|[^'])'|("(?:\\.|[^"\\\n])*")''', source))
 
 
-def message(text: str) -> str:
-    """Returns `text` after checking that the sidecar can still log it."""
-    assert text in _literals(), f"no message of the sidecar contains {text!r}; update this test"
+def message(text: str, folder: str = "sidecar") -> str:
+    """Returns `text` after checking that the program in this source folder can still log it."""
+    assert text in _literals(folder), f"no message in {folder}/ contains {text!r}; update this test"
     return text
+
+
+def alarm(code: str) -> str:
+    """Returns `code` after checking that there is such an alarm."""
+    message(f'"{code}"', "include/cluster")
+    return code
+
+
+def logged_alarm(code: str) -> str:
+    """The text with which the log reports this alarm."""
+    return message("alarm %s") % alarm(code)
 
 
 def planned(node: Node, step: str) -> int:

@@ -47,6 +47,7 @@ class Context:
         self.more = []
         self.others = []  # nodes beside the cluster's, whose logs count too
         self.damaged = []  # members whose data the case leaves damaged on purpose
+        self.incomparable = {}  # {member: why the case leaves it streaming, but impossible to compare}
 
     def make(self, **options):
         """A cluster, not started."""
@@ -90,8 +91,9 @@ class Context:
         """The standbys that stream have the primary's contents. Returns why any member was not compared."""
         if self.cluster is None:
             return []
-        sound = [node for node in self.cluster.data if node not in self.damaged]
-        return [f"{node} was damaged on purpose" for node in self.damaged] + compare_if_whole(sound)
+        excused = dict.fromkeys(self.damaged, "was damaged on purpose") | self.incomparable
+        sound = [node for node in self.cluster.data if node not in excused]
+        return [f"{node} {why}" for node, why in excused.items()] + compare_if_whole(sound)
 
     def check_logs(self):
         """No sanitizer has anything to say in the log of a node."""

@@ -6,6 +6,7 @@ from lab import backup
 from lab.cluster import wait_for
 from lab.docker import docker
 from lab.proc import SIDECAR
+from scenarios import evidence
 from scenarios.archive import hold_shared_volume, ledger, wait_archived, wait_quiet, while_stopped, write_segments
 from scenarios.members import roles
 from scenarios.rejoin import PGDATA, timeline
@@ -82,7 +83,7 @@ def unlogged_kept(context):
     archive_all(primary)
     wait_quiet(*cluster.data)
     assert Program(cluster.witness).steps("--latest") == "a"
-    assert not context.writer.stop().missing(primary) and "foreign-timeline" not in primary.logs()
+    assert not context.writer.stop().missing(primary) and evidence.alarm("foreign-timeline") not in primary.logs()
 
 
 @case("archive-away-slowly")

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.docker import docker, run
+from scenarios import evidence
 from scenarios.archive import small_wal, wait_quiet, write_segments
 from scenarios.backups import VOLUME, begin, on_s3, restores_every_row, switch_over
 from scenarios.browser import Browser, build_image, shot, wait_page
@@ -199,7 +200,7 @@ def s3_down(context):
     cluster.wait_leader(30, other_than=new)
     context.writer.wait_writes(30)
     outage = context.writer.gap(killed)
-    assert "restore_command has blocked" not in old.logs()
+    assert evidence.message("restore_command has blocked") not in old.logs()
     new.start()
     backup.start(new)
     cluster.wait_sync(90, standby=new)

@@ -4,6 +4,7 @@ import os
 import signal
 
 from lab.cluster import DATA, wait_for
+from scenarios import evidence
 from scenarios.members import restart_sidecar, roles, switch
 
 from . import case, now, within
@@ -129,7 +130,7 @@ def scripts_hung(context):
     a.cut([b, cluster.witness])
     on_a.then("on_stop primary", "on_role_change demoted")
     assert a.postmaster() is None and not a.pids(HUNG)
-    assert "fencing deadline of lease" not in a.logs(), "the guard had to kill PostgreSQL"
+    assert evidence.message("fencing deadline of lease", "guard") not in a.logs(), "the guard had to kill PostgreSQL"
     cluster.wait_leader(30, other_than=a)
     writer.wait_writes(30)
     words = within("write gap", writer.gap(began), cluster.ttl + 3)

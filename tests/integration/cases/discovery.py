@@ -7,6 +7,7 @@ from lab.cluster import BIN, DATA, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path
 from lab.proc import SIDECAR
+from scenarios import evidence
 from scenarios.members import scratch, wait_renewals
 
 from . import case
@@ -148,4 +149,4 @@ def listen_on_names(context):
     files = [line.split() for line in old.exec("sh", "-c", f"stat -c '%n %a %s' {LOG}*").splitlines()]
     assert [(name, mode) for name, mode, _ in files] == [(LOG + end, "640") for end in ("", ".1", ".2")], files
     assert all(int(size) <= 1000 for _, _, size in files), files
-    assert "start: pgvigil-sidecar" not in old.logs()
+    assert evidence.message("start: pgvigil-sidecar") not in old.logs()

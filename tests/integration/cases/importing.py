@@ -8,6 +8,7 @@ from lab import majors, upgrade
 from lab.cluster import DATA, IMAGE, PASSWORDS, wait_for
 from lab.docker import docker, run
 from lab.source import PASSWORD, Source, importing
+from scenarios import evidence
 
 from . import case
 
@@ -209,7 +210,8 @@ def forgotten_worker(context):
     cluster.start()
     primary = finish(context, source, "app")
     log = primary.logs()
-    assert log.index("has sessions of postgres") < log.index("importing the schema") and "import is complete" not in log
+    assert log.index("has sessions of postgres") < log.index("importing the schema")
+    assert evidence.message("import is complete", "upgrade") not in log
     primary.stop()
     assert_warnings(cluster.wait_leader(other_than=primary), "postgresql.owner=ann", "privileges of ann",
                     "was written to")

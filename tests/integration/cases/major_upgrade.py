@@ -7,6 +7,7 @@ import subprocess
 from lab import majors, upgrade
 from lab.cluster import CLIENT_BIN, IMAGE, PASSWORDS, wait_for
 from lab.pooler import APP, Pgbench, accept_poolers, create_app, start_pooler
+from scenarios import evidence
 
 from . import case
 
@@ -63,7 +64,7 @@ def under_load(context, pair, **options):
     primary.sql(TABLES, timeout=30)
     with no_failed_transaction(context) as pooler:
         said = primary.ctl("upgrade", "--to", str(pair.new), "--hold", str(HOLD), "--force", timeout=400)
-    assert "Success" in said and "Afterwards" not in said, said
+    assert "Success" in said and evidence.message("Afterwards", "upgrade") not in said, said
     assert cluster.sync_standbys() and upgrade.major(primary) == pair.new
     assert primary.sql("table u") == [(1,)]
     assert primary.sql("select cardinality(histogram_bounds) from pg_stats where tablename = 't'") == [(101,)] * 2

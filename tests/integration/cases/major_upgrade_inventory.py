@@ -10,6 +10,7 @@ from lab import majors, upgrade
 from lab.cluster import PASSWORDS, wait_for
 from lab.pooler import accept_poolers, start_pooler
 from lab.upgrade import PGDATA
+from scenarios import evidence
 
 from . import case
 
@@ -62,7 +63,7 @@ def inventory(context):
     own = {primary: give_own_files(primary, "5MB"), standby: give_own_files(standby, "6MB")}
 
     said = primary.ctl("upgrade", "--to", "17", "--force", "--accept=slots", timeout=280)
-    assert "Success" not in said and "All standbys stop" in said
+    assert evidence.message("Success", "ctl") not in said and "All standbys stop" in said
     for name in NAMED:
         assert re.search(f"(?m)^Afterwards: .*{name}", said) and re.search(f"(?m)^Warning: .*{name}", said), name
     assert re.search(r"(?m)^Warning: ANALYZE .*public.bad: function one\(\) does not exist", said)
@@ -75,7 +76,7 @@ def inventory(context):
     upgrade.wait_whole(context.cluster, 17)
     for node, files in own.items():
         assert (node.exec("cat", f"{PGDATA}/server.key"), node.sql("show work_mem")) == files
-    assert "alarm operation-failed" not in standby.logs()
+    assert evidence.logged_alarm("operation-failed") not in standby.logs()
 
     primary.ctl("switchover", "--force")
     assert context.cluster.wait_healthy() is standby and standby.sql(STATE) == state

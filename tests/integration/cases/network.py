@@ -1,4 +1,5 @@
 """Partitions: the right primary each time, no overlap of commits at any level, heals by itself."""
+from lab import faults
 from lab.cluster import wait_for
 from scenarios.pinned import SideBySide
 
@@ -18,6 +19,7 @@ def partition(context, cut, ttl=3, moves=True, bound=None, raft_leader_there=Fal
         cluster.pin_raft_leader(old)
     else:
         cluster.move_raft_leader(cluster.witness)
+    postmaster = old.postmaster()
     began = now()
     hurt = cut(cluster, old, standby, cluster.witness)
     elected = cluster.elections()
@@ -32,8 +34,13 @@ def partition(context, cut, ttl=3, moves=True, bound=None, raft_leader_there=Fal
     gap = writer.gap(began - 1)
     assert (standby if moves else old).rest("/primary")[0] == 200
     for node in hurt:
+        assert faults.dropped(node.container), "the cut has dropped no packet"
+    if cut is cut_from_standby:
+        assert not cluster.sync_standbys(), f"{standby} is cut off, but still synchronous"
+    for node in hurt:
         node.heal()
-    context.settle()
+    leader = context.settle()
+    assert moves or (leader, old.postmaster()) == (old, postmaster), "the primary was replaced or restarted"
     words = within("write gap", gap, bound if bound is not None else ttl + 1)
     return f"{words}, {both.judge()}" if moves else words
 

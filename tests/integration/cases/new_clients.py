@@ -64,7 +64,7 @@ def passwords_replaced(context):
             wait_alarm(node, "peer-login-failing", rf"\password {role}")
         psql(primary, f"alter role {role} password '{PASSWORDS[role]}'")
     wait_no_alarms(primary, standby)
-    assert f"alarm {ALARM}" not in primary.logs()
+    assert evidence.logged_alarm(ALARM) not in primary.logs()
     assert context.settle() is primary
 
 
@@ -107,7 +107,7 @@ def standby_refuses_primary(context):
     standby.configure(config)
     standby.ctl("reload", "--force", standby.name)
     wait_alarm(primary, "peer-login-failing", "pg_hba.conf rejects")
-    assert "peer-login-failing" not in standby.logs()
+    assert evidence.alarm("peer-login-failing") not in standby.logs()
     standby.configure(context.cluster.config_of(standby))
     standby.ctl("reload", "--force", standby.name)
     wait_no_alarms(primary)

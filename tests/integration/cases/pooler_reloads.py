@@ -9,6 +9,7 @@ from lab.cluster import wait_for
 from lab.docker import docker, run
 from lab.pooler import AGENT, Clients, new_pooler, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
+from scenarios import evidence
 from scenarios.certificates import Authority
 from scenarios.pooler import set_up, switch_over
 from scenarios.settings import set_parameters
@@ -89,7 +90,7 @@ def settings_in_effect(context):
     wait_for("a smaller share", lambda: shown("max_db_connections") < alone, 30, 0.5)
     assert pooler.logs().count("RELOAD") == before
     assert shown("server_lifetime") == 1234.5
-    assert "command failed" not in pooler.logs()
+    assert evidence.message("command failed", "pooler") not in pooler.logs()
     put_files(pooler.container, dict.fromkeys(("ca.pem", "server.pem", "server.key"), b"empty"))
     with Clients(pooler, pause=0.05, reconnect=True) as clients:
         for settings in ({"server_lifetime": "1h"}, {}, POOLER_TLS, {}):

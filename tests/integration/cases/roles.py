@@ -8,6 +8,7 @@ import signal
 import yaml
 
 from lab.cluster import wait_for
+from scenarios import evidence
 from scenarios.roles import FILE, PASSWORD_FILE, alarm, extensions, groups, logs_in, query, use_file, write
 
 from . import case
@@ -78,7 +79,7 @@ def declared_roles(context):
     cluster.wait_healthy()
     context.load()
     old = cluster.leader()
-    assert "bootstrap-failed" not in old.logs() and not old.alarms()
+    assert evidence.alarm("bootstrap-failed") not in old.logs() and not old.alarms()
     check_created(old)
     verifier = "select rolpassword from pg_authid where rolname = %s"
     unchanged = old.sql(verifier, ODD)

@@ -5,6 +5,7 @@ import psycopg2
 
 from lab.cluster import DATA, wait_for
 from lab.docker import pid_of, run
+from scenarios import evidence
 from scenarios.archive import small_wal
 from scenarios.members import roles
 from scenarios.rejoin import old_directories
@@ -58,5 +59,6 @@ def rewind_retried(context):
     wait_for("two retries that do not begin", lambda: old.logs()[seen:].count("less than 10% is free") > 1, 120, 0.5)
     resize_volume(old, 900)
     assert context.settle() is new
-    assert not old_directories(old) and "pg_basebackup" not in old.logs().partition("volume is full")[2]
+    assert not old_directories(old)
+    assert evidence.message("pg_basebackup") not in old.logs().partition(evidence.message("volume is full"))[2]
     context.compare_copies()

@@ -40,7 +40,7 @@ def reinit_leader(site, state="streaming"):
 
 def assert_not_rewound(nodes):
     for node in nodes:
-        assert "pg_rewind" not in node.logs(), f"{node} was rewound"
+        assert evidence.message("pg_rewind") not in node.logs(), f"{node} was rewound"
 
 
 @case("standby-cluster-swap")
@@ -163,7 +163,7 @@ def standby_cluster_reinit_without_source(context):
     assert wait_site(b)[0] is leader
     wait_rows(writer, b)
     assert evidence.planned(leader, "remove data") == 1, "the request was retried"
-    assert "removing data directory" not in leader.logs()
+    assert evidence.message("%s data directory") % evidence.message("removing") not in leader.logs()
     assert cluster.leader() in a
     reinit_leader(b)
     wait_rows(writer, b)

@@ -5,6 +5,7 @@ import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.proc import SIDECAR
+from scenarios import evidence
 from scenarios.browser import Browser, build_image, shot, wait_page
 from scenarios.members import roles
 
@@ -112,5 +113,5 @@ def data(context):
     for status, body in replies:
         assert status == 200
         assert {m["name"]: "status" in m for m in body["members"]} == {"n1": True, "n2": True, "w": False}
-    assert "overview" not in primary.logs()
+    assert evidence.message("overview") not in primary.logs()
     assert context.settle() is primary

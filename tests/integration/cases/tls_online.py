@@ -4,6 +4,7 @@ import signal
 
 from lab.cluster import wait_for
 from lab.tls import put_files
+from scenarios import evidence
 from scenarios.certificates import Authority, assert_secure, use_mode, use_tls_in_test, wait_ready
 
 from . import case
@@ -47,7 +48,7 @@ def online(context):
     assert cluster.witness.signal(r"^\S*pgvigil-sidecar", signal.SIGKILL)
     assert assert_secure(cluster) is standby
     assert standby.postmaster() == postmaster, "PostgreSQL was restarted"
-    assert "demote-before-expiry" not in standby.logs()
+    assert evidence.message("demote-before-expiry") not in standby.logs()
     assert quorum_warnings(cluster) == while_forming
 
     for node in cluster.nodes:
@@ -95,7 +96,7 @@ def auto_secures_new_cluster(context):
     cluster.start()
     wait_ready(cluster)
     primary = assert_secure(cluster)
-    assert "alarm plaintext" not in "".join(node.logs() for node in cluster.data)
+    assert evidence.logged_alarm("plaintext") not in "".join(node.logs() for node in cluster.data)
     context.load()
     primary.kill()
     cluster.wait_leader(other_than=primary)

@@ -54,7 +54,7 @@ def unsent_wal(context):
     crash_with_unsent(context, old, "truncate kept; insert into kept select generate_series(1, 1000)")
     context.cluster.wait_sync(standby=old)
     assert old.sql("select count(*) from kept") == [(1000,)] and not evidence.planned(old, "pg_rewind")
-    assert "wal_recycle" not in new.logs()
+    assert evidence.message("wal_recycle") not in new.logs()
     wait_first_checkpoint(new)
     checkpoints = evidence.planned(old, "checkpoint")
     new.ctl("switchover", "--force")

@@ -1,6 +1,7 @@
 """Finding PostgreSQL's programs, and refusing those of another major version."""
 
 from lab.cluster import BIN, DATA, PG, wait_for
+from scenarios import evidence
 
 from . import case
 
@@ -102,7 +103,7 @@ def programs_follow_the_cluster(context):
     standby.start()
     wait_for("the standby to stream again", lambda: standby.rest("/replica")[0] == 200, 90, 0.2)
     context.settle()
-    assert "version-mismatch" not in standby.logs()
+    assert evidence.alarm("version-mismatch") not in standby.logs()
 
 
 @case("initdb-option-rejected")
