@@ -40,7 +40,13 @@ INNER     = $(PORTABLE) images
 # These compile nothing.
 OUTER    := help clean push release helm docs
 # The variables that are passed on to the container.
-HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST SNAPSHOT DEB_VERSION SOURCE_DATE_EPOCH
+HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
+
+# SNAPSHOT=1 accepts an expired package index. The name is common, so it counts only on the command line.
+ifeq ($(origin SNAPSHOT),command line)
+export PGVIGIL_SNAPSHOT := $(SNAPSHOT)
+HANDED_ON += SNAPSHOT
+endif
 
 # ---- which compiler, which flags --------------------------------------------------
 

@@ -10,7 +10,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tests", "harness"))
 
 from lab.cluster import Cluster, Timeout, wait_for  # noqa: E402
-from lab.docker import CommandFailed  # noqa: E402
+from lab.docker import CommandFailed, docker  # noqa: E402
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, create_app, new_pooler  # noqa: E402
 from lab.processes import ProcessCluster  # noqa: E402
 from lab.writer import Writer  # noqa: E402
@@ -138,6 +138,7 @@ def kill_postmaster(node):
 def up(cluster, pooler):
     head("Starting two PostgreSQL members, a witness and a pooler")
     with Progress(f"start the members as processes in {cluster.directory}" if NATIVE else "start the containers"):
+        cluster.witness.docker_options = ("--publish", "127.0.0.1::8008")  # Windows cannot reach a container's address
         cluster.make()
         cluster.start()
         pooler.create()
@@ -164,8 +165,9 @@ def farewell(cluster, pooler):
     ctl += f" -c {first.config_path}"
     psql = "PGPASSWORD={} psql" if NATIVE else f"docker exec -it -e PGPASSWORD={{}} {first.container} psql"
     hosts = f"host={','.join(n.ip for n in cluster.data)} port={','.join(str(n.pg_port) for n in cluster.data)}"
+    page = f"{first.ip}:{first.rest_port}" if NATIVE else docker("port", cluster.witness.container, "8008")
     head("The cluster is still running")
-    for what, how in (("Status page", f"http://{first.ip}:{first.rest_port}/ui"),
+    for what, how in (("Status page", f"http://{page}/ui"),
                       ("List members", f"{ctl} list"),
                       ("Health check", f"{ctl} doctor"),
                       ("Switch over", f"{ctl} switchover"),

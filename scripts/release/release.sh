@@ -18,6 +18,9 @@ unset REFRESH
 sign_options='--yes --use-signing-config=false --tlog-upload=false'
 
 check_input() {
+	need_linux
+	[ -z "${PGVIGIL_SNAPSHOT:-}" ] ||
+		fail "SNAPSHOT accepts outdated packages, so it is only for tests. Run \"make $target\" without it."
 	[ -n "$registry" ] || fail "REGISTRY is not set. Usage: make $target REGISTRY=<host>/<folder>"
 	printf '%s\n' "$registry" | grep -Eqx '[A-Za-z0-9._-]+(:[0-9]+)?(/[a-z0-9._-]+)*' ||
 		fail "invalid REGISTRY=$registry. Use <host>/<folder> in lower case and without a scheme."

@@ -66,6 +66,12 @@ debian_version() {
 	sed -n 's/^VERSION_ID=//p' /etc/os-release | tr -d '"'
 }
 
+need_linux() {
+	[ "$(uname -s)" = Linux ] ||
+		fail "this make target needs Linux. To start a cluster here, run \"docker compose up\" (docs/install/compose.md)." \
+			"To build the images, use \"docker build\" (docs/getting-started.md)."
+}
+
 can_be_root() {
 	[ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null
 }

@@ -11,6 +11,8 @@ if [ "${PGVIGIL_DEV:-}" = 1 ]; then
 	exec "$@"
 fi
 
+"$repo/scripts/setup/host.sh"
+
 # On a new machine etcd compiles while the engine and the base image are installed.
 stage=${PGVIGIL_STAGE:-dev}
 uses_debian_etcd "$stage" || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
@@ -50,7 +52,7 @@ mount=
 # and to look into foreign processes.
 # PGVIGIL_HOST_DIR: what a bind mount of a test must call /src, since the engine reads it with the host's eyes.
 # shellcheck disable=SC2086 # $tty is one word or none
-exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$shares"} \
+set -- docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$shares"} \
 	--network host --pid host --ipc host \
 	--cap-add SYS_ADMIN --cap-add NET_ADMIN --cap-add SYS_PTRACE --cap-add SYS_NICE --cap-add DAC_READ_SEARCH \
 	--security-opt seccomp=unconfined --security-opt apparmor=unconfined \
@@ -62,3 +64,13 @@ exec docker run --rm $tty --name "pgvigil-dev-$$" ${shares:+--cpu-shares "$share
 	${NODE_IMAGE:+-e NODE_IMAGE="$NODE_IMAGE"} -e PGVIGIL_HOST_DIR="$repo" -e CI="${CI:-}" -e TERM="${TERM:-dumb}" \
 	-e MAINTAINER -e SOURCE_URL \
 	-e PGVIGIL_COMPILE -e PGVIGIL_OLDEST -e DEMO_NAME -e DEMO_LANE -e DEMO_TTL "pgvigil/$stage" "$@"
+[ "$(id -u)" != 0 ] || exec "$@"
+
+# The container runs as root. Without this, the user could not remove what it has built.
+hand_back() {
+	docker run --rm --network none -v "$repo:/src" "pgvigil/$stage" \
+		find /src -xdev -ignore_readdir_race -user root -exec chown -h --reference=/src {} + || true
+}
+trap hand_back EXIT
+trap 'exit 130' INT TERM HUP
+"$@"

@@ -6,8 +6,7 @@ set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
 
-command -v timeout >/dev/null ||
-	fail "the make targets need Linux and GNU coreutils. Build the images with \"docker build\"; see docs/getting-started.md."
+need_linux
 
 answers() {
 	timeout 60 docker version --format '{{.Server.Version}}' >/dev/null 2>&1

@@ -46,6 +46,7 @@ has_etcd() {
 checksum() {
 	{
 		recipe
+		[ -z "$suite" ] || echo "snapshot=${PGVIGIL_SNAPSHOT:-}"
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
 		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/*.sh deploy/pgbackrest/bin/*
 		! recipe | grep -q ' AS pgbouncer$' || cat deploy/pgbouncer/*
@@ -65,7 +66,7 @@ prepare_etcd() {
 
 build() {
 	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
-		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite" --build-arg SNAPSHOT} "$@" .
+		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite" --build-arg "SNAPSHOT=${PGVIGIL_SNAPSHOT:-}"} "$@" .
 }
 
 for stage; do

@@ -9,9 +9,10 @@ setup=$repo/scripts/setup
 target=$1
 shift
 
+need_linux
 case ${PGVIGIL_NATIVE:-} in
 1) exec "$setup/native.sh" "$target" "$@" ;;
-0 | '') ;;
+0 | '') "$setup/host.sh" ;;
 *) fail "invalid PGVIGIL_NATIVE=$PGVIGIL_NATIVE. Use 1 (no containers) or 0 (containers), or unset it." ;;
 esac
 

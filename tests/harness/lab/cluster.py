@@ -46,6 +46,7 @@ def wait_for(what, look, timeout, pause=None):
 class Node:
     pg_port, rest_port, etcd_port, peer_port = 5432, 8008, 2379, 2380
     config_path = "/etc/pgvigil/pgvigil.yml"
+    docker_options = ()
 
     def __init__(self, cluster, name, number, witness):
         self.cluster = cluster
@@ -69,7 +70,7 @@ class Node:
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
         # A short lease cannot wait for the CPU behind the clusters of other lanes.
         options += ["--cpu-shares", "4096"] if self.cluster.ttl <= 3 else []
-        options += self.cluster.docker_options
+        options += [*self.cluster.docker_options, *self.docker_options]
         if self.cluster.shared:
             docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
                    "--opt", "device=tmpfs", "--opt", "o=uid=999,gid=999", f"{self.cluster.name}-shared")

@@ -2,6 +2,7 @@
 import os
 import re
 import subprocess
+import urllib.request
 
 from lab.processes import ProcessCluster
 
@@ -16,6 +17,9 @@ def run_demo(context, native, ttl):
                    "PGVIGIL_NATIVE": native}
     try:
         done = subprocess.run([DEMO], env=environment, capture_output=True, text=True, timeout=300)
+        if done.returncode == 0:
+            with urllib.request.urlopen(re.search(r"http://127.0.0.1:\d+/ui", done.stdout)[0], timeout=10) as page:
+                assert b"<title>" in page.read()
     finally:
         down = subprocess.run([DEMO, "down"], env=environment, capture_output=True, text=True, timeout=120)
     print(done.stdout, flush=True)
