@@ -1,6 +1,6 @@
 #!/bin/bash
-# check.sh [check | check-quick | check-long | check-features | check-kube | check-all]: runs the stages of that make
-# target, or only those named in $STAGES.
+# check.sh [check | check-quick | check-long | check-features | check-kube | check-clusters | check-all]: runs the
+# stages of that make target, or only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
 # N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
 # run in shard 1.
@@ -12,7 +12,7 @@ shard=${SHARD:-}
 # make exports the variables of its command line; the stages set their own.
 unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL CASE SHARD
 export BUILD=${BUILD:-build}
-# MINUTES counts from here in every stage.
+# STOP_AFTER counts from here in every stage.
 export TESTS_BEGAN_AT=$EPOCHSECONDS
 
 logs=$BUILD/$target-logs${shard:+-${shard/\//-of-}}
@@ -67,6 +67,8 @@ features=(
 	"$package"
 	"$soak"
 )
+# Most cases wait for most of their time, so the complete run takes more lanes than the short ones.
+all_lanes=${LANES:-$(($(nproc) + 4))}
 rest=(
 	"$lint"
 	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
@@ -76,7 +78,8 @@ rest=(
 	"images|engine|tests/images/run"
 	"$package"
 	"processes|cases|$build all && tests/integration/run --resume --processes"
-	"integration|engine cases|$nodes && tests/integration/run --resume"
+	"integration|engine cases|$nodes && tests/integration/run --resume --lanes $all_lanes"
+	"timed|engine cases|$nodes && tests/integration/run --resume --timed"
 	"integration-sanitized|engine cases|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --resume --sanitized"
 	"postgres-16|engine cases|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
 	"postgres-18|engine cases|make $jobs integration PG=18 NODE_IMAGE=pgvigil/node:pg18"
@@ -92,9 +95,12 @@ check-quick) stages=("${quick[@]}") ;;
 check-long) stages=("${long[@]}") ;;
 check-features) stages=("${features[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
+check-clusters)
+	stages=("clusters|engine cases|$nodes && $build deb && tests/integration/run --resume --lanes $all_lanes -m 'not soak'")
+	;;
 check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)
-	echo "unknown target $target; use check, check-quick, check-long, check-features, check-kube or check-all" >&2
+	echo "unknown target $target; use check, check-quick, check-long, check-features, check-kube, check-clusters or check-all" >&2
 	exit 2
 	;;
 esac
@@ -181,7 +187,7 @@ finish_stage() {
 	local line
 	line=$(printf '%-21s %5d s  %6d passed %4d failed %4d skipped  %s' "$name" "$(cat "$logs/$name.seconds")" "$p" "$f" "$s" "$word")
 	printf '   %s\n' "$line"
-	grep -E '^[0-9]+ (case|result)\(s\) ' "$log" | sed 's/^/   /'
+	grep -E '^([0-9]+ (case|result)\(s\)|CPU time:) ' "$log" | sed 's/^/   /'
 	table+=("$line")
 }
 
@@ -205,7 +211,7 @@ done
 finish_background
 
 printf '\n'
-printf '%s\n' "${table[@]}"
+printf '%s\n' "${table[@]}" | tee "$logs/times"
 if [ "$skipped" != 0 ]; then
 	echo "Skipped:"
 	sed -n 's/^skip */    /Ip' "$logs"/*.log | sed -E 's/ +[0-9.]+ s  (CPU +[0-9.]+ s  )?/: /'

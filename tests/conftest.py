@@ -98,8 +98,8 @@ def pytest_configure(config):
     if option.timeout is None and os.environ.get("CASE_TIMEOUT"):
         option.timeout = parse_timeout(os.environ["CASE_TIMEOUT"])
     config.pluginmanager.register(Timeouts(config))
-    if os.environ.get("MINUTES"):
-        config.pluginmanager.register(TimeLimit(os.environ["MINUTES"]), "time-limit")
+    if minutes := os.environ.get("STOP_AFTER") or os.environ.get("MINUTES"):  # its name until 0.6.0
+        config.pluginmanager.register(TimeLimit(minutes), "time-limit")
     if hasattr(config, "workerinput"):
         config.pluginmanager.register(Resumer(config.workerinput.get("passed", {})))
         return
@@ -214,7 +214,7 @@ class Results:
         self.cpu = collections.Counter()
         self.uncollected = set()
         self.started = False
-        self.left = 0  # cases that MINUTES kept from starting
+        self.left = 0  # cases that STOP_AFTER kept from starting
 
     def pytest_sessionstart(self):
         self.started = True
@@ -277,7 +277,7 @@ class Results:
                 where = f"since {self.recorder.since}" if self.recorder.since else f"on {self.recorder.revision}"
                 print(f"{self.counts[EARLIER]} case(s) had passed {where} and were not repeated; RERUN=1 repeats them.")
             if self.left > 0:
-                print(f"{self.left} case(s) were not started within MINUTES; run the command again to continue.")
+                print(f"{self.left} case(s) were not started in time; run the command again to continue.")
             if self.recorder and self.recorder.unrecorded:
                 print(f"{self.recorder.unrecorded} result(s) were not recorded: the tree or images have changed.")
             print(f"{self.counts['ok']} passed, {self.counts['FAIL']} failed, {self.counts['skip']} skipped",

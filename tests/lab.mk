@@ -2,11 +2,12 @@
 
 ## demo: a three-member cluster, a switchover and two failovers; demo-down removes it
 ## check: unit tests, a short simulation, the guard and six failover cases (STAGES="a b")
-## check-quick: lint of the changed C files, headers, scripts and the manual, and the harness (SINCE=commit)
+## check-quick: lint of the changed C files, headers, scripts and the manual, and the harness (CHANGED_SINCE=commit)
 ## check-long: the long simulation, chart rendering, sanitizers, the demo and the main failover cases
 ## check-features: a cluster case for each feature, the Debian package and a short soak test
 ## check-kube: the short Kubernetes run
-## check-all: every stage (SHARD=i/n, SINCE=commit, MINUTES=n, RERUN=1)
+## check-clusters: every cluster case on the default versions (SHARD=i/n, STOP_AFTER=minutes, RERUN=1)
+## check-all: every stage, with the same variables
 ## results: the cases that have passed, failed or not run (SINCE=commit)
 ## lint: formatting, static analysis and the second compiler (CHECKS); format applies clang-format
 ## unit: the fast unit tests (ALL=1); also sim (SEEDS), mutations, coverage, fuzz (SECONDS) and cross
@@ -17,16 +18,17 @@
 ## dev-shell: a shell in the dev container
 
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
-PORTABLE += check-quick check-long integration demo results
+PORTABLE += check-quick check-long check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
-OUTER += drivers-image kube-neighbors cloud-emulators cert-manager
+OUTER += drivers-image kube-neighbors cloud-emulators cert-manager compose-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
 
 HANDED_ON += SEEDS QUICK SECONDS FUZZ CASE NODE_IMAGE LANES CHECKS ALL PG
 HANDED_ON += STAGES SHARD RERUN CASE_TIMEOUT SEED MINUTES AGAINST SINCE KUBE_SEEDS KUBE_MINUTES
+HANDED_ON += CHANGED_SINCE STOP_AFTER
 ifneq ($(filter soak,$(MAKECMDGOALS)),)
 HANDED_ON := $(filter-out $(if $(filter environment,$(origin SEEDS)),SEEDS),$(HANDED_ON))
 endif
@@ -46,8 +48,8 @@ include tests/programs.mk
 # Built on this machine where it can be: it knows the way to the module proxy, the dev container may not.
 kube-programs:
 	@tests/kube/build
+# Earlier releases documented these two.
 kube-helm: helm
-# Where they cannot be built that is a stage of `check` that fails, and no reason to run none.
 kube-programs-here:
 	@tests/kube/build || true
 kube-check bench-kube kube-cluster-up: kube-programs
@@ -59,28 +61,22 @@ demo-down:
 
 ifneq ($(PGVIGIL_DEV),1)
 
-# The etcd upgrade case needs 3.6 as well.
-ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
-$(if $(CASE),$(if $(filter etcd-upgrade%,$(CASE)),integration),integration): etcd-next
+# Cases declare what they need from the host. If that cannot be installed, they fail or skip, and the others run.
+needs = $(sort $(shell tests/needs $(1) $(foreach word,$(subst ',,$(2)),'$(word)')))
+ifneq ($(PGVIGIL_NATIVE),1)
+integration: $(call needs,integration,$(CASE))
+check-all check-clusters: $(call needs,integration)
+check-features: upgrade-postgres s3-server compose-program
+bench: upgrade-postgres s3-server
+bench-backups: s3-server
+kube-check: $(call needs,kube,$(CASE))
+check-all: $(call needs,kube)
 endif
+
 etcd-next:
 	@scripts/setup/etcd.sh --optional 3.6 >/dev/null
-
-# micromamba is only on the host. Without it, the cases that need these versions fail and the others run.
-ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
-check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
-check-all $(if $(CASE),$(if $(filter major-upgrade%,$(CASE)),kube-check),kube-check): upgrade-postgres
-endif
-ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
-check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% import-corrected major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
-check-all check-features bench-backups $(if $(CASE),$(if $(filter backup-% restore-% %production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
-check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production major-upgrade,$(CASE)),integration kube-check),integration kube-check): drivers-image
-endif
-check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
-check-all $(if $(CASE),$(if $(filter flux network-policy,$(CASE)),kube-check),kube-check): kube-neighbors
-check-all $(if $(CASE),$(if $(filter manual-site,$(CASE)),integration),integration): docs
-check-all $(if $(CASE),$(if $(filter backup-azure backup-gcs,$(CASE)),kube-check),kube-check): cloud-emulators
-check-all $(if $(CASE),$(if $(filter cert-manager,$(CASE)),kube-check),kube-check): cert-manager
+compose-program:
+	@scripts/setup/conda.sh docker-compose=5.5 >/dev/null || true
 cloud-emulators:
 	@scripts/setup/azurite.sh >/dev/null || true
 	@tests/kube/build fake-gcs || true
@@ -139,7 +135,7 @@ coverage: $(TESTS) $(BUILD)/pgvigil-sim
 	@tests/coverage.py $(BUILD)
 endif
 
-check check-quick check-long check-all check-kube check-features:
+check check-quick check-long check-all check-kube check-features check-clusters:
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).

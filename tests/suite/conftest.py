@@ -61,7 +61,7 @@ def test_toy(case, context):
     note("ran", case)
     {"fail": lambda: pytest.fail("as told"), "skip": lambda: pytest.skip("as told"), "hang": lambda: time.sleep(600),
      "hang_twice": hang_twice, "hang_in_libpq": connect_to_silent_server, "kill": lambda: os.kill(os.getpid(), 9),
-     "outlast": lambda: time.sleep(60 * float(os.environ["MINUTES"])),
+     "outlast": lambda: time.sleep(60 * float(os.environ["STOP_AFTER"])),
      "edit": lambda: Path("tests/new.c").touch()}.get(os.environ.get(f"DO_{case}"), lambda: None)()
 '''
 

@@ -1,4 +1,4 @@
-"""MINUTES=n: starts no case after that time. The cases that are left have no result, so the next run takes them."""
+"""STOP_AFTER=n: starts no case after n minutes. The cases that are left have no result, so the next run takes them."""
 import os
 import re
 import time
@@ -11,7 +11,7 @@ BEGAN = "TESTS_BEGAN_AT"  # in the environment, so that all lanes and all stages
 class TimeLimit:
     def __init__(self, minutes: str) -> None:
         if not re.fullmatch(r"[0-9]{1,6}(\.[0-9]+)?", minutes) or float(minutes) == 0:
-            raise pytest.UsageError(f"invalid MINUTES={minutes}; use a positive number")
+            raise pytest.UsageError(f"invalid STOP_AFTER={minutes}; use a positive number of minutes")
         self.end = float(os.environ.setdefault(BEGAN, str(time.time()))) + 60 * float(minutes)
 
     def is_over(self) -> bool:

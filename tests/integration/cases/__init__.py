@@ -106,7 +106,7 @@ class Context:
         if error is not None:
             with open(os.path.join(folder, "error.txt"), "w") as f:
                 f.write(error)
-        for node in self.cluster.nodes + self.others if self.cluster else []:
+        for node in self.cluster.nodes + self.others if self.cluster else self.others:
             with open(os.path.join(folder, f"{node.name}.log"), "w") as f:
                 f.write(node.logs())
 

@@ -12,6 +12,7 @@ from scenarios.backups import begin, on_s3, restores_every_row, switch_over
 
 from . import case, now, within
 
+NEEDS = "s3-server"
 ARCHIVER = r"^postgres: .*archiver"
 PGDATA = f"{DATA}/pg/data"
 READY = "select count(*) from pg_ls_archive_statusdir() where name like '%.ready'"

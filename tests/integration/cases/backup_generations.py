@@ -4,6 +4,8 @@ from lab.cluster import wait_for
 
 from . import case
 
+NEEDS = "upgrade-postgres"
+
 
 def program(node, *argv, check=True):
     return node.exec("pgvigil-restore", *argv, "--stanza=demo", f"--config-path={backup.CONFIG_PATH}", timeout=180,

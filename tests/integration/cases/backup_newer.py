@@ -6,6 +6,7 @@ from scenarios.backups import begin, on_s3, restores_every_row, switch_over
 
 from . import case
 
+NEEDS = "s3-server"
 RECIPE = f"""FROM {IMAGE}
 COPY --from=pgvigil/node-base /usr/bin/pgbackrest /usr/bin/
 COPY --from=pgvigil/pgbackrest:testing /opt/pgbackrest /opt/pgbackrest"""

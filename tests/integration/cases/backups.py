@@ -16,6 +16,7 @@ from scenarios.members import restart, roles
 
 from . import case, now, within
 
+NEEDS = "s3-server"
 # pgBackRest starts its workers by name, after it has created the backup's directory.
 HOLDING = """#!/bin/bash
 while [[ $* = *backup:local && -e /shared/hold ]]; do touch /shared/held; sleep 0.1; done

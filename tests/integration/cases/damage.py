@@ -14,6 +14,7 @@ from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 
 from . import case, now
 
+NEEDS = "upgrade-postgres"
 DAMAGED = evidence.alarm("data-damaged")
 FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
 OFTEN = {"damage_check_interval": 2}

@@ -9,6 +9,7 @@ from scenarios.members import scratch
 
 from . import case
 
+NEEDS = "etcd-next"
 MOUNT = "/opt/etcd"
 
 

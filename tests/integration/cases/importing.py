@@ -12,6 +12,7 @@ from scenarios import evidence
 
 from . import case
 
+NEEDS = "upgrade-postgres"
 ONE = importing(database="app", owner="app")
 SCHEMA = """
 create schema "Odd one"; create extension pg_trgm schema "Odd one";

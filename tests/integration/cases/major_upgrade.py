@@ -11,6 +11,7 @@ from scenarios import evidence
 
 from . import case
 
+NEEDS = "upgrade-postgres"
 HOLD = 100  # the length of the pause is the benchmark's matter
 TABLES = """create table t as select n, md5(n::text) from generate_series(1, 20000) n;
             alter table t set (autovacuum_enabled = off);

@@ -10,6 +10,7 @@ from lab.upgrade import PGDATA, WAL, WORK
 
 from . import case
 
+NEEDS = "upgrade-postgres"
 PAIR = majors.V16_TO_17
 # Stands in for the program, and stays after the step that /tmp/hold names.
 WRAPPER = """#!/bin/sh

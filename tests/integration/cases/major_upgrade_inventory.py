@@ -14,6 +14,7 @@ from scenarios import evidence
 
 from . import case
 
+NEEDS = "upgrade-postgres"
 CARRIED = """create schema "Odd, one"; create table "Odd, one".found as select 1 as n;
     alter role all set timezone = 'Asia/Tokyo'; alter role all set search_path = public, "Odd, one";
     alter role all set app.motto = 'it''s é \\ :from';

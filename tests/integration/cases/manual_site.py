@@ -9,6 +9,8 @@ from suite.journal import build_directory
 
 from . import case
 
+NEEDS = "docs"
+
 
 class Quiet(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *_):

@@ -12,6 +12,7 @@ from scenarios.restore import SOURCE_CONFIG, Program, fail_over, lose_everything
 
 from . import case
 
+NEEDS = "s3-server"
 SOURCE, OWN = "/source", "/restored"
 CA = "/etc/pgvigil/s3-ca.crt"
 ENCRYPTED = {"repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo-passphrase"}

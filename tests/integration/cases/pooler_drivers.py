@@ -16,6 +16,8 @@ from scenarios.roles import FILE, logs_in, use_file, write
 
 from . import case, within
 
+NEEDS = "drivers-image"
+
 
 def login(pooler):
     return {"PGHOST": pooler.ip, "PGPORT": str(pooler.pg_port), "PGUSER": APP, "PGPASSWORD": APP_PASSWORD,

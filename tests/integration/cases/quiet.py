@@ -15,6 +15,7 @@ from scenarios.pooler import switch_over
 
 from . import case
 
+NEEDS = "drivers-image"
 ROOT = Path(__file__).parents[3]
 PROMETHEUS = ("printenv CONFIG >config.yml; printenv RULES >rules.yml; "
               "exec /prometheus/usr/bin/prometheus --config.file=config.yml --storage.tsdb.path=/tmp/data")

@@ -9,6 +9,8 @@ from lab.cluster import DATA, PASSWORDS, wait_for
 
 from . import case
 
+NEEDS = "upgrade-postgres"
+
 
 def rehearse(node, primary, to, *options):
     """Over the network, as the chart's Job does."""

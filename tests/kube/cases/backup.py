@@ -12,6 +12,8 @@ from suite.speed import within
 
 from . import case, worst_gap
 
+NEEDS = "s3-server"
+
 
 def roll(context, **values):
     """An upgrade that replaces the data pods with one switchover, under load. (new primary, write gap)."""

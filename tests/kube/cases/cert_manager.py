@@ -15,6 +15,7 @@ from lab.docker import run
 
 from . import Skip, case
 
+NEEDS = "cert-manager"
 SERVED = """import socket, ssl, struct, sys
 plain = socket.create_connection((sys.argv[1], int(sys.argv[2])), 5)
 if sys.argv[2] == "5432":

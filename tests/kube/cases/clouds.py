@@ -14,6 +14,7 @@ from kubelab.plugin import output
 
 from . import case
 
+NEEDS = "cloud-emulators"
 ZONE = "topology.kubernetes.io/zone"
 
 

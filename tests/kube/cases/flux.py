@@ -12,6 +12,8 @@ from kubelab.release import CHART
 
 from . import Skip, case
 
+NEEDS = "kube-neighbors"
+
 
 def free_port():
     with socket.create_server(("127.0.0.1", 0)) as server:

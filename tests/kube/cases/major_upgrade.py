@@ -18,6 +18,7 @@ from lab.docker import CommandFailed, docker, run
 
 from . import case
 
+NEEDS = "upgrade-postgres s3-server drivers-image"
 OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-debian"
 UPGRADE = f"--set=postgres.image={NEW},upgrade.from={OLD}"
 

@@ -12,6 +12,7 @@ from lab.docker import docker
 
 from . import Skip, case
 
+NEEDS = "s3-server kube-neighbors"
 CONNECT = "import socket, sys; s = socket.socket(); s.settimeout(2); print(s.connect_ex(('db-0.db', int(sys.argv[1]))))"
 
 

@@ -10,6 +10,7 @@ from kubelab.plugin import output
 
 from . import case
 
+NEEDS = "s3-server"
 INIT_SQL = "create table runs as select 1 as n"
 
 

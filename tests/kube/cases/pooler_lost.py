@@ -10,6 +10,8 @@ from suite.speed import within
 
 from . import case
 
+NEEDS = "drivers-image"
+
 
 @case("drivers-node-lost", own=True, **POOLER)
 def node_lost(context):

@@ -21,6 +21,8 @@ from suite.speed import within
 
 from . import case
 
+NEEDS = "drivers-image"
+
 
 @case("drivers-node-upgrade", own=True, **POOLER)
 def node_upgrade(context):

@@ -20,6 +20,7 @@ from lab.drivers import run_application
 
 from . import case
 
+NEEDS = "s3-server drivers-image"
 NODE = layout.WORKERS[-1]
 # Empty in a healthy cluster whose backups have not been verified yet.
 EMPTY = ("pgvigil_alarm_active", "pgvigil_backup_verify_")

@@ -13,6 +13,7 @@ from lab.docker import docker, run
 
 from . import case
 
+NEEDS = "release-tools"
 SOURCE = "https://example.org/team/pgvigil"
 ROOT = Path(__file__).resolve().parents[3]
 FILES = ROOT / "build" / "release"

@@ -7,6 +7,8 @@ from kubelab.plugin import output, plugin
 
 from . import case
 
+NEEDS = "s3-server"
+
 
 def as_application(release, sql):
     uri = release.secret(f"{release.name}-app", "pooler-uri")

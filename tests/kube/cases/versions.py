@@ -9,6 +9,8 @@ from lab.docker import CommandFailed, run
 
 from . import case
 
+NEEDS = "other-postgres"
+
 
 def image(major):
     """Not the official name, so the chart cannot tell the version."""
