@@ -67,8 +67,6 @@ features=(
 	"$package"
 	"$soak"
 )
-# Most cases wait for most of their time, so the complete run takes more lanes than the short ones.
-all_lanes=${LANES:-$(($(nproc) + 4))}
 rest=(
 	"$lint"
 	"unit-sanitized-all||make $jobs unit ALL=1 $sanitized"
@@ -78,7 +76,7 @@ rest=(
 	"images|engine|tests/images/run"
 	"$package"
 	"processes|cases|$build all && tests/integration/run --resume --processes"
-	"integration|engine cases|$nodes && tests/integration/run --resume --lanes $all_lanes"
+	"integration|engine cases|$nodes && tests/integration/run --resume --elastic"
 	"timed|engine cases|$nodes && tests/integration/run --resume --timed"
 	"integration-sanitized|engine cases|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --resume --sanitized"
 	"postgres-16|engine cases|make $jobs integration PG=16 NODE_IMAGE=pgvigil/node:pg16"
@@ -96,7 +94,7 @@ check-long) stages=("${long[@]}") ;;
 check-features) stages=("${features[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-clusters)
-	stages=("clusters|engine cases|$nodes && $build deb && tests/integration/run --resume --lanes $all_lanes -m 'not soak'")
+	stages=("clusters|engine cases|$nodes && $build deb && tests/integration/run --resume --elastic -m 'not soak'")
 	;;
 check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)

@@ -10,6 +10,7 @@ from lab.cluster import IMAGE, Cluster
 from lab.docker import docker
 from lab.engine import create_network, kept_networks, on_fresh_network, remove_network
 from lab.processes import ProcessCluster
+from suite.admission import admitted, safe_lanes
 from suite.journal import build_directory
 from suite.longest_first import LongestFirst
 from suite.reservation import reserve
@@ -108,6 +109,12 @@ def lane(pytestconfig):
     current.remove_network()
 
 
+@pytest.fixture(autouse=True)
+def admission(pytestconfig, testrun_uid):
+    with admitted(testrun_uid) if pytestconfig.option.elastic else contextlib.nullcontext():
+        yield
+
+
 def pytest_configure_node(node):
     node.workerinput["lane"] = claim_lane(node.config)
 
@@ -117,7 +124,7 @@ def pytest_xdist_auto_num_workers(config):
     """A single lane needs no worker."""
     count = 1 if config.option.timed else config.option.lanes
     if count is None:
-        text = os.environ.get("LANES") or str(max(3, len(os.sched_getaffinity(0)) // 2))
+        text = os.environ.get("LANES") or str(safe_lanes() * (2 if config.option.elastic else 1))
         if not text.isdecimal():
             raise pytest.UsageError(f"invalid LANES={text}; use a number")
         count = int(text)

@@ -68,8 +68,6 @@ class Node:
         command = ["pgvigil-sidecar"] + (["--witness"] if self.witness else []) + ["/etc/pgvigil/pgvigil.yml"]
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
-        # A short lease cannot wait for the CPU behind the clusters of other lanes.
-        options += ["--cpu-shares", "4096"] if self.cluster.ttl <= 3 else []
         options += [*self.cluster.docker_options, *self.docker_options]
         if self.cluster.shared:
             docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
