@@ -14,6 +14,7 @@
 #include "restore/options.h"
 #include "restore/recovery.h"
 #include "restore/repository.h"
+#include "restore/restore.h"
 #include "json/json.h"
 
 enum { SHOWN_LINES = 100 };
@@ -39,8 +40,31 @@ static int on_amcheck_line(void *arg, const char *line)
     return 0;
 }
 
+/* pg_amcheck calls amcheck's functions in the schema where it finds them, in which a user can have put
+ * a better match. Without the extension, it installs that into pg_catalog of this scratch copy. */
+static enum err_code drop_amcheck(const struct server *server, struct err *err)
+{
+    static const char script_sql[] =
+        "SELECT '\\connect -reuse-previous=on postgresql:///'"
+        " || regexp_replace(encode(namesend(datname), 'hex'), '..', '%\\&', 'g')"
+        " || E'\\nSET session_replication_role = replica; DROP EXTENSION IF EXISTS amcheck CASCADE;'"
+        " FROM pg_database WHERE datallowconn AND datconnlimit <> -2";
+    auto_text struct text script = text_new(LIMIT_FILE);
+    struct options options = *server->options;
+    struct server through = *server;
+    through.options = &options;
+    enum err_code code = restore_run_sql(&through, script_sql, &script, err);
+    if (code == ERR_SYSTEM) { /* as pg_amcheck does without the database postgres */
+        options.database = "template1";
+        code = restore_run_sql(&through, script_sql, &script, err);
+    }
+    return code == ERR_OK ? restore_run_sql(&through, text_str(&script), NULL, err) : code;
+}
+
 static enum err_code run_amcheck(const struct server *server, struct err *err)
 {
+    if (drop_amcheck(server, err) != ERR_OK)
+        return err_wrap(err, "could not prepare the databases for pg_amcheck");
     auto_command struct command_line command = { .n = 0 };
     struct scan_result findings = { .first = text_new(LIMIT_REASON) };
     const struct subprocess_spec spec = { &command,  NULL,

@@ -1,14 +1,14 @@
-/* compare selects standbys, databases and tables, and paces their scans. It only reads, and no
- * member learns of its result. */
+/* compare selects standbys, databases and tables, and paces their scans. No member learns of its result. */
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "ctl/compare/report.h"
 
-enum { DEFAULT_TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400, LEADER_CHECK_MS = 2000 };
+enum { DEFAULT_TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400, LEADER_CHECK_MS = 2000, WARNING_S = 10 };
 
 static const char databases_sql[] =
     "SELECT datname FROM pg_database WHERE datname <> 'template0' AND datconnlimit <> -2 ORDER BY oid";
@@ -132,6 +132,7 @@ static void compare_database(struct comparison *run, const char *database)
         code = compare_tables(run, tables->items[i], &run->table_found[i], &err);
     if (code != ERR_OK)
         record(run, outcome_of(VERDICT_NOT_CHECKED, err.text));
+    confine_end(&run->readers[SIDE_LEADER]);
     for (int side = 0; side < N_SIDES; side++)
         reader_close(&run->readers[side]);
 }
@@ -184,11 +185,27 @@ static enum err_code list_databases(struct comparison *run, PGresult **databases
     return code;
 }
 
+static void warn_of_hint_bits(const struct comparison *run)
+{
+    const struct reader *leader = &run->readers[SIDE_LEADER];
+    if (leader->in_recovery)
+        return;
+    fprintf(stderr,
+            "Warning: like any query, this scan can copy outdated pages of %s over the standbys' "
+            "correct ones. If you suspect the files of %s, dump or snapshot a standby first.\n",
+            leader->name, leader->name);
+    if (run->ctl->args.force || !isatty(STDERR_FILENO))
+        return;
+    fprintf(stderr, "Starting in %d s; Ctrl-C cancels, and --force skips this wait.\n", WARNING_S);
+    (void)poll(NULL, 0, WARNING_S * 1000);
+}
+
 static int compare_members(struct comparison *run, const json_t *standbys)
 {
     const struct ctl_list *tables = &run->ctl->args.tables;
     auto_result PGresult *databases = NULL;
     struct err err;
+    warn_of_hint_bits(run);
     if (list_databases(run, &databases, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     report_begin(&run->report);

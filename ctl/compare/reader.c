@@ -16,12 +16,13 @@ enum {
 /* The text of a row must not depend on a member's settings, and a policy must not hide rows. */
 static const char own_settings[] =
     " -c default_transaction_read_only=on -c lock_timeout=2s -c row_security=off -c TimeZone=UTC"
-    " -c lc_monetary=C -c enable_seqscan=off -c enable_tidscan=on";
+    " -c lc_monetary=C -c enable_seqscan=off -c enable_tidscan=on -c constraint_exclusion=off";
 
 /* An owner could replace a table by a view that runs code. Older releases lack the parameter. */
 static const char begin_sql[] =
     "SELECT pg_is_in_recovery(), (SELECT set_config(name, 'view, foreign-table', false)"
-    " FROM pg_settings WHERE name = 'restrict_nonsystem_relation_kind')";
+    " FROM pg_settings WHERE name = 'restrict_nonsystem_relation_kind'),"
+    " current_setting('is_superuser')::bool";
 
 static enum err_code fail(const struct reader *reader, enum err_code code, const char *message,
                           struct err *err)
@@ -56,12 +57,14 @@ enum err_code reader_open(struct reader *reader, struct err *err)
     }
     if ((PQgetvalue(rows, 0, 0)[0] == 't') != reader->in_recovery)
         return lose_session(reader, "its role has changed", err);
+    reader->is_superuser = PQgetvalue(rows, 0, 2)[0] == 't';
     return ERR_OK;
 }
 
 void reader_close(struct reader *reader)
 {
     PQfinish(take(reader->conn));
+    reader->confinement = (struct confinement){ .replayed = false };
 }
 
 void reader_send(struct reader *reader, const char *sql, const char *const *parameters)
@@ -69,7 +72,10 @@ void reader_send(struct reader *reader, const char *sql, const char *const *para
     int count = 0;
     while (parameters != NULL && parameters[count] != NULL)
         count++;
-    (void)PQsendQueryParams(reader->conn, sql, count, NULL, parameters, NULL, NULL, 0);
+    if (parameters == NULL)
+        (void)PQsendQuery(reader->conn, sql);
+    else
+        (void)PQsendQueryParams(reader->conn, sql, count, NULL, parameters, NULL, NULL, 0);
 }
 
 static enum err_code classify(const char *sqlstate)
@@ -112,8 +118,12 @@ enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct 
     struct mono deadline = mono_add(clock_mono(), reader->timeout_ms + RESPONSE_GRACE_MS);
     auto_result PGresult *rows = NULL;
     auto_result PGresult *end = NULL;
-    if (next_result(reader, deadline, &rows, err) != ERR_OK ||
-        next_result(reader, deadline, &end, err) != ERR_OK)
+    do {
+        PQclear(take(rows));
+        if (next_result(reader, deadline, &rows, err) != ERR_OK)
+            return ERR_UNREACHABLE;
+    } while (PQresultStatus(rows) == PGRES_COMMAND_OK);
+    if (next_result(reader, deadline, &end, err) != ERR_OK)
         return ERR_UNREACHABLE;
     if (end == NULL && PQresultStatus(rows) == PGRES_TUPLES_OK) {
         *ret_rows = take(rows);
@@ -180,7 +190,6 @@ static enum err_code wait_until(struct reader *reader, const char *sql,
         if (!mono_before(clock_mono(), deadline))
             return fail(reader, ERR_TIMEOUT, otherwise, err);
         (void)poll(NULL, 0, pause_ms);
-        reader->waited_ms += pause_ms;
     }
 }
 

@@ -15,9 +15,13 @@ struct reader {
     bool in_recovery; /* expected of the server */
     int version;      /* of the server, or 0 if not yet known */
     int64_t timeout_ms;
-    bool lags;         /* a wait for it has timed out, so the next one is not repeated at length */
-    int64_t waited_ms; /* in all of reader_catch_up() */
+    bool lags; /* a wait for it has timed out, so the next one is not repeated at length */
     PGconn *conn;
+    bool is_superuser;
+    struct confinement { /* see confine.h; it ends with the session */
+        char function[2 * LIMIT_NAME], owner[LIMIT_NAME];
+        bool replayed;
+    } confinement;
 };
 
 static inline void reader_result_done(PGresult **result)
@@ -33,7 +37,8 @@ void reader_close(struct reader *reader);
 /* The parameters of a statement, as text. */
 #define PARAMETERS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-/* reader_receive() must follow, and reports a failure to send. `parameters` may be NULL. */
+/* reader_receive() must follow, and reports a failure to send. If `parameters` is NULL, commands
+ * that return no rows may precede the query. */
 void reader_send(struct reader *reader, const char *sql, const char *const *parameters);
 enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct err *err);
 enum err_code reader_query(struct reader *reader, const char *sql, const char *const *parameters,

@@ -5,12 +5,11 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "ctl/compare/confine.h"
 
 enum {
     ATTEMPTS = 5, /* of one range, and of a table that is rewritten */
     RETRY_MS = 100,
-    RANGE_MS = 250,        /* ranges shrink if they take longer, as with large TOAST values */
-    RANGE_BYTES = 8 << 20, /* with TOAST values, on average */
     NAME_MAX_BYTES = 520,
 };
 
@@ -37,6 +36,7 @@ struct scan {
     void *arg;
     struct shape shape; /* the leader's, with the larger size */
     struct page_range range;
+    int64_t round_trip_ms[N_SIDES]; /* which a smaller range would not shorten */
     struct row_counts counts;
     int passes;
     int failures; /* since the last range that was compared */
@@ -53,8 +53,10 @@ static enum err_code read_shape(struct scan *scan, enum side side, struct shape 
                                 struct err *err)
 {
     auto_result PGresult *rows = NULL;
+    struct mono began = clock_mono();
     enum err_code code =
         reader_query(&scan->readers[side], shape_sql, PARAMETERS(scan->oid), &rows, err);
+    scan->round_trip_ms[side] = mono_diff(clock_mono(), began);
     if (code != ERR_OK)
         return code == ERR_SYSTEM ? ERR_CONFLICT : code; /* the table itself was not read */
     *ret_shape = (struct shape){ .no_copy = "it was dropped meanwhile" };
@@ -103,40 +105,33 @@ static enum err_code check_shape(struct scan *scan, struct err *err)
     scan->shape = theirs.pages > ours.pages ? theirs : ours;
     /* An empty table is read too, because a missing file also has the size 0. */
     scan->shape.pages = scan->shape.pages > 0 ? scan->shape.pages : 1;
-    scan->range = (struct page_range){ .table = scan->shape.name, .count = SLICE_PAGES };
+    scan->range =
+        (struct page_range){ .table = scan->shape.name,
+                             .slots = scan_range_begin(scan->shape.bytes / scan->shape.pages) };
     return ERR_OK;
-}
-
-/* A clock that stands still during waits for replay, which a smaller range would not shorten. */
-static int64_t working_ms(const struct scan *scan)
-{
-    return clock_mono().ms - scan->readers[SIDE_LEADER].waited_ms -
-           scan->readers[SIDE_STANDBY].waited_ms;
 }
 
 static enum err_code compare_next_range(struct scan *scan, struct err *err)
 {
-    struct page_range *range = &scan->range;
-    int64_t began_ms = working_ms(scan), page_bytes = scan->shape.bytes / scan->shape.pages;
-    enum err_code code = pages_compare(scan->readers, *range, &scan->counts, err);
+    struct scan_range *slots = &scan->range.slots;
+    int64_t took_ms = 0, rows_before = scan->counts.rows, end = scan->shape.pages * PAGE_SLOTS;
+    enum err_code code = confine_table(&scan->readers[SIDE_LEADER], &scan->readers[SIDE_STANDBY],
+                                       scan->oid, &scan->range.privileges, err);
+    if (code != ERR_OK)
+        return code == ERR_SYSTEM ? ERR_CONFLICT : code; /* the table itself was not read */
+    code = pages_compare(scan->readers, scan->range, &scan->counts, &took_ms, err);
     if (code != ERR_OK) {
         bool lags = scan->readers[SIDE_LEADER].lags || scan->readers[SIDE_STANDBY].lags;
-        if (code == ERR_TIMEOUT && !lags && range->count > SLICE_PAGES)
-            code = ERR_CONFLICT; /* a shorter statement may succeed */
-        range->count = code == ERR_SYSTEM ? range->count : SLICE_PAGES;
-        return code;
+        bool shrunk = code != ERR_SYSTEM && scan_range_shrink(slots);
+        return code == ERR_TIMEOUT && !lags && shrunk ? ERR_OK : code;
     }
-    int64_t took_ms = working_ms(scan) - began_ms, left = scan->shape.pages - range->first;
-    int64_t pages = range->count < left ? range->count : left;
+    int64_t first = slots->first, count = slots->count < end - first ? slots->count : end - first;
     scan->failures = 0;
-    range->first += pages;
-    if (took_ms > RANGE_MS && range->count > SLICE_PAGES)
-        range->count /= 2;
-    else if (took_ms < RANGE_MS / 2 && range->count < RANGE_PAGES_MAX &&
-             range->count * page_bytes < RANGE_BYTES)
-        range->count *= 2;
-    if (!scan->progress(scan->arg, page_bytes * pages,
-                        (int)(100 * range->first / scan->shape.pages)))
+    scan_range_advance(slots, scan->counts.rows - rows_before,
+                       took_ms - scan->round_trip_ms[SIDE_LEADER] -
+                           scan->round_trip_ms[SIDE_STANDBY]);
+    if (!scan->progress(scan->arg, scan->shape.bytes / scan->shape.pages * count / PAGE_SLOTS,
+                        (int)(100 * first / end)))
         return err_set(err, ERR_CANCELLED, "the comparison was stopped");
     return ERR_OK;
 }
@@ -149,7 +144,7 @@ static enum err_code resume(struct scan *scan, struct err *err)
         code = reader_open(&scan->readers[SIDE_STANDBY], err);
     if (code == ERR_OK)
         code = check_shape(scan, err);
-    while (code == ERR_OK && scan->range.first < scan->shape.pages) {
+    while (code == ERR_OK && scan->range.slots.first < scan->shape.pages * PAGE_SLOTS) {
         code = compare_next_range(scan, err);
         if (code == ERR_OK)
             code = check_shape(scan, err);

@@ -17,7 +17,7 @@ struct outcome {
     char reason[ERR_TEXT_MAX];
 };
 
-/* Called after each range with the bytes that it covers, and the table's share that is done.
+/* Called after each range with the bytes that it covers, and the table's share before it.
  * Returns false to stop the scan. */
 typedef bool scan_progress_fn(void *arg, int64_t bytes, int percent);
 

@@ -2,7 +2,8 @@
 # post_bootstrap, in the PostgreSQL container; $1 is a connection string. It runs again after a failure, so each part
 # checks whether it is done. The init SQL records that in its own transaction. The value "partial" survives only if
 # the init SQL commits by itself and then fails; the next attempt then recreates the database. Only superusers can
-# connect before the init SQL has succeeded, so it holds no application data.
+# connect before the init SQL has succeeded, so it holds no application data. Our own SQL searches only
+# pg_catalog, because an imported database can have functions that would take the place of built-in ones.
 set -eu
 
 has() {
@@ -26,6 +27,7 @@ if [ -e /etc/pgvigil/app ]; then
   password=$(tr -d '\r\n' </etc/pgvigil/app/password)
   said=$(printf '%s\n%s\n' "$password" "$password" | psql -X -q -v ON_ERROR_STOP=1 -v name="$user" -f /dev/fd/3 "$1" 2>&1 3<<'SQL'
 \encoding UTF8
+SET search_path = pg_catalog;
 SET log_statement = 'none';
 SET log_min_duration_statement = -1;
 SET log_min_error_statement = 'panic';
@@ -40,6 +42,7 @@ fi
 
 psql -X -q -v ON_ERROR_STOP=1 -v has_app="$(has app)" -v has_superuser_sql="$(has superuser.sql)" \
   -v has_init_sql="$(has init.sql)" -v imported="$(has import-into-app)" "$1" <<'SQL'
+SET search_path = pg_catalog;
 \if :has_app
 -- Creates the application's database and connects to it. The options and extensions of its entry in
 -- `databases` are used as in sidecar/postgres/declared/sql.c. An extension that fails does not stop the bootstrap;
@@ -63,6 +66,7 @@ SELECT concat(format('CREATE DATABASE %I OWNER %I CONNECTION LIMIT 0', :'db', :'
   FROM json_to_record(:'entry') AS e (template text, encoding text, locale text, locale_provider text)
   WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
 \connect :"db"
+SET search_path = pg_catalog;
 \encoding UTF8
 \set ON_ERROR_STOP off
 SELECT concat(
@@ -84,6 +88,7 @@ BEGIN;
 \if :has_sql
 ALTER DATABASE :"db" SET pgvigil.first = 'partial';
 \endif
+RESET search_path;
 \if :has_superuser_sql
 SET log_statement = 'none';
 SET log_min_duration_statement = -1;
@@ -101,6 +106,7 @@ SET ROLE :"name";
 \ir /etc/pgvigil/init.sql
 RESET ROLE;
 \endif
+SET search_path = pg_catalog;
 SELECT format('ALTER DATABASE %I SET pgvigil.first = done; ALTER DATABASE %1$I CONNECTION LIMIT %s',
   datname, coalesce(nullif(datconnlimit, 0), -1)) FROM pg_database WHERE datname = :'db' \gexec
 COMMIT;

@@ -34,6 +34,7 @@ spec:
         - {name: PGUSER, value: {{ if $restricted }}rewinder{{ else }}postgres{{ end }}}
         {{- include "pgvigil.clientEnv" . | nindent 8 }}
         - {name: PGDATABASE, value: postgres}
+        - {name: PGOPTIONS, value: -c search_path=pg_catalog}
         - {name: PGCONNECT_TIMEOUT, value: "3"}
         - {name: PGPORT, value: {{ .Values.service.port | quote }}}
       command:
@@ -49,17 +50,9 @@ spec:
           done
           exit 0
           {{- end }}
-          {{- if $restricted }}
-          # pg_hba.conf may refuse the superuser here, and this role cannot create a table: follow a commit instead.
+          # This follows a commit, because a table could be another role's, with triggers.
           until mark=$(psql -X -A -t -h {{ include "pgvigil.fullname" . }}-primary -c "SELECT txid_current()"); do sleep 1; done
           until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT txid_status($mark)" | grep -qx committed; do sleep 1; done
-          {{- else }}
-          mark="$(hostname)-$(date +%s)"
-          until psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "CREATE TABLE IF NOT EXISTS pgvigil_helm_test (mark text)" \
-              -c "INSERT INTO pgvigil_helm_test VALUES ('$mark')"; do sleep 1; done
-          until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT mark FROM pgvigil_helm_test" | grep -qx "$mark"; do sleep 1; done
-          psql -X -q -h {{ include "pgvigil.fullname" . }}-primary -c "DROP TABLE pgvigil_helm_test"
-          {{- end }}
           echo "written to the primary and read from a replica: $mark"
       volumeMounts:
         - {name: run, mountPath: /tmp}
