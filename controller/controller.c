@@ -109,6 +109,7 @@ static void report_problems(struct controller *controller, const struct pod *pri
         .pods_known = kube_watch_is_current(controller->pods_watch),
         .routed = primary != NULL && !controller_is_misrouted(controller) &&
                   (options->slice || text_equal(primary->label, options->labels.primary)),
+        .restore_skipped = values_restore_was_skipped(controller->values),
         .watch_failure = kube_watch_failure(controller->kube),
     };
     reporter_step(controller->reporter, &input, controller->holds_lease);

@@ -167,6 +167,9 @@ static void collect_alarms(struct sidecar *sidecar)
     sidecar_tls_add_alarms(sidecar, alarms);
     limit_alarm_add(sidecar->cluster, sidecar->pooler_polls, alarms);
     alarms_from_view(alarms, &sidecar->view, &sidecar->machine.decision);
+    if (sidecar->machine.decision.needs_source)
+        origin_explain_refusal(sidecar->origin, sidecar->config->scope,
+                               sidecar->machine.decision.reason, alarms);
 }
 
 static void publish(struct sidecar *sidecar, const struct member *self)

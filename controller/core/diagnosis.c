@@ -182,6 +182,19 @@ static void find_old_image(struct diagnosis *diagnosis, const struct rollout_vie
     diagnosis->n++;
 }
 
+static void add_skipped_restore(struct diagnosis *diagnosis)
+{
+    struct problem *problem = draft(diagnosis, PROBLEM_RESTORE_SKIPPED);
+    problem_write(
+        problem->message,
+        "the release was reinstalled on its claims, so it kept their data and did not restore again");
+    problem_write(
+        problem->remedy,
+        "If that is what you want, run helm upgrade with --reuse-values --set restore.enabled=false. "
+        "To restore again, install under another name");
+    diagnosis->n++;
+}
+
 void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input *input)
 {
     diagnosis->n = 0;
@@ -189,6 +202,8 @@ void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input 
     find_routing_problem(diagnosis, input);
     find_old_image(diagnosis, input->view);
     find_shared_zone(diagnosis, input->view);
+    if (input->restore_skipped)
+        add_skipped_restore(diagnosis);
     if (input->pods_known)
         find_missing_members(diagnosis, input->view);
     if (input->watch_failure == NULL)

@@ -4,7 +4,7 @@
 
 enum {
     DIAGNOSIS_ROUTING_MS = 15000,
-    DIAGNOSIS_MAX = LIMIT_MEMBERS + 6,
+    DIAGNOSIS_MAX = LIMIT_MEMBERS + 7,
 };
 
 struct diagnosis_input {
@@ -12,6 +12,7 @@ struct diagnosis_input {
     bool pods_known;
     bool routed;               /* the Service leads to the leader's pod alone */
     const char *watch_failure; /* NULL if all watches work */
+    bool restore_skipped;      /* a restored release was reinstalled on its claims */
 };
 
 /* Start with a zeroed struct. */

@@ -11,6 +11,7 @@ enum problem_kind {
     PROBLEM_WATCH,
     PROBLEM_OLD_IMAGE,
     PROBLEM_SHARED_ZONE,
+    PROBLEM_RESTORE_SKIPPED,
 };
 
 struct problem {

@@ -40,7 +40,9 @@ struct values {
     enum tls_mode tls_mode;
     json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
     json_t *target;  /* the annotation pgvigil/restore-target, or NULL */
-    bool latest;   /* that restore has no fixed target, so each installation asks for other data */
+    bool sourceless; /* the values name no restore, import or standby cluster */
+    bool unmark_due; /* see remove_source_mark() */
+    struct http_call *unmark;
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, source_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
@@ -210,7 +212,7 @@ static void on_config_map(void *arg, const json_t *object)
     json_decref(values->target);
     values->target =
         json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore-target"));
-    values->latest = json_at_path(object, "metadata.annotations.pgvigil/restore-latest") != NULL;
+    values->sourceless = json_at_path(object, "metadata.annotations.pgvigil/no-source") != NULL;
     values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
     values->modified = modification_time(object);
     json_decref(values->now);
@@ -293,8 +295,8 @@ static bool is_same_installation(const struct values *values, const json_t *orig
 
 static bool is_same_restore(const struct values *values, const json_t *origin)
 {
-    return json_equal(json_object_get(origin, "restore"), values->restore) &&
-           (!values->latest || is_same_installation(values, origin));
+    return json_equal(json_object_get(origin, "restore"), values->restore) ||
+           json_equal(json_object_get(origin, "moved"), values->restore);
 }
 
 /* A repository can move, so a running release asks for other data only with another target. */
@@ -318,15 +320,68 @@ const char *values_restore_wait_reason(const struct values *values)
            "under another name, or on new volumes";
 }
 
+bool values_restore_was_skipped(const struct values *values)
+{
+    if (values == NULL || values->dcs == NULL || !asks_for_restore(values))
+        return false;
+    auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
+    return json_true_at(origin, "reinstalled") && is_same_restore(values, origin);
+}
+
+static void on_source_mark_removed(void *arg, const struct http_result *result)
+{
+    struct values *values = arg;
+    struct err err;
+    enum err_code code = kube_response_to_err_code(values->spec.kube, result, &err);
+    values->unmark_due = code != ERR_OK && code != ERR_NOT_FOUND && code != ERR_REFUSED;
+    if (code != ERR_OK && code != ERR_NOT_FOUND)
+        log_warn("settings: could not empty the Secret %s-source-named: %s", values->spec.release,
+                 err.text);
+    if (values->unmark_due)
+        source_arm_in(values->timer, kube_retry_ms(result, RETRY_MS));
+    values->unmark = http_call_free(values->unmark);
+}
+
+/* Members that see this mark begin without a source only with an administrator's consent, which then
+ * holds for later installations too. */
+static void remove_source_mark(struct values *values)
+{
+    values->unmark_due &= values->sourceless;
+    if (!values->unmark_due || values->unmark != NULL)
+        return;
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets/%s-source-named", values->spec.ns,
+                  values->spec.release);
+    auto_json json_t *patch = json_pack("{s:{s:n}}", "data", "source-named");
+    const struct kube_request request = { "PATCH", text_str(&path), patch, .timeout_ms = PATCH_MS };
+    values->unmark = kube_send(values->spec.kube, &request, on_source_mark_removed, values);
+}
+
+/* Returns what pgvigil/origin should be (new reference). */
+static json_t *updated_origin(const struct values *values, const json_t *stored)
+{
+    json_t *origin = json_deep_copy(stored);
+    if (only_source_changed(values, stored)) {
+        json_object_set(origin, "moved", values->restore);
+    } else if (is_same_restore(values, stored) && !is_same_installation(values, stored)) {
+        json_object_set(origin, "installation", json_object_get(values->owner, "uid"));
+        json_object_set_new(origin, "reinstalled", json_true());
+    }
+    return origin;
+}
+
 /* A restore runs only on empty volumes, so the values of a new cluster are those that made it. A
  * new installation that asks for the same data takes the record over. */
 static void record_origin(struct values *values)
 {
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    auto_json json_t *origin =
-        json_pack("{s:O,s:O*,s:s*}", "restore", values->restore, "target", values->target,
-                  "installation", json_string_at(values->owner, "uid"));
     bool recorded = dcs_get(values->dcs, KEY_ORIGIN) != NULL;
+    auto_json json_t *origin =
+        recorded ? updated_origin(values, stored)
+                 : json_pack("{s:O,s:O*,s:s*}", "restore", values->restore, "target",
+                             values->target, "installation", json_string_at(values->owner, "uid"));
+    values->unmark_due |= !recorded;
+    remove_source_mark(values);
     warn_once(values, &values->restore_reported, "RestoreIgnored",
               recorded ? values_restore_wait_reason(values) : NULL);
     warn_once(values, &values->source_reported, "RestoreIgnored",
@@ -335,8 +390,7 @@ static void record_origin(struct values *values)
                     "To restore from there, install under another name; otherwise set "
                     "restore.enabled=false"
                   : NULL);
-    if (origin != NULL && !json_equal(stored, origin) &&
-        (!recorded || is_same_restore(values, stored)))
+    if (origin != NULL && !json_equal(stored, origin))
         values->write = dcs_put(values->dcs, KEY_ORIGIN, origin, on_applied_values_written, values);
 }
 
@@ -449,6 +503,7 @@ struct values *values_free(struct values *values)
         return NULL;
     kube_watch_free(values->map.watch);
     http_call_free(values->call);
+    http_call_free(values->unmark);
     etcd_call_free(values->write);
     source_free(values->timer);
     json_decref(values->now);

@@ -44,6 +44,8 @@ const json_t *values_owner_reference(const struct values *values);
 bool values_have_taken_effect(const struct values *values, const char *revision, struct mono now);
 /* Returns why the data is not known to be what the restore values ask for, or NULL. */
 const char *values_restore_wait_reason(const struct values *values);
+/* True if the release was reinstalled on the data that its restore values had made before. */
+bool values_restore_was_skipped(const struct values *values);
 /* Returns the members with a pending restart for a parameter that the values set or removed.
  * Restarts for changes made only with `edit-config` are left to the administrator. */
 void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,

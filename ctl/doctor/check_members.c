@@ -124,6 +124,36 @@ static const char *leader_key_holder(const struct check *check)
     return NULL;
 }
 
+/* A failover needs a member with data. Those without know best what helps instead. */
+static const char *remedy_without_primary(const struct check *check, struct text *to)
+{
+    const char *advice = NULL;
+    size_t i;
+    json_t *member;
+    text_add(
+        to,
+        "Restore the etcd quorum if it is lost, then start the former primary or its synchronous standby.");
+    json_array_foreach (check->members, i, member) {
+        if (json_at_path(member, "status") == NULL || json_true_at(member, "witness"))
+            continue;
+        if (!text_equal(json_text_at_path(member, "status.role"), "uninitialized")) {
+            text_add(
+                to,
+                " \"pgvigilctl failover --candidate NAME\" promotes another standby and can lose commits.");
+            return text_str(to);
+        }
+        advice = json_text_at_path(member, "status.pgvigil.reason");
+    }
+    if (advice != NULL) {
+        text_clear(to);
+        text_addf(
+            to,
+            "No member that answers has data. Restore the etcd quorum if it is lost, and follow their report: %s.",
+            advice);
+    }
+    return text_str(to);
+}
+
 static void report_no_primary(struct check *check)
 {
     const char *leader = leader_key_holder(check);
@@ -137,20 +167,17 @@ static void report_no_primary(struct check *check)
             "the leader %s does not answer", leader);
         return;
     }
-    auto_text struct text reasons = text_new(LIMIT_FILE);
+    auto_text struct text reasons = text_new(LIMIT_FILE), remedy = text_new(LIMIT_FILE);
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
         if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
             text_addf(&reasons, "; %s reports: %s", name_of(member),
                       json_text_at_path(member, "status.pgvigil.reason"));
-    check_add_finding(
-        check,
-        (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
-                          "Restore the etcd quorum if it is lost, then start the former "
-                          "primary or its synchronous standby. \"pgvigilctl failover "
-                          "--candidate NAME\" promotes another standby and can lose commits." },
-        "no member that answers is running as primary%s", text_str(&reasons));
+    check_add_finding(check,
+                      (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
+                                        remedy_without_primary(check, &remedy) },
+                      "no member that answers is running as primary%s", text_str(&reasons));
 }
 
 static bool may_fail_over_to(const json_t *member)

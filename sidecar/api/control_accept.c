@@ -75,12 +75,25 @@ static void accept_etcd_if_safe(void *arg)
         revert_upgrade(accept, state->view);
         return;
     }
+    bool futile = accept_starts_nothing(state->view, why);
+    if (futile && !view_distrusts_dcs(state->view)) {
+        api_pending_reply(take(accept->pending), 409, why);
+        return;
+    }
+    const struct dcs_view *dcs = &state->view->dcs;
+    auto_text struct text reply = text_newf(LIMIT_LOG_LINE, "accepted");
+    if (futile)
+        text_addf(&reply, ", but %s", why);
+    else if (dcs->same_cluster && dcs->initialize != 0 && !dcs->leader_exists)
+        text_add(
+            &reply,
+            ", but this member already trusted etcd; if no leader appears, run \"pgvigilctl doctor\"");
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
     format_dead_members(accept, &dead);
     log_warn(
         "accept: administrator accepted the current etcd cluster ID and revision%s%s; this member can be promoted again",
         dead.len > 0 ? "; declared permanently down: " : "", text_str(&dead));
-    api_pending_reply(take(accept->pending), 200, "accepted");
+    api_pending_reply(take(accept->pending), 200, text_str(&reply));
     accept->spec.accepted(accept->spec.arg);
 }
 

@@ -22,12 +22,14 @@ struct origin {
     struct etcd_call *write;
     struct mono due;
     uint32_t stored, found; /* in the state directory, and in any file */
+    bool in_secret;
 };
 
 struct job {
     struct origin *origin; /* only for the loop's thread */
     char state_dir[LIMIT_PATH], roles_file[LIMIT_PATH];
     uint32_t wanted, stored, found;
+    bool in_secret;
 };
 
 /* "imported" and "bootstrap-source" are release 0.5.0's. */
@@ -56,8 +58,11 @@ static void update_files(void *arg)
     if ((job->wanted & ORIGIN_HAD_DATA) != 0)
         (void)file_replace(path_join(path, job->state_dir, DATA_FILE), "", 0, 0600, NULL);
     job->found = job->stored = origin_read_facts(job->state_dir);
-    if (job->roles_file[0] != '\0')
-        job->found |= origin_read_facts(dirname(job->roles_file));
+    if (job->roles_file[0] == '\0')
+        return;
+    const char *secrets = dirname(job->roles_file);
+    job->found |= origin_read_facts(secrets);
+    job->in_secret = file_exists(path_join(path, secrets, SOURCE_FILE));
 }
 
 static void on_files_updated(void *arg)
@@ -68,6 +73,7 @@ static void on_files_updated(void *arg)
     origin->work = source_free(origin->work);
     origin->stored = job->stored;
     origin->found = job->found;
+    origin->in_secret = job->in_secret;
     if (changed)
         origin->changed(origin->arg);
 }
@@ -122,6 +128,16 @@ void origin_update(struct origin *origin, const struct config *config,
         (void)text_copy(job->roles_file, LIMIT_PATH, config->roles_file);
     origin->due = mono_add(view->now, READ_MS);
     origin->work = loop_work(origin->loop, update_files, on_files_updated, free, job);
+}
+
+void origin_explain_refusal(const struct origin *origin, const char *scope, const char *refusal,
+                            struct alarms *alarms)
+{
+    if (origin->in_secret)
+        alarm_raise(alarms, ALARM_OPERATION_FAILED,
+                    "%s. The Secret %s-" SOURCE_FILE
+                    " remembers the source, also across installations",
+                    refusal, scope);
 }
 
 struct origin *origin_new(struct loop *loop, struct etcd *etcd, loop_fn *changed, void *arg)

@@ -115,7 +115,6 @@ def assert_generated_secrets_are_writable(objects, name):
     (role,) = (o for o in objects if o["kind"] == "Role")
     writable = {secret for rule in role["rules"] if rule["resources"] == ["secrets"] and "patch" in rule["verbs"]
                 for secret in rule["resourceNames"]}
-    writable.add(f"{name}-source-named")  # Helm writes it
     used = re.findall(rf'"(?:secretName|(?:secret|secretKeyRef)": {{"name)": "({name}-[^"]+)"', json.dumps(objects))
     assert used and set(used) <= writable, set(used) - writable
 

@@ -37,6 +37,12 @@ def test_a_source_leaves_a_secret(release):
     assert not [o for o in unswitched if o["kind"] == "Secret"]
 
 
+def test_the_controller_learns_that_no_source_is_named(release):
+    for values in ({}, restore(), {"import": {"secret": "old"}}, {"standbyCluster": {"enabled": True, "host": "old"}}):
+        annotations = one(render(release, values), "ConfigMap", "shop-settings")["metadata"]["annotations"]
+        assert ("pgvigil/no-source" in annotations) == (not values)
+
+
 def test_the_stored_digest_of_a_restore_is_stable(release):
     def digest(**target):
         source = {"path": "/pgvigil/default/db", "options": {"repo1-type": "posix"}}

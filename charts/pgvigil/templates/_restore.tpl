@@ -4,6 +4,24 @@
 {{ if (.Values.restore).enabled }}true{{ end }}
 {{- end }}
 
+{{- define "pgvigil.namesSource" -}}
+{{ if or (include "pgvigil.restore" .) (include "pgvigil.import" .) (include "pgvigil.standby" .) .Values.settings.standby_cluster }}true{{ end }}
+{{- end }}
+
+{{- define "pgvigil.sourceNotes" -}}
+{{- $name := include "pgvigil.fullname" . }}
+{{- $mark := dig "data" "source-named" "" (lookup "v1" "Secret" .Release.Namespace (print $name "-source-named")) }}
+{{- $hadData := dig "data" "had-data" "" (lookup "v1" "Secret" .Release.Namespace (print $name "-roles")) }}
+{{- if and $mark (or .Release.IsInstall (not $hadData)) (not (include "pgvigil.namesSource" .)) }}
+
+WARNING: the Secret {{ $name }}-source-named records that {{ $name }} was to get its data from a restore, an import or a
+remote primary, and these values name none. Unless the volumes have data, no database starts. Add those values again or,
+for an EMPTY database now and in later installations, run this once the pods are running:
+
+  kubectl -n {{ .Release.Namespace }} exec {{ $name }}-0 -c sidecar -- pgvigilctl accept {{ $name }}-0 --force
+{{- end }}
+{{- end }}
+
 {{/* The keys of restore.target that are set, as YAML. */}}
 {{- define "pgvigil.restoreTarget" -}}
 {{- $target := dict }}
@@ -119,8 +137,8 @@ restore:
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
 effect on it. To restore, install a release under another name, or run "kubectl pgvigil restore"; see
-docs/backup/restore.md. A restore that has not succeeded yet uses these values. If the database comes from another
-target, or from another restore of an earlier installation, the release becomes ready only with restore.enabled=false.
+docs/backup/restore.md. A restore that has not succeeded yet uses these values. If the database comes from other
+restore values, the release becomes ready only with restore.enabled=false.
 {{- end }}
 
 To follow the restore, or to see why it failed:

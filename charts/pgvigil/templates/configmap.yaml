@@ -27,8 +27,8 @@ metadata:
     {{- if include "pgvigil.restore" . }}
     pgvigil/restore-target: {{ omit (include "pgvigil.restoreTarget" . | fromYaml) "latest" | toJson | quote }}
     {{- end }}
-    {{- if and (include "pgvigil.restore" .) (not (pick (include "pgvigil.restoreTarget" . | fromYaml) "time" "lsn" "name")) }}
-    pgvigil/restore-latest: "true"
+    {{- if not (include "pgvigil.namesSource" .) }}
+    pgvigil/no-source: "true"
     {{- end }}
     {{- if eq (toString (.Values.standbyCluster).enabled) "false" }}
     pgvigil/promote: "true"

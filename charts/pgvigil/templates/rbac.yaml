@@ -81,6 +81,10 @@ rules:
     resources: [secrets]
     resourceNames: [{{ range $i, $secret := list "credentials" "app" "ca" "server" "client" }}{{ if $i }}, {{ end }}{{ include "pgvigil.fullname" $ }}-{{ $secret }}{{ end }}]
     verbs: [get, list, watch, patch]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ include "pgvigil.fullname" . }}-source-named]
+    verbs: [patch]
   {{- if include "pgvigil.pooler" . }}
   - apiGroups: [""]
     resources: [pods/eviction]

@@ -1,9 +1,9 @@
 {{- if include "pgvigil.enabled" . }}
 {{- include "pgvigil.refuseUnswitchedRestore" . }}
 {{- include "pgvigil.refuseImport" . }}
-{{- if or (include "pgvigil.restore" .) (include "pgvigil.import" .) (include "pgvigil.standby" .) .Values.settings.standby_cluster }}
+{{- if include "pgvigil.namesSource" . }}
 ---
-# Outlives these values and the release. While it exists, the members start no empty database by themselves.
+# Outlives these values and the release. While it has its key, the members start no empty database by themselves.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -107,6 +107,46 @@ static bool member_blocks_accept(const struct dcs_view *dcs, const struct accept
     return true;
 }
 
+const char *other_member_with_data(const struct dcs_view *dcs)
+{
+    if (dcs->with_data[0] != '\0')
+        return dcs->with_data;
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
+            return dcs->peers[i].member.name;
+    return NULL;
+}
+
+const char *lost_data_remedy(const struct view *view)
+{
+    if (!view->pg.repository || view->policy.standby_cluster)
+        return "set the cluster up again, as in docs/operate/recovery.md#every-data-directory-is-lost";
+    if (view_distrusts_dcs(view))
+        return "run \"pgvigilctl accept\" for each member, and then \"pgvigilctl restore --latest --accept unarchived\"";
+    if (view->policy.pause)
+        return "run \"pgvigilctl resume\", and then \"pgvigilctl restore --latest --accept unarchived\"";
+    return "run \"pgvigilctl restore --latest --accept unarchived\"";
+}
+
+bool accept_starts_nothing(const struct view *view, char ret_why[ACCEPT_REASON_MAX])
+{
+    const char *other = other_member_with_data(&view->dcs);
+    if (view->pg.dir != DATA_DIR_EMPTY || view->dcs.leader_exists)
+        return false;
+    if (other != NULL)
+        (void)snprintf(
+            ret_why, ACCEPT_REASON_MAX,
+            "this member has no data, and waits for %s to lead; \"pgvigilctl doctor\" shows what that one needs",
+            other);
+    else if (view->dcs.initialize != 0)
+        (void)snprintf(
+            ret_why, ACCEPT_REASON_MAX,
+            "this member has no data, and etcd still has the cluster, so no new database is created. "
+            "Start a member that has the data or, if all are lost, %s",
+            lost_data_remedy(view));
+    return other != NULL || view->dcs.initialize != 0;
+}
+
 bool etcd_accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
                          char ret_why[ACCEPT_REASON_MAX])
 {

@@ -57,6 +57,14 @@ struct accept_answer {
 
 enum { ACCEPT_REASON_MAX = 512 };
 
+/* Another member that has, or may have, a data directory; NULL if none is known. */
+const char *other_member_with_data(const struct dcs_view *dcs);
+/* What to do when etcd has a cluster whose data no known member has. */
+const char *lost_data_remedy(const struct view *view);
+/* Returns true if "pgvigilctl accept" would leave this member without data and without a leader.
+ * `ret_why` then says what helps instead. */
+bool accept_starts_nothing(const struct view *view, char ret_why[ACCEPT_REASON_MAX]);
+
 /* May "pgvigilctl accept" make this member trust the replaced or restored etcd? If not, `ret_why`
  * names the member that may still be primary and tells the administrator what to do. */
 bool etcd_accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,

@@ -3,6 +3,7 @@
 
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/lease/failsafe.h"
+#include "sidecar/core/operations/accept.h"
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
@@ -231,11 +232,8 @@ static bool is_empty_without_leader_key(const struct view *view)
 static bool wait_for_member_with_data(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
-    const char *member_name = dcs->with_data;
-    for (size_t i = 0; i < dcs->n_peers && member_name[0] == '\0'; i++)
-        if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
-            member_name = dcs->peers[i].member.name;
-    if (member_name[0] != '\0')
+    const char *member_name = other_member_with_data(dcs);
+    if (member_name != NULL)
         return set_decision(
             decision, ACT_WAIT,
             "the cluster is not initialized in etcd, but %s has a data directory; waiting "
@@ -273,11 +271,15 @@ static bool wait_for_source(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_WAIT,
                             "reading whether the cluster was meant to have data");
     decision->needs_source = true;
+    const char *after_loss =
+        view->pg.repository
+            ? "this cluster has had data before. Bring back its volumes, configure a restore, run \"pgvigilctl restore --latest --accept predecessor\""
+            : "this cluster has had data before. Bring back its volumes, configure a restore";
     return set_decision(
         decision, ACT_WAIT,
         "initdb refused: %s or, to create a new database without that data, run \"pgvigilctl accept %s\"",
         (facts & ORIGIN_HAD_DATA) != 0
-            ? "this cluster has had data before. Bring back its volumes, configure a restore, run \"pgvigilctl restore --latest --accept predecessor\""
+            ? after_loss
             : "this cluster was to get its data from a restore, an import or a remote primary. "
               "Configure that source again",
         view->self);
@@ -373,6 +375,11 @@ bool rule_wait_with_empty_data_dir(const struct view *view, struct decision *dec
                             "the data directory is empty; waiting until %s accepts "
                             "connections",
                             view->dcs.leader);
+    if (view->dcs.initialize != 0 && other_member_with_data(&view->dcs) == NULL)
+        return set_decision(
+            decision, ACT_WAIT,
+            "the data directory is empty and there is no leader; start a member that has the data or, if all are lost, %s",
+            lost_data_remedy(view));
     return set_decision(
         decision, ACT_WAIT,
         "the data directory is empty and there is no leader; waiting for a member that "

@@ -262,18 +262,23 @@ START_TEST(a_restore_that_did_not_run_is_reported)
     restore_settings("u-1", "first", "noon");
     (void)world_begin(&world, 0, "c-0");
     world_expect_key(&world, "pgvigil/origin", "first");
-    restore_settings("u-2", "first", "noon");
-    world_expect_key(&world, "pgvigil/origin", "u-2");
+    world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
     ck_assert_ptr_null(
         kube_api_find(world.api, "/api/v1/namespaces/x/events", "reason", "RestoreIgnored"));
-    restore_settings("u-2", "moved", "noon");
+    restore_settings("u-2", "first", "noon");
+    world_expect_key(&world, "pgvigil/origin", "u-2");
     world_expect_event(&world, "RestoreIgnored");
+    restore_settings("u-2", "moved", "noon");
+    world_expect_key(&world, "pgvigil/origin", "moved");
     world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
     restore_settings("u-2", "later", "night");
     world_expect_key(&world, "pgvigil/rollout", "was not run");
     restore_settings("u-2", "moved", "noon");
     world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
     restore_settings("u-3", "moved", "noon");
+    world_expect_key(&world, "pgvigil/origin", "u-3");
+    world_expect_key(&world, "pgvigil/rollout", "\"done\":true");
+    restore_settings("u-4", "elsewhere", "noon");
     world_expect_key(&world, "pgvigil/rollout", "or on new volumes");
 }
 END_TEST

@@ -141,6 +141,25 @@ START_TEST(each_member_once)
 }
 END_TEST
 
+START_TEST(an_empty_member_starts_only_a_new_cluster)
+{
+    char why[ACCEPT_REASON_MAX];
+    view = (struct view){ .pg.dir = DATA_DIR_EMPTY, .dcs.same_cluster = true };
+    ck_assert(!accept_starts_nothing(&view, why));
+    view.dcs.initialize = 7;
+    ck_assert(accept_starts_nothing(&view, why) && strstr(why, "pgvigilctl restore") == NULL);
+    view.pg.repository = true;
+    ck_assert(accept_starts_nothing(&view, why) && strstr(why, "pgvigilctl restore") != NULL);
+    (void)text_copy(view.dcs.with_data, LIMIT_NAME, "b");
+    ck_assert(accept_starts_nothing(&view, why) && strstr(why, "pgvigilctl restore") == NULL);
+    view.dcs.leader_exists = true;
+    ck_assert(!accept_starts_nothing(&view, why));
+    view.dcs.leader_exists = false;
+    view.pg.dir = DATA_DIR_VALID;
+    ck_assert(!accept_starts_nothing(&view, why));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("accept");
@@ -151,6 +170,7 @@ int main(void)
     tcase_add_test(tcase, leader_of_this_etcd_does_not);
     tcase_add_test(tcase, silence_refuses_until_a_person_knows);
     tcase_add_test(tcase, each_member_once);
+    tcase_add_test(tcase, an_empty_member_starts_only_a_new_cluster);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
