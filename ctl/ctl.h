@@ -19,6 +19,8 @@ struct config; /* settings/config.h conflicts with getopt.h */
 
 enum { CTL_OK = 0, CTL_FAILED = 1, CTL_USAGE = 2 };
 
+enum { CTL_OPTIONS_MAX = 96 };
+
 enum ctl_format { CTL_PRETTY, CTL_TSV, CTL_JSON, CTL_YAML };
 
 struct ctl_pair {
@@ -57,8 +59,10 @@ struct ctl_args {
     bool check, cluster_only;
     const char *time, *lsn, *name, *timeline, *backup; /* options of "restore" */
     bool latest, exclusive, cancel, finish;
-    double watch_s; /* repeat interval; 0 to run once */
-    uint64_t given; /* one bit for each option in the table of usage.c */
+    const char *uri_file, *duration, *max_gap; /* options of "drill" */
+    bool switchover;
+    double watch_s;              /* repeat interval; 0 to run once */
+    bool given[CTL_OPTIONS_MAX]; /* for each option in the table of usage.c */
 };
 
 struct ctl {
@@ -220,6 +224,7 @@ ctl_cmd_fn ctl_cmd_list;
 ctl_cmd_fn ctl_cmd_dsn;
 ctl_cmd_fn ctl_cmd_query;
 ctl_cmd_fn ctl_cmd_compare;
+ctl_cmd_fn ctl_cmd_drill;
 ctl_cmd_fn ctl_cmd_remove;
 ctl_cmd_fn ctl_cmd_doctor;
 ctl_cmd_fn ctl_cmd_backup;

@@ -29,6 +29,9 @@ static const struct {
       "[-m MEMBER] [--database NAME]… [--table NAME]… [--rate MB] [--timeout S]\n"
       "                  [-U USER] [--password] [-f FORMAT] [-q]",
       "Compare the standbys' rows with the leader's, while clients write" },
+    { "drill", ctl_cmd_drill,
+      "--uri-file FILE [--switchover] [--duration S] [--max-gap S] [-f FORMAT]",
+      "Write as an application does, and report the longest gap and any lost commit" },
     { "get", ctl_cmd_get, "PATH [KEY]", "Print a reply of the local REST API, or one key of it",
       true },
     { "history", ctl_cmd_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
@@ -111,7 +114,8 @@ static int print_help(const char *subcommand)
          "      --version, --help\n\n"
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
          "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.\n"
-         "compare: 0 equal, 3 different, 4 something could not be checked.");
+         "compare: 0 equal, 3 different, 4 something could not be checked.\n"
+         "drill: 0 passed, 1 failed, 4 the rows could not be checked.");
     if (subcommand != NULL)
         ctl_print_options(subcommand);
     return CTL_OK;

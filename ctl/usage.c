@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "ctl/core/ledger.h"
 
 /* ---- options that need parsing; these return false for an invalid value ---- */
 
@@ -112,7 +113,7 @@ static const struct ctl_option {
     { "scope", ALL, TEXT(scope) },
     { "format",
       "list query remove doctor history operations switchover failover "
-      "restart reload reinit backup show-config compare upgrade",
+      "restart reload reinit backup show-config compare upgrade drill",
       PARSED(store_format), .letter = 'f' },
     { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
       .letter = 'x' },
@@ -162,6 +163,10 @@ static const struct ctl_option {
     { "database", "compare", PARSED(add_database) },
     { "table", "compare", PARSED(add_table) },
     { "rate", "compare", TEXT(rate) },
+    { "uri-file", "drill", TEXT(uri_file) },
+    { "switchover", "drill", FLAG(switchover) },
+    { "duration", "drill", TEXT(duration) },
+    { "max-gap", "drill", TEXT(max_gap) },
     { "dead", "remove accept relocate", PARSED(add_dead_member) },
     { "type", "backup", TEXT(type) },
     { "time", "restore", TEXT(time) },
@@ -180,7 +185,7 @@ enum {
     POSITIONAL = 1,   /* getopt_long's result for an argument that is not an option */
     FIRST_LONG = 256, /* its result for a long option is this plus the index in the table */
 };
-_Static_assert(N_OPTIONS <= 64, "ctl_args.given has one bit for each option");
+_Static_assert((int)N_OPTIONS <= CTL_OPTIONS_MAX, "ctl_args.given has an entry for each option");
 
 static const struct ctl_option *option_named(const char *name)
 {
@@ -188,11 +193,6 @@ static const struct ctl_option *option_named(const char *name)
         if (strcmp(options[i].name, name) == 0)
             return &options[i];
     return NULL;
-}
-
-static uint64_t option_bit(const struct ctl_option *option)
-{
-    return UINT64_C(1) << (option - options);
 }
 
 static bool subcommand_accepts_option(const struct ctl_option *option, const char *subcommand)
@@ -222,7 +222,8 @@ void ctl_print_options(const char *subcommand)
 static bool store_option(struct ctl_args *args, const struct ctl_option *option, const char *value)
 {
     void *field = (char *)args + option->offset;
-    args->given |= option_bit(option->alias_of != NULL ? option_named(option->alias_of) : option);
+    args->given[(option->alias_of != NULL ? option_named(option->alias_of) : option) - options] =
+        true;
     if (option->store != NULL)
         return option->store(args, value);
     if (option->is_flag)
@@ -289,8 +290,7 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
     while (optind < argc) /* after "--" */
         if (!add_positional(args, argv[optind++]))
             return false;
-    if (text_equal(args->subcommand, "query") &&
-        (args->given & option_bit(option_named("format"))) == 0)
+    if (text_equal(args->subcommand, "query") && !args->given[option_named("format") - options])
         args->format = CTL_TSV;
     return true;
 }
@@ -300,8 +300,7 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
 const char *ctl_unsupported_option(const struct ctl_args *args)
 {
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if ((args->given & option_bit(&options[i])) != 0 &&
-            !subcommand_accepts_option(&options[i], args->subcommand))
+        if (args->given[i] && !subcommand_accepts_option(&options[i], args->subcommand))
             return options[i].name;
     return NULL;
 }
@@ -333,8 +332,38 @@ static const char *comparison_error(const struct ctl_args *args)
     return NULL;
 }
 
+static bool looks_like_uri(const char *text)
+{
+    return strstr(text, "://") != NULL || strstr(text, "password=") != NULL;
+}
+
+static const char *drill_error(const struct ctl_args *args)
+{
+    char *unit = NULL;
+    bool misplaced = args->uri_file == NULL || looks_like_uri(args->uri_file);
+    for (size_t i = 0; i < args->n_names; i++)
+        misplaced |= looks_like_uri(args->names[i]);
+    if (misplaced)
+        return "drill reads the application's URI from --uri-file FILE, or from standard input with --uri-file -";
+    long duration_s = args->duration != NULL ? strtol(args->duration, NULL, 10) : 1;
+    if ((args->duration != NULL && !is_seconds(args->duration)) || duration_s < 1 ||
+        duration_s > DRILL_DURATION_MAX_S)
+        return "--duration: expected 1 to 3600 seconds";
+    double gap_s = args->max_gap != NULL ? strtod(args->max_gap, &unit) : 1;
+    if (!(gap_s >= 0.001 && gap_s <= (double)DRILL_DURATION_MAX_S) ||
+        (unit != NULL && *unit != '\0' && strcmp(unit, "s") != 0))
+        return "--max-gap: expected 0.001 to 3600 seconds";
+    if (args->format != CTL_PRETTY && args->format != CTL_JSON)
+        return "drill prints the formats pretty and json";
+    if (args->format == CTL_JSON && args->switchover && !args->force)
+        return "with -f json, --switchover cannot ask for confirmation; add --force";
+    return NULL;
+}
+
 const char *ctl_usage_error(const struct ctl_args *args)
 {
+    if (strcmp(args->subcommand, "drill") == 0)
+        return drill_error(args);
     if (strcmp(args->subcommand, "remove") == 0)
         return removal_error(args);
     if (args->wait && args->scheduled != NULL && strcmp(args->scheduled, "now") != 0)
