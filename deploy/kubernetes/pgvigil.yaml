@@ -304,7 +304,8 @@ data:
     # post_bootstrap, in the PostgreSQL container; $1 is a connection string. It runs again after a failure, so each part
     # checks whether it is done. The init SQL records that in its own transaction. The value "partial" survives only if
     # the init SQL commits by itself and then fails; the next attempt then recreates the database. Only superusers can
-    # connect before the init SQL has succeeded, so it holds no application data.
+    # connect before the init SQL has succeeded, so it holds no application data. Our own SQL searches only
+    # pg_catalog, because an imported database can have functions that would take the place of built-in ones.
     set -eu
     
     has() {
@@ -328,6 +329,7 @@ data:
       password=$(tr -d '\r\n' </etc/pgvigil/app/password)
       said=$(printf '%s\n%s\n' "$password" "$password" | psql -X -q -v ON_ERROR_STOP=1 -v name="$user" -f /dev/fd/3 "$1" 2>&1 3<<'SQL'
     \encoding UTF8
+    SET search_path = pg_catalog;
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;
     SET log_min_error_statement = 'panic';
@@ -342,6 +344,7 @@ data:
     
     psql -X -q -v ON_ERROR_STOP=1 -v has_app="$(has app)" -v has_superuser_sql="$(has superuser.sql)" \
       -v has_init_sql="$(has init.sql)" -v imported="$(has import-into-app)" "$1" <<'SQL'
+    SET search_path = pg_catalog;
     \if :has_app
     -- Creates the application's database and connects to it. The options and extensions of its entry in
     -- `databases` are used as in sidecar/postgres/declared/sql.c. An extension that fails does not stop the bootstrap;
@@ -365,6 +368,7 @@ data:
       FROM json_to_record(:'entry') AS e (template text, encoding text, locale text, locale_provider text)
       WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'db') \gexec
     \connect :"db"
+    SET search_path = pg_catalog;
     \encoding UTF8
     \set ON_ERROR_STOP off
     SELECT concat(
@@ -386,6 +390,7 @@ data:
     \if :has_sql
     ALTER DATABASE :"db" SET pgvigil.first = 'partial';
     \endif
+    RESET search_path;
     \if :has_superuser_sql
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;
@@ -403,6 +408,7 @@ data:
     \ir /etc/pgvigil/init.sql
     RESET ROLE;
     \endif
+    SET search_path = pg_catalog;
     SELECT format('ALTER DATABASE %I SET pgvigil.first = done; ALTER DATABASE %1$I CONNECTION LIMIT %s',
       datname, coalesce(nullif(datconnlimit, 0), -1)) FROM pg_database WHERE datname = :'db' \gexec
     COMMIT;
@@ -422,8 +428,9 @@ metadata:
     app.kubernetes.io/version: "0.7.0"
     helm.sh/chart: pgvigil-0.7.0
   annotations:
-    pgvigil/revision: "4f4f430d04af3800"
+    pgvigil/revision: "a62e0da19edd8a64"
     pgvigil/restore: "none"
+    pgvigil/no-source: "true"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -459,7 +466,7 @@ metadata:
     app.kubernetes.io/version: "0.7.0"
     helm.sh/chart: pgvigil-0.7.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"4f4f430d04af3800\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"a62e0da19edd8a64\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -527,6 +534,10 @@ rules:
     resources: [secrets]
     resourceNames: [db-credentials, db-app, db-ca, db-server, db-client]
     verbs: [get, list, watch, patch]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [db-source-named]
+    verbs: [patch]
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [db-roles]
@@ -817,7 +828,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 4f4f430d04af3800 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout a62e0da19edd8a64 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:0.7.0
           imagePullPolicy: Never
           securityContext: 
@@ -879,7 +890,7 @@ metadata:
     app.kubernetes.io/version: "0.7.0"
     helm.sh/chart: pgvigil-0.7.0
   annotations:
-    pgvigil/revision: "4f4f430d04af3800"
+    pgvigil/revision: "a62e0da19edd8a64"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1065,7 +1076,7 @@ metadata:
     app.kubernetes.io/version: "0.7.0"
     helm.sh/chart: pgvigil-0.7.0
   annotations:
-    pgvigil/revision: "4f4f430d04af3800"
+    pgvigil/revision: "a62e0da19edd8a64"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:

@@ -31,8 +31,8 @@ create table domain (n int); create index on domain ((n::checked));
 create table constrained (n int check (n > spy())); create table racing (n int);
 create table "hid'den" as select 1 n; alter table "hid'den" enable row level security, force row level security;
 create table forced (like predicate including all); alter table forced enable row level security, force row level security;
-set role "o'ther"; create table others (like predicate including all);
-reset role; alter database postgres set constraint_exclusion = on;
+reset role; create table others (like predicate including all); alter table others owner to "o'ther";
+alter database postgres set constraint_exclusion = on;
 """
 ROLES = "select from pg_roles where rolname ~ '^pgvigil_compare'"
 
@@ -84,7 +84,7 @@ def large_values(context):
     primary = cluster.leader()
     primary.sql("create role app; create table one (v text compression lz4); insert into one select repeat('x', 2000000);"
                 "create table large with (autovacuum_enabled = off) as select 'x' v from generate_series(1, 20000);"
-                "insert into large select v from one, generate_series(1, 200); alter table large owner to app", timeout=120)
+                "insert into large select v from one, generate_series(1, 60); alter table large owner to app", timeout=120)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         running = pool.submit(compare, primary, "--database=postgres", "--table=large")
         longest = 0
@@ -93,7 +93,7 @@ def large_values(context):
             primary.sql("begin; lock large; commit", timeout=60)
             longest = max(longest, now() - began)
     status, report = running.result()
-    assert status == EQUAL and tables(report, "equal")["public.large"]["rows"] == 20200, report
+    assert status == EQUAL and tables(report, "equal")["public.large"]["rows"] == 20060, report
     primary.sql("drop table large")
     return within("longest wait for the lock", longest, 1.5)
 
