@@ -49,7 +49,5 @@ lsn_t controldata_wal_position(const struct controldata *control);
 uint32_t controldata_timeline(const struct controldata *control);
 /* Returns whether the state is "shut down" or "shut down in recovery". */
 bool controldata_is_shut_down(const struct controldata *control);
-/* Returns whether the server last ran as a primary. */
-bool controldata_was_primary(const struct controldata *control);
 /* The first WAL segment that crash recovery needs; "" if the control file was not read. */
 void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX]);

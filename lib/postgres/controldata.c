@@ -162,23 +162,6 @@ bool controldata_is_shut_down(const struct controldata *control)
     return control->state == CONTROL_SHUT_DOWN || control->state == CONTROL_SHUT_DOWN_IN_RECOVERY;
 }
 
-bool controldata_was_primary(const struct controldata *control)
-{
-    switch (control->state) {
-    case CONTROL_SHUT_DOWN:
-    case CONTROL_SHUTTING_DOWN:
-    case CONTROL_IN_CRASH_RECOVERY:
-    case CONTROL_IN_PRODUCTION:
-        return true;
-    case CONTROL_STARTING_UP:
-    case CONTROL_SHUT_DOWN_IN_RECOVERY:
-    case CONTROL_IN_ARCHIVE_RECOVERY:
-    case CONTROL_STATE_MAX:
-        return false;
-    }
-    return false;
-}
-
 void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX])
 {
     uint64_t size = control->segment_size;

@@ -17,6 +17,7 @@
 #include "sidecar/core/operations/switchover.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -81,6 +82,7 @@ static void update_memory(struct machine *machine)
     candidate_update_memory(view);
     no_primary_update_memory(view);
     rejoin_update_memory(view);
+    admission_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
     upgrade_update_memory(view, run_current_action(&machine->run));

@@ -286,6 +286,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     else
         fill_starting_view(postgres, pg);
     pg->dir = DATA_DIR_VALID;
+    pg->held = pg->in_recovery && conf_role(postgres->conf)->held_on != 0;
     pg->system_id = probe->system_id != 0        ? probe->system_id
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
@@ -301,8 +302,8 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     text_copy(pg->standby.upstream_fault, sizeof(pg->standby.upstream_fault),
               postgres->upstream.fault);
     pg->standby.wal_missing = postgres->upstream.wal_missing;
-    pg->standby.archive =
-        (probe->answered || pg->standby.wal_missing) && conf_reads_archive(postgres->conf);
+    pg->standby.archive = (probe->answered || pg->standby.wal_missing || pg->held) &&
+                          conf_reads_archive(postgres->conf);
 }
 
 static bool slots_differ(struct postgres *postgres, const struct view *view)
@@ -355,8 +356,10 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     enum pg_state state = postgres->server.state;
     if (state == PG_DOWN) {
         datadir_scan_fill_view(postgres->scan, &pg);
-        if (pg.dir == DATA_DIR_UNKNOWN) /* the last scan may be from before a promotion */
+        if (pg.dir == DATA_DIR_UNKNOWN) { /* the last scan may be from before a promotion */
             pg.in_recovery = conf_role(postgres->conf)->standby;
+            pg.held = conf_role(postgres->conf)->held_on != 0;
+        }
         pg.down.stopped_as_asked = postmaster_start_history(postgres->postmaster)->stopped_as_asked;
     } else {
         fill_running_view(postgres, &pg);

@@ -13,6 +13,7 @@
 #include "sidecar/api/details.h"
 #include "sidecar/etcd_member/peer_status.h"
 #include "sidecar/guard_client/guard_client_identity.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/relocation/address_record.h"
 #include "sidecar/relocation/aliases.h"
 #include "sidecar/relocation/detach.h"
@@ -222,9 +223,8 @@ static void explain_refusal(const struct hold *hold, enum relocation as, struct 
 static void reply_with_relocation_check(const struct hold *hold, enum relocation as,
                                         const struct text *why, struct api_pending *pending)
 {
-    char path[LIMIT_PATH];
     const char *data = hold->config->postgresql.data_dir;
-    bool was_primary = data != NULL && !file_exists(path_join(path, data, "standby.signal"));
+    bool was_primary = data != NULL && standby_signal_read(data) == STANDBY_SIGNAL_ABSENT;
     auto_json json_t *facts =
         json_pack("{s:s,s:b,s:s*,s:s*,s:b,s:b}", "name", hold->config->name, "held", true,
                   "refused", why->len > 0 ? text_str(why) : NULL, "former",

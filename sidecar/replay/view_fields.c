@@ -51,6 +51,9 @@ DESCRIBE_ENUM(no_session, [NO_SESSION_UNKNOWN] = "unknown", [NO_SESSION_RECOVERI
               [NO_SESSION_FAILING] = "failing", [NO_SESSION_CLOSED] = "closed");
 DESCRIBE_ENUM(sync_names_kind, [SYNC_NAMES_EMPTY] = "empty", [SYNC_NAMES_PLACEHOLDER] = "nobody",
               [SYNC_NAMES_LIST] = "names", [SYNC_NAMES_FOREIGN] = "foreign");
+DESCRIBE_ENUM(admission, [ADMISSION_DEFERRED] = "deferred", [ADMISSION_UNCHECKED] = "unchecked",
+              [ADMISSION_BEHIND] = "behind", [ADMISSION_DOUBTFUL] = "doubtful",
+              [ADMISSION_DIVERGED] = "diverged", [ADMISSION_GRANTED] = "granted");
 DESCRIBE_ENUM(replay_wait, [REPLAY_UNKNOWN] = "unknown", [REPLAY_AWAITS_WAL] = "awaits_wal",
               [REPLAY_RESTORING] = "restoring", [REPLAY_DELAYED] = "delayed",
               [REPLAY_PAUSED] = "paused", [REPLAY_BLOCKED] = "blocked");

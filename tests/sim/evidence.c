@@ -141,7 +141,7 @@ void evidence_for_promotion(struct sim *sim, int node)
 bool evidence_has_leftovers(const struct sim *sim, int node)
 {
     const struct pg *pg = &sim->pg[node];
-    return ((pg->was_primary && !pg->clean_stop) || pg->uncompared != 0) && pg->flush % 3 == 0;
+    return pg_starts_held(pg) && pg->flush % 3 == 0;
 }
 
 static bool has_diverged(const struct sim *sim, int node)
@@ -185,7 +185,7 @@ void evidence_for_rewind(struct sim *sim, int node, int source)
 void evidence_for_recovery(struct sim *sim, int node)
 {
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
-    if (objection == NULL && !sim->pg[node].was_primary && sim->pg[node].uncompared == 0 &&
+    if (objection == NULL && !sim->pg[node].was_primary && !sim->pg[node].held &&
         !has_diverged(sim, node))
         objection = "it is a standby that has not diverged";
     judge(sim, node, IRREVERSIBLE_RECOVER, objection);
@@ -198,7 +198,7 @@ static const char *objection_to_removal(const struct sim *sim, int node, bool de
     if (objection != NULL || sim->evidence[node].reinit || restore_has_abandoned(sim, node))
         return objection;
     if (pg->dir != DATA_DIR_VALID ||
-        !(pg->torn || has_diverged(sim, node) || evidence_has_leftovers(sim, node)))
+        !(pg->torn || has_diverged(sim, node)))
         return "it has not diverged, and no reinit was requested";
     if (deletes && sim->rewind && !sim_deletes_after_failed_rewind(sim))
         return "no setting allows it";

@@ -191,18 +191,15 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->position = pg->state == PG_UP ? pg_position(pg) : pg->control;
     view->down.clean_stop = pg->clean_stop;
     view->down.was_primary = pg->was_primary;
-    view->uncompared = view->timeline.tli != 0 && view->timeline.tli == sim->pg[i].uncompared &&
-                       (pg->state == PG_DOWN ? !pg->was_primary : pg->in_recovery);
+    view->held = node->seen.state == PG_DOWN ? pg_starts_held(pg) : pg->held && pg->in_recovery;
     view->down.rewinding = pg->torn;
     bool down = pg->state == PG_DOWN && pg != &unread;
     view->down.wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;
     view->down.wal_verified_to = view->down.wal_read ? node->wal_whole : LSN_NONE;
     view->down.fork_checked = down && node->end_sought_of_us == pg->since_us;
     view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
-    view->down.leftovers = FACT_UNKNOWN;
-    if (view->down.ends_by != LSN_NONE)
-        view->down.leftovers =
-            fact_of(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
+    view->down.files_match = view->down.ends_by != LSN_NONE &&
+        !(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
     view->down.continues_at = view->down.fork_checked ? node->continues_at : LSN_NONE;
 }
 

@@ -23,6 +23,11 @@ bool pg_tree_alive(const struct pg *pg)
     return pg->state != PG_DOWN;
 }
 
+bool pg_starts_held(const struct pg *pg)
+{
+    return pg->held || (pg->was_primary && !pg->clean_stop);
+}
+
 bool pg_writable(const struct pg *pg)
 {
     return pg->state != PG_DOWN && pg->backends && !pg->in_recovery;
@@ -218,7 +223,7 @@ static void on_promoted(struct sim *sim, const struct event *event)
     check_new_timeline(sim, pg->branch);
     pg->flush += RECORD;
     pg->was_primary = true;
-    pg->uncompared = 0;
+    pg->held = false;
     pg->checkpointed = false;
     memset(pg->sender, 0, sizeof(pg->sender));
     sim->counters.promotions++;
@@ -316,6 +321,7 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->postmaster = true;
     pg->backends = false;
     pg->in_recovery = !as_primary;
+    pg->held &= !as_primary;
     pg->starts++;
     if (pg->start != START_FAILS_AT_ONCE) { /* else the control file stays as it is */
         pg->was_primary = as_primary;

@@ -59,7 +59,7 @@ struct pg {
     lsn_t flush;
     lsn_t control; /* position that the control file tells */
     bool clean_stop, was_primary;
-    uint32_t uncompared; /* as in conf_role */
+    bool held; /* standby.signal keeps it on its timeline */
     lsn_t min_recovery;  /* not consistent before */
     bool torn;           /* pg_rewind was cut short */
     bool lost;           /* the volume was lost or set back by a fault since it was last whole */
@@ -128,6 +128,7 @@ void pg_init(struct sim *sim);
 void pg_tick(struct sim *sim);
 
 bool pg_tree_alive(const struct pg *pg);
+bool pg_starts_held(const struct pg *pg); /* as last_run_of */
 bool pg_writable(const struct pg *pg);
 /* Is (branch, lsn) part of the WAL that ends at (of, end)? */
 bool wal_contains(const struct sim *sim, int of, lsn_t end, int branch, lsn_t lsn);

@@ -204,7 +204,8 @@ static bool accepts(struct sim *sim, int primary, int standby)
     if (up->system_id != down->system_id || down->flush > up->flush ||
         !timeline_contains(theirs, ours, down->flush))
         return false;
-    if (wal_contains(sim, up->branch, up->flush, down->branch, down->flush))
+    if (wal_contains(sim, up->branch, up->flush, down->branch, down->flush) &&
+        !(down->held && down->branch != up->branch))
         return true;
     /* Where a loss is accepted (asynchronous mode, a person's failover) two promotions from one position
      * give equal histories, and PostgreSQL cannot tell. Known; let it be found out here. */

@@ -98,7 +98,7 @@ void restore_install(struct pg *pg)
     pg->flush = pg->upgrade.flush;
     pg->control = pg->min_recovery = pg->upgrade.control;
     pg->clean_stop = pg->was_primary = true;
-    pg->torn = pg->lost = pg->in_recovery = false;
+    pg->torn = pg->held = pg->lost = pg->in_recovery = false;
     pg->upgrade = (struct upgrade_disk){ .files = { STAGE_SPENT } };
 }
 

@@ -5,6 +5,7 @@
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
+#include "postgres/last_run.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
 
@@ -31,11 +32,7 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
-    /* The other seeds keep no such record, like release 0.5.0. */
-    if (!step->uncompared || sim->seed / 100 % 10 != 1)
-        pg->uncompared = 0;
-    else if (pg->was_primary)
-        pg->uncompared = sim->branch[pg->branch].timeline.tli;
+    pg->held = pg_starts_held(pg) && !step->admits;
     pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
@@ -47,7 +44,7 @@ static enum outcome write_primary(struct sim *sim, int i, const struct step *ste
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID || pg->unmanaged ||
         !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
-    pg->uncompared = 0;
+    pg->held = false;
     pg->sync_names_disk = (struct sync_names){ .kind = step->sync_names,
                                                .names = set_of(&step->names),
                                                .any = step->any };
@@ -174,7 +171,7 @@ static void whole(struct pg *pg, int branch, lsn_t flush)
     pg->torn = false;
     pg->lost = false;
     pg->start_failures = 0;
-    pg->uncompared = 0;
+    pg->held = false;
     pg->refused_us = 0;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
 }
@@ -285,12 +282,10 @@ static enum outcome rewind_to(struct sim *sim, int i, const struct step *step)
         return AWAY;
     if (!may_change(sim, i) || rng_chance(&sim->rng, 20) || from->system_id != pg->system_id)
         return REFUSED;
-    if (!pg->clean_stop && !step->recovers) { /* --no-ensure-shutdown */
+    if (!pg->clean_stop) { /* --no-ensure-shutdown */
         pg->torn = false;
         return REFUSED;
     }
-    if (!pg->clean_stop)
-        evidence_for_recovery(sim, i);
     bool needed = !wal_contains(sim, from->branch, from->flush, pg->branch, pg->flush);
     pg->torn = false;
     if (!needed)
@@ -302,7 +297,7 @@ static enum outcome rewind_to(struct sim *sim, int i, const struct step *step)
     pg->branch = from->branch;
     pg->flush = pg->control = common;
     pg->min_recovery = from->flush;
-    pg->was_primary = false;
+    pg->was_primary = pg->held = false;
     pg->clean_stop = true;
     pg->refused_us = 0;
     check_sync(sim);
@@ -361,10 +356,12 @@ static enum outcome recover(struct sim *sim, int i, const struct step *step)
     (void)step;
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
         return REFUSED;
+    if (!last_run_needs_recovery((struct last_run){ pg->was_primary, pg->clean_stop, pg->held }))
+        return DONE;
     evidence_for_recovery(sim, i);
     pg->control = pg->flush;
     pg->flush += RECORD;
-    pg->clean_stop = true;
+    pg->clean_stop = pg->was_primary = pg->held = true;
     sim->node[i].end_sought_of_us = 0;
     return DONE;
 }

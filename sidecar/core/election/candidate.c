@@ -9,6 +9,7 @@
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -290,6 +291,9 @@ static const char *reason_not_to_acquire_key(const struct view *view)
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
     if (is_on_former_timeline(view) && !is_failover_candidate(view))
         return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+    if (admission_withholds_archive(view) && !is_failover_candidate(view))
+        return "this member crashed as the primary, and cannot replay the archive's later timeline; start "
+               "the last leader, restore a backup, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";

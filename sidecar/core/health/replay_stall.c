@@ -115,7 +115,7 @@ static bool replay_has_resumed(const struct replay_memory *memory, const struct 
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return is_running_standby_leader(view)
                    ? pg->standby.replayed != memory->stalled_at || standby_streams_steadily(view)
-                   : view_leader_is_primary(view) && history_of_leader_is_known(view);
+                   : view_leader_is_primary(view) && history_of_leader(view) != NULL;
     if (memory->stall == REPLAY_STALL_HELD)
         return pg->standby.replay_wait != REPLAY_PAUSED &&
                pg->standby.replay_wait != REPLAY_BLOCKED;

@@ -29,14 +29,6 @@ struct gate gate_for_survivor(const struct view *view, const char *name);
 /* Replaces a decision to give up data for a damaged leader's by a wait. */
 void gate_review(const struct view *view, struct decision *decision);
 
-/* May this stopped primary follow a timeline that forked at `fork` without pg_rewind (W3)? */
-static inline bool gate_skips_rewind(const struct view *view, lsn_t fork)
-{
-    const struct pg_down_view *down = &view->pg.down;
-    return (down->clean_stop && !view->pg.uncompared) ||
-           (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
-}
-
 /* Must a promotion ask the archive for its timelines, because etcd may have been set back (V3)? */
 bool gate_asks_archive(const struct view *view);
 /* Returns the highest timeline that a promotion must not use (V3). */

@@ -6,6 +6,7 @@
 #include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/plan_build.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
@@ -424,8 +425,7 @@ static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->uncompared =
-            history_stays_uncompared(plan->view);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
@@ -445,15 +445,32 @@ static void plan_bypass_archive(struct plan_builder *plan)
 
 /* --- rejoining --- */
 
+/* The member key that the decision rests on may be from before the leader's latest promotion. */
+static void add_reach_member(struct plan_builder *plan, const char *name)
+{
+    const struct peer *leader = view_peer(plan->view, name);
+    struct step *step = add_step_for_member(plan, STEP_REACH_LEADER, REACH_MS, name);
+    if (leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY)
+        step->timeline = leader->member.timeline;
+}
+
+static void add_reach_leader(struct plan_builder *plan)
+{
+    add_reach_member(plan, plan->decision->peer);
+}
+
+/* No other plan ends a hold (W3). A comparison of the files has reached the source already. */
 static void plan_start_standby(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct cluster_kind *kind = cluster_kind(view);
     bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
-                   view->pg.down.clean_stop;
+                   view->pg.down.clean_stop && !view->pg.held;
+    bool admits = view->pg.held && admission_of(view) == ADMISSION_GRANTED;
+    if (admits && !view->pg.down.files_match)
+        add_reach_member(plan, admission_source(view));
     if (!demoted) {
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->uncompared =
-            history_stays_uncompared(view);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->admits = admits;
         return;
     }
     /* After a clean stop every connected standby has all WAL, and the archive gets the rest
@@ -494,15 +511,6 @@ static void add_archive_wal(struct plan_builder *plan)
     step->timeline = history_last_common_timeline(plan->view);
 }
 
-/* The member key that the decision rests on may be from before the leader's latest promotion. */
-static void add_reach_leader(struct plan_builder *plan)
-{
-    const struct peer *leader = view_peer(plan->view, plan->decision->peer);
-    struct step *step = add_step_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
-    if (leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY)
-        step->timeline = leader->member.timeline;
-}
-
 static void plan_reclone(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -536,10 +544,13 @@ static void plan_reclone(struct plan_builder *plan)
 static void plan_read_wal(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    if (view->pg.uncompared && view->guard.tree_alive)
+    if (view->guard.tree_alive)
         add_planned_stop(plan, STOP_MS);
     else if (plan->decision->resumes)
         add_step(plan, STEP_CHECK_ARCHIVE, FETCH_MS);
+    else if (is_remote_primary_name(plan->decision->peer))
+        add_step_for_peer(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn =
+            admission_fork_lsn(view);
     else if (view->lease.owns_key)
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);
     else
@@ -547,13 +558,15 @@ static void plan_read_wal(struct plan_builder *plan)
             history_fork_lsn(view);
 }
 
-/* May pg_rewind run crash recovery on this data? Not on a standby that has not diverged, which it
+/* May crash recovery run on this data? Not on a standby that has not diverged, which it
  * would make diverge. Nor on a rewound directory that is not consistent yet: it would be marked as
  * clean, and pg_rewind would then miss the pages that were copied. */
 static bool may_run_crash_recovery(const struct view *view)
 {
-    if (view->pg.down.was_primary || view->pg.in_backup)
-        return !view->pg.in_backup;
+    if (view->pg.held)
+        return true;
+    if (view->pg.in_backup || (!view->guard.tree_alive && view->pg.down.clean_stop))
+        return false;
     return remote_is_wal_source(view) ? has_diverged_from_remote(view)
                                       : history_compare_with_leader(view) == HISTORY_DIVERGED;
 }
@@ -571,16 +584,11 @@ static void plan_rewind(struct plan_builder *plan)
         add_planned_stop(plan, STOP_MS);
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    /* pg_rewind trusts a standby's control file, which a crashed primary can have too (W3). */
-    bool starting = view->guard.tree_alive && view->pg.state != PG_UP;
-    if (view->pg.uncompared || (starting && may_run_crash_recovery(view)))
+    if (may_run_crash_recovery(view))
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
-    /* If this recovery fails, pg_rewind tries it again and reports the cause. */
-    else if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
-        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
-    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);
+    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED);
     add_start_as_standby(plan);
 }
 

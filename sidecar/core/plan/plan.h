@@ -101,7 +101,7 @@
     X(SEAL_WAL, "finish last WAL segment")                                                         \
     /* omits restore_command from the next start until the standby streams */                      \
     X(BYPASS_ARCHIVE, "disable restore_command")                                                   \
-    X(RECOVER, "crash recovery") /* in single-user mode, as pg_rewind would run it */              \
+    X(RECOVER, "crash recovery") /* in single-user mode, if pg_rewind needs it */                  \
     /* waits for the first checkpoint of step.name since its promotion */                          \
     X(AWAIT_CHECKPOINT, "await leader's checkpoint")                                               \
     X(REWIND, "pg_rewind")            /* from step.name; also succeeds if no rewind is needed */   \
@@ -156,8 +156,7 @@ struct step {
     bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
-    bool uncompared;               /* START_STANDBY: see pg_view */
-    bool recovers;                 /* REWIND: pg_rewind may run crash recovery, which writes WAL */
+    bool admits;                   /* START_STANDBY: ends the hold of a former primary (W3) */
     lsn_t lsn; /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
     /* REACH_LEADER: fails if the leader is on a later one. ARCHIVE_WAL: the leader's history has no
      * later one of this member. 0: any. */

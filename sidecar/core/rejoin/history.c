@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -17,9 +16,8 @@ void copy_member_name(char to[LIMIT_NAME], const char *from)
     (void)text_copy(to, LIMIT_NAME, from);
 }
 
-/* Returns the leader's timeline history, or NULL if it is not known. The leader publishes it in
- * pgvigil/confirmed (S7). */
-static const struct timeline *leader_timeline(const struct view *view)
+/* The leader publishes it in pgvigil/confirmed (S7). */
+const struct timeline *history_of_leader(const struct view *view)
 {
     static const struct timeline first = { .tli = 1 };
     const struct peer *leader = view_peer(view, view->dcs.leader);
@@ -65,20 +63,15 @@ bool history_key_is_outdated(const struct view *view)
     return last->tli != published->tli || last->switch_at != published->switch_at;
 }
 
-bool history_of_leader_is_known(const struct view *view)
-{
-    return leader_timeline(view) != NULL;
-}
-
 lsn_t history_fork_lsn(const struct view *view)
 {
-    const struct timeline *leader = leader_timeline(view);
+    const struct timeline *leader = history_of_leader(view);
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
 }
 
 uint32_t history_last_common_timeline(const struct view *view)
 {
-    const struct timeline *leader = leader_timeline(view), *own = &view->pg.timeline;
+    const struct timeline *leader = history_of_leader(view), *own = &view->pg.timeline;
     if (leader == NULL || !timeline_was_skipped(leader, own->tli))
         return 0;
     uint32_t n = own->n;
@@ -87,24 +80,11 @@ uint32_t history_last_common_timeline(const struct view *view)
     return n > 0 ? own->entries[n - 1].tli : 0;
 }
 
-bool history_ends_as_primary(const struct view *view)
-{
-    return view->pg.down.was_primary || view->pg.uncompared;
-}
-
-/* With another leader, a stopped server starts only after the comparison. */
-bool history_stays_uncompared(const struct view *view)
-{
-    bool crashed = view->pg.down.was_primary && !view->pg.down.clean_stop;
-    return (crashed || view->pg.uncompared) && !view_other_leads(view) &&
-           cluster_kind(view)->leader_is_primary;
-}
-
 /* May a standby discard unreplayed WAL that the leader lacks? Without use_pg_rewind or
  * remove_data_directory_on_diverged_timelines, that WAL is kept for an administrator. */
 static bool may_trim_wal(const struct view *view)
 {
-    return !view->pg.down.was_primary && !view->pg.in_backup &&
+    return !view->pg.held && !view->pg.down.was_primary && !view->pg.in_backup &&
            (view->policy.use_rewind || view->policy.clone_on_divergence);
 }
 
@@ -129,16 +109,14 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     const struct pg_view *pg = &view->pg;
     lsn_t fork = history_fork_lsn(view);
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
-    if (!history_ends_as_primary(view))
-        return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
-    if (gate_skips_rewind(view, fork))
-        return HISTORY_SAME;
-    return continues || pg->down.leftovers == FACT_TRUE ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
+    if (pg->held) /* admission.h decides */
+        return HISTORY_UNKNOWN;
+    return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
 }
 
 static enum history_verdict compare_with_leader(const struct view *view)
 {
-    const struct timeline *leader = leader_timeline(view);
+    const struct timeline *leader = history_of_leader(view);
     const struct pg_view *pg = &view->pg;
     if (leader == NULL || pg->timeline.tli == 0 || !timeline_comparable(leader, &pg->timeline))
         return HISTORY_UNKNOWN;
@@ -156,12 +134,13 @@ enum history_verdict history_compare_with_leader(const struct view *view)
     if (view->pg.down.rewinding)
         return HISTORY_DIVERGED;
     enum history_verdict verdict = compare_with_leader(view);
-    return verdict == HISTORY_UNKNOWN && view->memory.rewind_checked ? HISTORY_SAME : verdict;
+    bool checked = view->memory.rewind_checked && !view->pg.held;
+    return verdict == HISTORY_UNKNOWN && checked ? HISTORY_SAME : verdict;
 }
 
 static bool can_search_wal(const struct view *view)
 {
-    const struct timeline *leader = leader_timeline(view);
+    const struct timeline *leader = history_of_leader(view);
     return leader != NULL && leader->tli > view->pg.timeline.tli &&
            history_fork_lsn(view) != LSN_NONE;
 }
@@ -176,12 +155,8 @@ static bool wal_search_retry_is_due(const struct view *view)
 
 bool history_needs_wal_search(const struct view *view)
 {
-    const struct pg_view *pg = &view->pg;
-    if (pg->down.fork_checked || !can_search_wal(view))
-        return false;
-    enum history_verdict verdict = history_compare_with_leader(view);
-    return history_ends_as_primary(view) ? verdict == HISTORY_UNKNOWN
-                                         : verdict == HISTORY_SAME && may_trim_wal(view);
+    return !view->pg.down.fork_checked && can_search_wal(view) && may_trim_wal(view) &&
+           history_compare_with_leader(view) == HISTORY_SAME;
 }
 
 /* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected

@@ -13,8 +13,8 @@ enum history_verdict {
     HISTORY_UNKNOWN,             /* the leader's history or the end of the local WAL is not known */
 };
 
-/* Is the content of the leader's timeline history known, and not only its timeline number? */
-bool history_of_leader_is_known(const struct view *view);
+/* Returns the leader's timeline history, or NULL if at most its timeline number is known. */
+const struct timeline *history_of_leader(const struct view *view);
 enum history_verdict history_compare_with_leader(const struct view *view);
 /* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
 lsn_t history_fork_lsn(const struct view *view);
@@ -23,12 +23,8 @@ uint32_t history_last_common_timeline(const struct view *view);
 /* The last entry of /history differs from that of the local timeline history. */
 bool history_key_is_outdated(const struct view *view);
 
-/* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
+/* A stopped standby may have WAL past the leader's fork, and it has not been searched yet. */
 bool history_needs_wal_search(const struct view *view);
-/* Must this stopped server be compared as a former primary (W3)? */
-bool history_ends_as_primary(const struct view *view);
-/* Would a crashed primary that starts as a standby now still need that comparison? */
-bool history_stays_uncompared(const struct view *view);
 
 /* Decides how to handle a verdict other than HISTORY_SAME: trim the WAL, rewind, clone again, or
  * wait and give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */

@@ -42,9 +42,10 @@ bool remote_history_is_needed(const struct view *view)
     const struct pg_view *pg = &view->pg;
     if (!remote_is_wal_source(view) || !view->policy.remote_streams)
         return false;
+    /* A remote that has not responded must not delay the start of a held server. */
     if (pg->state == PG_DOWN)
-        return pg->start_failures > 0;
-    return pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream);
+        return pg->start_failures > 0 || (pg->held && view->remote.system_id != 0);
+    return pg->held || (pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream));
 }
 
 bool remote_can_be_copied(const struct view *view, bool basebackup)

@@ -5,6 +5,7 @@
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
 #include "sidecar/core/operations/pause.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -401,9 +402,20 @@ bool rule_reinit(const struct view *view, struct decision *decision)
 static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !history_ends_as_primary(view) &&
+    return !pg->held && !pg->down.was_primary &&
            (pg->start_failures < START_FAILURES_MAX || !pg->down.clean_stop ||
             !view->policy.use_rewind || view->memory.rewind_failed);
+}
+
+/* A held server that needs no repair yet starts, and stays held unless it is admitted. */
+static enum history_verdict verdict_for_stopped_server(const struct view *view)
+{
+    if (!view->pg.held)
+        return history_compare_with_leader(view);
+    enum admission admission = admission_of(view);
+    if (admission == ADMISSION_DIVERGED)
+        return HISTORY_DIVERGED;
+    return admission == ADMISSION_DOUBTFUL ? HISTORY_UNKNOWN : HISTORY_SAME;
 }
 
 /*
@@ -415,18 +427,18 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view_other_leads(view))
         return false;
-    if (history_ends_as_primary(view) && !view_leader_is_primary(view))
+    if ((view->pg.held || view->pg.down.was_primary) && !view_leader_is_primary(view))
         return set_decision(
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
             view->dcs.leader);
-    if (history_needs_wal_search(view))
+    if (history_needs_wal_search(view) || admission_of(view) == ADMISSION_UNCHECKED)
         return set_decision(decision, ACT_READ_WAL,
                             "checking whether this member has WAL that %s lacks", view->dcs.leader);
-    enum history_verdict verdict = history_compare_with_leader(view);
+    enum history_verdict verdict = verdict_for_stopped_server(view);
     if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))
         return false;
-    if (verdict == HISTORY_UNKNOWN && !history_of_leader_is_known(view) &&
+    if (verdict == HISTORY_UNKNOWN && history_of_leader(view) == NULL &&
         mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
         return set_decision(decision, ACT_WAIT, "waiting for the timeline history of %s",
                             view->dcs.leader);

@@ -1,5 +1,6 @@
 /* Rules for a standby cluster: its demotion, and the member that follows the remote. */
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -20,6 +21,20 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
 static bool remote_lacks_needed_wal(const struct view *view)
 {
     return view->pg.standby.wal_missing && is_remote_primary_name(view->pg.standby.upstream);
+}
+
+static bool has_diverged(const struct view *view)
+{
+    return view->pg.held ? admission_of(view) == ADMISSION_DIVERGED
+                         : has_diverged_from_remote(view);
+}
+
+/* I2: a doubt allows a rewind, but no clone. */
+static bool repair_doubt(const struct view *view, struct decision *decision)
+{
+    return view->policy.use_rewind && !history_rewind_failed(view) &&
+           set_decision(decision, ACT_REWIND,
+                        "the local timeline may have diverged from that of the remote primary");
 }
 
 static bool repair_divergence(const struct view *view, struct decision *decision)
@@ -70,8 +85,10 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
-    if (view->pg.down.rewinding || has_diverged_from_remote(view))
+    if (view->pg.down.rewinding || has_diverged(view))
         return repair_divergence(view, decision);
+    if (admission_of(view) == ADMISSION_DOUBTFUL)
+        return repair_doubt(view, decision);
     return remote_lacks_needed_wal(view) && repair_missing_wal(view, decision);
 }
 
@@ -110,6 +127,10 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
         return false;
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
+    if (!applies && !view->guard.tree_alive && admission_of(view) == ADMISSION_UNCHECKED &&
+        (!view->policy.pause || view->requests.restart))
+        applies = set_decision(decision, ACT_READ_WAL,
+                               "checking whether this member has WAL that the remote lacks");
     if (!applies && no_member_has_data(view))
         applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
     if (!applies && runs && !is_remote_primary_name(pg->standby.upstream) &&
@@ -155,7 +176,17 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     if (view->pg.standby.streaming)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; streaming from the remote primary");
-    if (has_diverged_from_remote(view))
+    if (admission_of(view) == ADMISSION_UNCHECKED)
+        return set_decision(
+            decision, ACT_WAIT,
+            "standby leader; it crashed as a primary, and follows the remote only after "
+            "\"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
+            view->self);
+    if (admission_of(view) == ADMISSION_DOUBTFUL)
+        return decide_needs_reinit(
+            view, decision,
+            "it crashed as a primary, and its files may not fit the remote's later timeline");
+    if (has_diverged(view))
         return decide_needs_reinit(
             view, decision,
             "the local timeline has diverged from that of the remote primary and "

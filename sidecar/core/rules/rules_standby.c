@@ -3,6 +3,7 @@
 
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
@@ -65,23 +66,27 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
     return true;
 }
 
-/* A crashed primary that has lost the race stops before it can replay the winner's WAL (W3). In a
- * pause, only a requested restart would start it again. */
+/* Stops a held server, whose files can only be compared or repaired at rest (W3). In a pause, only
+ * a requested restart would start it again. */
 bool rule_stop_uncompared(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
     bool observed = pg->state == PG_UP || pg->no_session != NO_SESSION_UNKNOWN;
-    if (!pg->uncompared || !view->guard.tree_alive || !view_other_leads(view))
+    enum admission admission = admission_of(view);
+    bool needs_repair = admission == ADMISSION_DOUBTFUL || admission == ADMISSION_DIVERGED;
+    if (!view->guard.tree_alive ||
+        !(admission == ADMISSION_UNCHECKED || (needs_repair && view_other_leads(view))))
         return false;
     if (view->policy.pause && !view->requests.restart)
-        return set_decision(
-            decision, ACT_WAIT,
-            "this member crashed as the primary, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
-            view->dcs.leader, view->self);
+        return view_other_leads(view) &&
+               set_decision(
+                   decision, ACT_WAIT,
+                   "this member crashed as the primary, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
+                   view->dcs.leader, view->self);
     return set_decision(
         decision, observed ? ACT_READ_WAL : ACT_WAIT,
         "this member crashed as the primary; stopping it to compare its files with those of %s",
-        view->dcs.leader);
+        admission_source(view));
 }
 
 bool rule_rewind_running_standby(const struct view *view, struct decision *decision)

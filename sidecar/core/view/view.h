@@ -190,6 +190,9 @@ struct replay_memory {
     FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
     /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
     FIELD(bool, rewind_checked)                                                                    \
+    /* the verdict on a held server before its start, and the fork that it was for */              \
+    FIELD(enum admission, admission)                                                               \
+    FIELD(lsn_t, admission_fork)                                                                   \
     FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
     FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
     FIELD(struct mono, started_at) /* start time of this process */                                \

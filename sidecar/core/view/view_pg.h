@@ -40,6 +40,16 @@ enum no_session {
     NO_SESSION_CLOSED,
 };
 
+/* What is known about a held server's files (core/rejoin/admission.h). */
+enum admission {
+    ADMISSION_DEFERRED,  /* there is no server to compare them with yet */
+    ADMISSION_UNCHECKED, /* they can be compared once the server is stopped */
+    ADMISSION_BEHIND,    /* it first has to replay its own timeline up to the fork */
+    ADMISSION_DOUBTFUL,  /* they are not proven to be sound, nor to have diverged */
+    ADMISSION_DIVERGED,
+    ADMISSION_GRANTED,
+};
+
 /* The wait state of a standby's startup process. */
 enum replay_wait {
     REPLAY_UNKNOWN,    /* not waiting, waiting for I/O, or not observed */
@@ -96,8 +106,10 @@ struct walsender {
     FIELD(bool, fork_checked, "end_sought")                                                        \
     /* WAL has no record from this LSN on; LSN_NONE: it has one, or that is unknown. */            \
     FIELD(lsn_t, ends_by)                                                                          \
-    /* a crashed primary has changed files ahead of its WAL, which replay does not undo (W3) */    \
-    FIELD(enum fact, leftovers)                                                                    \
+    /* With ends_by, for a held server: the source has every change that these files have (W3). */ \
+    FIELD(bool, files_match)                                                                       \
+    FIELD(bool, ends_early)    /* they are in doubt, and the WAL cannot be read up to the fork */  \
+    FIELD(bool, just_promoted) /* the latest checkpoint is on an earlier timeline */               \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
     FIELD(lsn_t, continues_at)
 struct pg_down_view {
@@ -171,9 +183,8 @@ struct pg_primary_view {
     /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
     FIELD(lsn_t, position)                                                                         \
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
-    /* A crashed primary whose control file is a standby's: it has started as one without a */     \
-    /* leader, or was shut down during crash recovery (W3). */                                     \
-    FIELD(bool, uncompared)                                                                        \
+    /* A former primary that PostgreSQL keeps on its timeline (core/rejoin/admission.h). */        \
+    FIELD(bool, held)                                                                              \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \
     /* the postmaster ended during a start or its own crash recovery */                            \

@@ -248,14 +248,19 @@ static void add_synchronized_slots(struct text *conf, const struct conf_input *i
     conf_add_setting(conf, "synchronized_standby_slots", text_str(&slots));
 }
 
-/* Writes recovery_target_timeline = latest and clears the other targets, on a primary too: they
- * need a restart, so a value that changed at promotion would show as a pending restart. */
-static void add_recovery_target(struct text *conf)
+/* Writes recovery_target_timeline and clears the other targets, on a primary too: they need a
+ * restart, so a value that changed at promotion would show as a pending restart. A held server has
+ * "current" on its command line too, so the file can lose it at promotion. It would otherwise get
+ * into backups, and end their recovery with this timeline. */
+static void add_recovery_target(struct text *conf, const struct conf_role *role)
 {
     static const char *const no_target[] = { "recovery_target", "recovery_target_lsn",
                                              "recovery_target_name", "recovery_target_time",
                                              "recovery_target_xid" };
-    conf_add_setting(conf, "recovery_target_timeline", "latest");
+    if (!role->started_held)
+        conf_add_setting(conf, "recovery_target_timeline", "latest");
+    else if (role->held_on != 0)
+        conf_add_setting(conf, "recovery_target_timeline", "current");
     for (size_t i = 0; i < sizeof(no_target) / sizeof(no_target[0]); i++)
         conf_add_setting(conf, no_target[i], "");
 }
@@ -346,8 +351,8 @@ static char *render_conf(const struct conf_input *input)
              "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
         add_upstream_comment(&conf, input);
-    if (input->role->uncompared != 0)
-        text_addf(&conf, CONF_UNCOMPARED "%u\n", input->role->uncompared);
+    if (input->role->held_on != 0)
+        text_addf(&conf, CONF_CRASHED_ON "%u\n", input->role->held_on);
     text_addf(&conf, "# reached at: %s %d\n", input->paths->local_host, input->paths->port);
     text_add(&conf, "include ");
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");
@@ -357,7 +362,7 @@ static char *render_conf(const struct conf_input *input)
     add_sync_names(&conf, input);
     add_synchronized_slots(&conf, input);
     add_auth_file_paths(&conf, input);
-    add_recovery_target(&conf);
+    add_recovery_target(&conf, input->role);
     if (input->role->standby)
         add_standby_settings(&conf, input);
     else if (input->no_recycling && parameters_get(input->parameters, "wal_recycle") == NULL)

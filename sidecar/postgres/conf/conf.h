@@ -21,7 +21,8 @@ struct conf_role {
     struct names sync_names_list;
     int sync_names_any;
     struct names sync_names_former; /* the standby names that the placeholder has replaced */
-    uint32_t uncompared; /* the timeline on which it crashed as a primary (W3); 0: compared since */
+    uint32_t held_on;  /* the timeline that this former primary must not leave (W3); 0: none */
+    bool started_held; /* stays set after a promotion */
     bool cancel_blocking_queries; /* set max_standby_*_delay = 0, so that no query blocks replay */
 };
 

@@ -20,7 +20,6 @@ struct pg_conf {
     struct archive_access archive;
     json_t *remote_recovery; /* standby_cluster's recovery parameters; kept until promotion */
     bool slot_feedback, slot_sync;
-    uint32_t reported_uncompared;
     bool no_recycling; /* see conf_input */
     conf_pgpass_fn *fill_pgpass;
     const void *pgpass_arg;

@@ -60,11 +60,13 @@ void conf_state_parse(const char *text, struct conf_state *ret)
         line += *line == '\n';
         parse_upstream_comment(line, &state);
         parse_address_comment(line, &state);
-        if (text_starts_with(line, CONF_UNCOMPARED))
-            state.uncompared = (uint32_t)strtoul(line + strlen(CONF_UNCOMPARED), NULL, 10);
+        if (text_starts_with(line, CONF_CRASHED_ON))
+            state.crashed_on = (uint32_t)strtoul(line + strlen(CONF_CRASHED_ON), NULL, 10);
         (void)parse_setting(line, "synchronous_standby_names", state.sync_names,
                             sizeof(state.sync_names));
     }
+    state.started_held =
+        state.ours && strstr(text, "\nrecovery_target_timeline = 'latest'") == NULL;
     state.sync_names_kind =
         sync_names_parse(state.sync_names, &state.sync_names_list, &state.sync_names_any);
     *ret = state;

@@ -9,7 +9,8 @@
 
 enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 
-#define CONF_UNCOMPARED "# crashed as primary on timeline: "
+/* How release 0.6.0 marks a held server. It is still written, for a rollback. */
+#define CONF_CRASHED_ON "# crashed as primary on timeline: "
 
 struct conf_state {
     bool ours; /* the file begins with CONF_FILE_HEADER; otherwise the rest is empty */
@@ -19,7 +20,8 @@ struct conf_state {
     char upstream_hostaddr[CONF_HOSTADDR_MAX];
     char local_host[LIMIT_URL]; /* local address that the server was started with */
     int local_port;             /* 0: not recorded in the file */
-    uint32_t uncompared;        /* see conf_role */
+    uint32_t crashed_on;        /* the timeline after CONF_CRASHED_ON; 0: none */
+    bool started_held;          /* see conf_role */
     char sync_names[LIMIT_SYNC_NAMES];
     enum sync_names_kind sync_names_kind;
     struct names sync_names_list;

@@ -17,6 +17,7 @@
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/lock_files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700, GROUP_DIR = 0750, PUBLIC_DIR = 0755 };
@@ -105,20 +106,19 @@ static enum err_code write_settings(const struct conf_write *write, struct err *
     return code;
 }
 
-enum err_code conf_write_signal(const struct pg_paths *paths, enum conf_signal signal,
-                                struct err *err)
+static enum err_code write_signal(const struct pg_paths *paths, enum conf_signal signal,
+                                  struct err *err)
 {
-    char standby[LIMIT_PATH];
     char recovery[LIMIT_PATH];
-    path_join(standby, paths->data, "standby.signal");
-    path_join(recovery, paths->data, "recovery.signal");
     if (signal == CONF_SIGNAL_KEEP)
         return ERR_OK;
-    enum err_code code = signal == CONF_SIGNAL_RECOVERY ? ERR_OK : file_remove(recovery, err);
-    if (code != ERR_OK)
+    enum standby_signal standby = signal == CONF_SIGNAL_HELD      ? STANDBY_SIGNAL_HELD
+                                  : signal == CONF_SIGNAL_STANDBY ? STANDBY_SIGNAL_EMPTY
+                                                                  : STANDBY_SIGNAL_ABSENT;
+    enum err_code code = standby_signal_write(paths->data, standby, err);
+    if (code != ERR_OK || signal == CONF_SIGNAL_RECOVERY)
         return code;
-    return signal == CONF_SIGNAL_STANDBY ? file_replace(standby, "", 0, MODE_OF_PGDATA, err)
-                                         : file_remove(standby, err);
+    return file_remove(path_join(recovery, paths->data, "recovery.signal"), err);
 }
 
 static enum err_code write_conf_files(const struct conf_write *write, struct err *err)
@@ -129,8 +129,9 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);
     if (code == ERR_OK)
-        code = write->signal == CONF_SIGNAL_STANDBY ? bootstrap_trust_end(write->paths, err)
-                                                    : bootstrap_trust_apply(write->paths, err);
+        code = write->signal == CONF_SIGNAL_STANDBY || write->signal == CONF_SIGNAL_HELD
+                   ? bootstrap_trust_end(write->paths, err)
+                   : bootstrap_trust_apply(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
@@ -166,12 +167,15 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     if (write->starting)
         lost_found_make_readable(paths);
     enum err_code code = conf_write_pgpass(paths, write->files, err);
+    if (code == ERR_OK &&
+        write->signal == CONF_SIGNAL_HELD) /* a hold begins first, and ends last */
+        code = write_signal(paths, write->signal, err);
     if (code == ERR_OK)
         code = write_conf_files(write, err);
     if (code == ERR_OK && write->starting)
         code = timelines_release_unused(paths->data, err);
     if (code == ERR_OK)
-        code = conf_write_signal(paths, write->signal, err);
+        code = write_signal(paths, write->signal, err);
     return code;
 }
 

@@ -12,6 +12,7 @@
 enum conf_signal {
     CONF_SIGNAL_KEEP,
     CONF_SIGNAL_STANDBY,
+    CONF_SIGNAL_HELD,     /* a standby that stays on its timeline (W3) */
     CONF_SIGNAL_RECOVERY, /* keep recovery.signal and its settings: a new cluster's first start */
     CONF_SIGNAL_NONE,
 };
@@ -34,10 +35,6 @@ struct conf_write {
 
 /* Writes the configuration files; the password file first, as primary_conninfo refers to it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
-
-/* Creates or removes only the signal files. */
-enum err_code conf_write_signal(const struct pg_paths *paths, enum conf_signal signal,
-                                struct err *err);
 
 /* Creates only the state directory and the password file, which tools need before PGDATA exists. */
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,

@@ -190,26 +190,6 @@ static void update_recycling(struct pg_conf *conf, const struct view *view)
     conf_compare_with_disk(conf);
 }
 
-/* A crashed primary can be compared only on its own timeline (W3). */
-static void track_comparison(struct pg_conf *conf, struct pg_view *pg)
-{
-    struct conf_role *role = &conf->role;
-    bool down = pg->state == PG_DOWN;
-    if (role->uncompared != 0 && pg->timeline.tli > role->uncompared && !pg->in_backup &&
-        (down ? !pg->down.was_primary : pg->state == PG_UP && pg->standby.streaming)) {
-        if (conf->reported_uncompared != role->uncompared)
-            log_warn(
-                "this member crashed as the primary, and has replayed a later timeline before its files were compared; run \"pgvigilctl compare\"");
-        conf->reported_uncompared = role->uncompared;
-        role->uncompared = 0;
-    }
-    if (down && pg->down.was_primary)
-        pg->uncompared = scan_result_stopped_in_crash_recovery(conf->found);
-    else
-        pg->uncompared = role->uncompared != 0 && !pg->in_backup && (down || pg->in_recovery) &&
-                         (pg->timeline.tli == 0 || pg->timeline.tli == role->uncompared);
-}
-
 void conf_fill_view(struct pg_conf *conf, struct view *view)
 {
     struct pg_view *pg = &view->pg;
@@ -218,7 +198,6 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->sync_names_disk_list = conf->sync_names_disk_list;
     pg->sync_names_disk_any = conf->sync_names_disk_any;
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
-    track_comparison(conf, pg);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);

@@ -259,12 +259,14 @@ void conf_load_role_from_scan(struct pg_conf *conf)
         return;
     }
     listen_name_load(conf->listen, &dir->conf);
-    *role = (struct conf_role){ .standby = dir->standby_signal,
+    *role = (struct conf_role){ .standby = dir->signal != STANDBY_SIGNAL_ABSENT,
                                 .sync_names = dir->conf.sync_names_kind,
                                 .sync_names_list = dir->conf.sync_names_list,
                                 .sync_names_any = dir->conf.sync_names_any,
-                                .uncompared = dir->conf.uncompared,
+                                .started_held = dir->conf.started_held,
                                 .upstream_port = dir->conf.upstream_port };
+    if (dir->signal == STANDBY_SIGNAL_HELD)
+        role->held_on = controldata_timeline(&conf->found->control);
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));
     upstream_address_load(conf->upstream_address, &dir->conf);
@@ -291,11 +293,11 @@ void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery)
                            ? SYNC_NAMES_PLACEHOLDER
                            : conf_sync_names_kind(role);
     role->standby = in_recovery;
-    role->uncompared = in_recovery ? role->uncompared : 0;
     if (!role->standby) {
         role->upstream[0] = '\0';
         role->upstream_host[0] = '\0';
         role->cancel_blocking_queries = false;
+        role->held_on = 0;
     }
     role_changed(conf);
 }

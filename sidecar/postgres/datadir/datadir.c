@@ -14,6 +14,7 @@
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -131,7 +132,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
                     : read_major_version(dir.staged ? paths->staging_data : paths->data);
     if (dir.dir == DATA_DIR_VALID) {
         dir.system_id = upgrade_read_system_id(paths->data);
-        dir.standby_signal = file_exists_in(paths->data, "standby.signal");
+        dir.signal = standby_signal_read(paths->data);
         dir.restoring =
             file_exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
         dir.backup_label = file_exists_in(paths->data, "backup_label");

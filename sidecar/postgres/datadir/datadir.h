@@ -6,6 +6,7 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 #include "postgres/controldata.h"
+#include "postgres/last_run.h"
 #include "sidecar/core/view/view.h"
 #include "sidecar/core/view/view_upgrade.h"
 #include "sidecar/postgres/conf/conf_state.h"
@@ -16,7 +17,7 @@ struct datadir {
     int major;   /* from PG_VERSION; 0: not known */
     bool staged; /* with DATA_DIR_STAGED: the new cluster is still in the staging directory */
     uint64_t system_id; /* unverified, for data whose pg_controldata is not installed */
-    bool standby_signal;
+    enum standby_signal signal;
     bool restoring; /* created by bootstrap.<method>, and its recovery has not finished */
     /* The copy was never started, so pg_control describes the server that it was taken from. */
     bool backup_label;

@@ -7,6 +7,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/marker.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static size_t line_length(const char *line)
@@ -108,6 +109,6 @@ enum err_code manual_restore_reset_to_standby(const char *data, struct err *err)
     if (code == ERR_OK)
         code = remove_recovery_targets(data, "postgresql.conf", err);
     if (code == ERR_OK)
-        code = file_replace(path_join(path, data, "standby.signal"), "", 0, MODE_OF_PGDATA, err);
+        code = standby_signal_ensure(data, err);
     return code == ERR_OK ? file_remove(path_join(path, data, "recovery.signal"), err) : code;
 }

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_saved.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
@@ -29,13 +30,14 @@ struct datadir_scan {
     struct source *timer; /* repeats the scan while PostgreSQL is down */
 
     bool wal_read, fork_checked;
-    lsn_t wal_verified_to, ends_by, continues_at;
-    enum fact leftovers;
+    lsn_t wal_verified_to;
+    struct fork_check fork;
 };
 
 struct scan_job {
     struct datadir_scan *scan;
     struct pg_paths paths;
+    bool at_rest; /* neither a server nor a step uses the directory */
     struct datadir dir;
     uint32_t tli, newest_history;
     struct timeline timeline;
@@ -54,6 +56,8 @@ static struct scan_job *new_job(struct datadir_scan *scan)
     struct scan_job *job = mem_struct(struct scan_job);
     job->scan = scan;
     job->paths = scan->spec.server->paths;
+    const struct guard_status *guard = guard_client_status(scan->spec.server->guard);
+    job->at_rest = !scan->state.dir_known && guard->lock_held && guard->child == GUARD_CHILD_NONE;
     return job;
 }
 
@@ -72,6 +76,19 @@ static void read_history(void *arg)
     job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
 }
 
+/* Release 0.6.0 has its mark in postgresql.conf. Like standby.signal, the recovery.signal of a
+ * bootstrap shows that no promotion has begun. */
+static void find_last_run(struct scan_result *found)
+{
+    struct datadir *dir = &found->dir;
+    if (dir->signal == STANDBY_SIGNAL_EMPTY && !dir->conf.started_held &&
+        dir->conf.crashed_on == controldata_timeline(&found->control))
+        dir->signal = STANDBY_SIGNAL_HELD;
+    found->last_run =
+        last_run_of(&found->control, &found->timeline,
+                    dir->restoring ? STANDBY_SIGNAL_EMPTY : dir->signal, dir->backup_label);
+}
+
 static void on_history(void *arg)
 {
     struct scan_job *job = arg;
@@ -82,6 +99,7 @@ static void on_history(void *arg)
         scan->partial.timeline = job->timeline;
     else
         log_debug("could not read the timeline history: %s", job->err.text);
+    find_last_run(&scan->partial);
     finish_scan(job->scan);
     free_job(job);
 }
@@ -241,6 +259,8 @@ static void locate_programs(struct datadir_scan *scan)
 static void inspect_directory(void *arg)
 {
     struct scan_job *job = arg;
+    if (job->at_rest)
+        job->code = standby_signal_put_back(job->paths.data, &job->err);
     datadir_inspect(&job->paths, &job->dir);
     if (job->dir.dir != DATA_DIR_VALID)
         return;
@@ -253,6 +273,9 @@ static void on_directory_inspected(void *arg)
     struct scan_job *job = arg;
     struct datadir_scan *scan = job->scan;
     scan->work = source_free(scan->work);
+    if (job->code != ERR_OK)
+        log_warn("could not put standby.signal back, so do not start PostgreSQL by hand: %s",
+                 job->err.text);
     scan->partial = (struct scan_result){ .dir = job->dir };
     free(scan->state.config);
     scan->state.config = take(job->config);
@@ -366,19 +389,17 @@ void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to)
     pg_server_changed(scan->spec.server);
 }
 
-void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at,
-                                   enum fact leftovers)
+void datadir_set_fork_check_result(struct datadir_scan *scan, struct fork_check result)
 {
-    scan->leftovers = leftovers;
     scan->fork_checked = true;
-    scan->ends_by = ends_by;
-    scan->continues_at = continues_at;
+    scan->fork = result;
     pg_server_changed(scan->spec.server);
 }
 
 void datadir_forget_wal_checks(struct datadir_scan *scan)
 {
     scan->wal_read = scan->fork_checked = false;
+    scan->fork = (struct fork_check){ .ends_by = LSN_NONE };
 }
 
 const struct scan_state *datadir_scan_state(const struct datadir_scan *scan)
@@ -398,22 +419,24 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     }
     pg->down.restored_by_hand =
         scan->state.dir_known && scan->state.result.dir.manual_restore != NULL;
-    pg->in_recovery = scan->state.result.dir.standby_signal;
+    pg->in_recovery = scan->state.result.dir.signal != STANDBY_SIGNAL_ABSENT;
     if (!scan->state.dir_known || !scan->state.result.control_known)
         return;
     pg->system_id = scan->state.result.control.system_id;
     pg->timeline = scan->state.result.timeline;
     pg->position = controldata_wal_position(&scan->state.result.control);
-    pg->down.clean_stop = controldata_is_shut_down(&scan->state.result.control) &&
-                          !scan_result_stopped_in_crash_recovery(&scan->state.result);
-    pg->down.was_primary = scan_result_was_primary(&scan->state.result);
+    pg->down.clean_stop = scan->state.result.last_run.clean_stop;
+    pg->down.was_primary = scan->state.result.last_run.was_primary;
+    pg->held = scan->state.result.last_run.held;
+    pg->down.just_promoted = scan->state.result.control.checkpoint_tli != pg->timeline.tli;
     pg->down.rewinding = scan->state.result.dir.rewinding;
     pg->down.restoring = scan->state.result.dir.restoring;
     pg->down.wal_read = scan->wal_read;
     pg->down.wal_verified_to = scan->wal_read ? scan->wal_verified_to : LSN_NONE;
     pg->down.fork_checked = scan->fork_checked;
-    pg->down.ends_by = scan->fork_checked ? scan->ends_by : LSN_NONE;
-    pg->down.continues_at = scan->fork_checked ? scan->continues_at : LSN_NONE;
-    pg->down.leftovers = scan->fork_checked ? scan->leftovers : FACT_UNKNOWN;
+    pg->down.ends_by = scan->fork.ends_by;
+    pg->down.continues_at = scan->fork.continues_at;
+    pg->down.files_match = scan->fork.files_match;
+    pg->down.ends_early = scan->fork.ends_early;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

@@ -15,6 +15,7 @@ struct scan_result {
     bool control_known;
     struct controldata control;
     struct timeline timeline; /* the history up to pg_control's timeline; tli 0: not known */
+    struct last_run last_run; /* all false unless control_known */
     uint32_t newest_history;  /* the highest timeline with a history file */
 };
 
@@ -24,27 +25,6 @@ struct scan_state {
     char last_error[512];      /* why pg_control could not be read, or "" */
     char *config;              /* the data directory's copy of etcd's /config, or NULL */
 };
-
-/* A fast shutdown during a primary's crash recovery leaves a standby's state in the control file
- * (W3). A primary has no minimum recovery point, except before its timeline's first checkpoint. */
-static inline bool scan_result_stopped_in_crash_recovery(const struct scan_result *found)
-{
-    const struct controldata *control = &found->control;
-    const struct datadir *dir = &found->dir;
-    bool promoted = control->minimum_recovery_tli > control->checkpoint_tli &&
-                    !dir->standby_signal && !dir->restoring && !dir->rewinding;
-    return found->control_known && control->state == CONTROL_SHUT_DOWN_IN_RECOVERY &&
-           !dir->backup_label && !control->in_backup &&
-           (control->minimum_recovery_end == LSN_NONE || promoted);
-}
-
-/* Returns whether the data directory last ran as a primary. */
-static inline bool scan_result_was_primary(const struct scan_result *found)
-{
-    return found->control_known && !found->dir.backup_label &&
-           (controldata_was_primary(&found->control) ||
-            scan_result_stopped_in_crash_recovery(found));
-}
 
 /* Returns whether recovery has yet to reach the end of a base backup. Until then, the data files
  * may be newer than the control file indicates. */
@@ -78,6 +58,9 @@ void datadir_changed(struct datadir_scan *scan);
 
 /* These record, or forget, what pg_waldump has shown about a stopped server's WAL; see pg_view. */
 void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to);
-void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at,
-                                   enum fact leftovers);
+struct fork_check {
+    lsn_t ends_by, continues_at;
+    bool files_match, ends_early;
+};
+void datadir_set_fork_check_result(struct datadir_scan *scan, struct fork_check result);
 void datadir_forget_wal_checks(struct datadir_scan *scan);

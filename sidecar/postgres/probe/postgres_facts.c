@@ -64,7 +64,7 @@ static enum member_role member_role_of(const struct postgres *postgres,
     if ((dir == DATA_DIR_EMPTY && scan->result.dir.upgrade.stage != STAGE_KEPT) ||
         dir == DATA_DIR_STAGED)
         return MEMBER_ROLE_UNINITIALIZED;
-    return scan_result_was_primary(&scan->result) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
+    return scan->result.last_run.was_primary ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
 }
 
 /* Compares parameter values as text, numbers or booleans. `a`, the server's, may be truncated. */
@@ -113,6 +113,8 @@ static void find_pending_restart(struct postgres *postgres, const struct probe_s
         const struct probe_setting *setting = &probe->settings[i];
         if (!probe->view.in_recovery && strcmp(setting->name, "hot_standby") == 0)
             continue; /* it is off after a restore, and has no effect on a primary */
+        if (strcmp(setting->name, "recovery_target_timeline") == 0)
+            continue; /* pgvigil chooses it for each start (W3) */
         const char *wanted = parameters_get(&parameters, setting->name);
         if (setting->pending || (wanted != NULL && !same_value(setting->value, wanted)))
             add_pending_restart(postgres, setting, wanted);

@@ -12,6 +12,7 @@
 #include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/remote/drain.h"
+#include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 enum {
@@ -27,6 +28,7 @@ struct remote_watch {
     bool leads;
     struct tool_call *tool;
     struct source *work;
+    struct archive_fetch *fetch;
     struct mono queried_at;
     struct remote_view partial, result;
 };
@@ -121,21 +123,55 @@ static void on_archived_history(void *arg)
     job->watch->result = job->found;
 }
 
+static void on_next_history(void *arg, const struct fetch *fetch)
+{
+    struct remote_watch *watch = arg;
+    if (fetch->outcome != FETCH_BROKEN && fetch->outcome != FETCH_NOTHING)
+        watch->result = watch->partial;
+    watch->fetch = archive_fetch_free(watch->fetch);
+}
+
+/* A held server fetches no history file itself (W3). Its files cannot be compared with an archive,
+ * so only the number of the next timeline is reported. */
+static void look_for_next_timeline(struct remote_watch *watch, const struct view *view)
+{
+    char name[WAL_NAME_MAX];
+    const struct wal_file next = { view->pg.timeline.tli + 1, WAL_HISTORY };
+    const char *command = watch->server->settings->standby.restore_command;
+    if (command == NULL || watch->fetch != NULL || tools_busy(watch->server->tools))
+        return;
+    watch->partial = (struct remote_view){ view->pg.system_id, { .tli = next.tli } };
+    watch->fetch = archive_fetch_start(&(struct archive_fetch_spec){
+        .server = watch->server,
+        .purpose = "held",
+        .command = command,
+        .name = wal_file_name(next, 1, name),
+        .deadline = mono_add(view->now, QUERY_TIMEOUT_MS),
+        .done = on_next_history,
+        .arg = watch,
+    });
+}
+
 static void watch_archive(struct remote_watch *watch, const struct view *view)
 {
     if (watch->work != NULL || mono_diff(view->now, watch->queried_at) < QUERY_INTERVAL_MS)
         return;
+    watch->queried_at = view->now;
+    if (view->pg.held) {
+        look_for_next_timeline(watch, view);
+        return;
+    }
     struct history_job *job = mem_struct(struct history_job);
     *job = (struct history_job){
         watch, watch->server->paths, view->pg.timeline.tli, { view->pg.system_id }
     };
-    watch->queried_at = view->now;
     watch->work =
         loop_work(watch->server->loop, read_archived_history, on_archived_history, free, job);
 }
 
 static void reset_watch(struct remote_watch *watch)
 {
+    watch->fetch = archive_fetch_free(watch->fetch);
     watch->work = source_free(watch->work);
     watch->tool = tool_call_free(watch->tool);
     watch->result.system_id = 0;
@@ -182,6 +218,7 @@ void remote_watch_free(struct remote_watch *watch)
 {
     tool_call_free(watch->tool);
     source_free(watch->work);
+    archive_fetch_free(watch->fetch);
     drain_free(watch->drain);
     free(watch);
 }

@@ -12,38 +12,59 @@
 
 struct leftovers_job {
     struct controldata control;
+    uint32_t oid_limit;
     struct leftovers found;
 };
 
-struct doubt {
-    enum fact leftovers;
+struct comparison {
+    uint32_t oid_limit; /* the end of the OIDs that flushed WAL is known to have reserved */
+    bool wal_read;
+    struct err doubt;
 };
 
-static void conclude(struct pg_op *op, enum fact leftovers)
+static void start_reading(struct pg_op *op);
+
+static void conclude(struct pg_op *op, struct fork_check result)
 {
     char position[LSN_TEXT_MAX];
-    if (leftovers == FACT_FALSE)
+    if (result.files_match)
         log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
                  lsn_format(op->step.lsn, position));
-    datadir_set_fork_check_result(op->scan, op->step.lsn, LSN_NONE, leftovers);
+    else
+        log_info("WAL: the crash may have left changes that no WAL describes: %s",
+                 op_state(op, struct comparison)->doubt.text);
+    result.ends_by = op->step.lsn;
+    datadir_set_fork_check_result(op->scan, result);
     op_done(op);
 }
 
-/* The leader has only WAL that this member had flushed. If less is here, the volume was set back,
- * and replay brings the WAL for its files. Crash recovery would write other WAL in its place. */
-static void after_wal_read(struct pg_op *op, const struct tool_result *result)
+static void on_record(struct pg_op *op, const char *line)
 {
-    bool ends_early = result->code == ERR_OK && result->exit_code == 1 &&
-                      (strstr(result->output, "error in WAL record at") != NULL ||
-                       strstr(result->output, "could not find file") != NULL);
-    conclude(op, ends_early ? FACT_FALSE : op_state(op, struct doubt)->leftovers);
+    struct comparison *comparison = op_state(op, struct comparison);
+    comparison->oid_limit = leftovers_advance_oid_limit(comparison->oid_limit, line);
 }
 
-static void doubt(struct pg_op *op, enum fact leftovers, const char *what, const char *detail)
+static void after_wal_read(struct pg_op *op, const struct tool_result *result)
 {
-    log_info("WAL: the crash may have left changes that no WAL describes: %s%s", what, detail);
-    op_state(op, struct doubt)->leftovers = leftovers;
-    pg_read_wal_up_to(op, op->step.lsn, after_wal_read);
+    struct comparison *comparison = op_state(op, struct comparison);
+    int exit_code = result->code == ERR_OK ? result->exit_code : -1;
+    comparison->wal_read = true;
+    if (exit_code == 0 && comparison->oid_limit != op->found->control.next_oid)
+        start_reading(op);
+    else
+        conclude(op, (struct fork_check){ .ends_early = exit_code == 1 });
+}
+
+/* No finding here proves a divergence: the leader may have dropped a table since. The WAL is read
+ * only now, because that can take seconds. */
+static void doubt(struct pg_op *op, const char *what, const char *detail)
+{
+    struct comparison *comparison = op_state(op, struct comparison);
+    (void)err_set(&comparison->doubt, ERR_CONFLICT, "%s%s", what, detail);
+    if (comparison->wal_read)
+        conclude(op, (struct fork_check){ .files_match = false });
+    else
+        pg_read_wal_up_to(op, op->step.lsn, on_record, after_wal_read);
 }
 
 static void after_comparison(struct pg_op *op, const struct tool_result *result)
@@ -52,25 +73,24 @@ static void after_comparison(struct pg_op *op, const struct tool_result *result)
     const char *newline = strrchr(result->output, '\n'); /* a warning may precede the row */
     if (tool_check_result(result, "psql", &err) != ERR_OK || newline == NULL ||
         newline == result->output)
-        doubt(op, FACT_UNKNOWN, "could not compare with the leader: ", err.text);
+        doubt(op, "could not compare with the leader: ", err.text);
     else if (newline[-1] != 't')
-        doubt(op, FACT_TRUE, "relation files, tablespaces or aborted transactions differ on ",
-              op->step.name);
+        doubt(op, "relation files, tablespaces or aborted transactions differ on ", op->step.name);
     else
-        conclude(op, FACT_FALSE);
+        conclude(op, (struct fork_check){ .files_match = true });
 }
 
 static void after_files_read(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct leftovers *found = &((struct leftovers_job *)op->job)->found;
     if (found->unreserved[0] != '\0')
-        doubt(op, FACT_TRUE, "the latest checkpoint does not cover ", found->unreserved);
+        doubt(op, "no WAL has reserved the number of ", found->unreserved);
     else if (code != ERR_OK)
-        doubt(op, FACT_UNKNOWN, "", err->text);
+        doubt(op, "", err->text);
     else if (!version_has_known_leftovers(pg_server_version(op->server)))
-        doubt(op, FACT_UNKNOWN, "they are not known for this release of PostgreSQL", "");
+        doubt(op, "they are not known for this release of PostgreSQL", "");
     else if (op->host[0] == '\0')
-        doubt(op, FACT_UNKNOWN, "no address is known for ", op->step.name);
+        doubt(op, "no address is known for ", op->step.name);
     else
         op_psql(op, pg_server_file_reader_target(op->server, "pgvigil_rewind"),
                 text_str(&found->sql), after_comparison);
@@ -79,7 +99,7 @@ static void after_files_read(struct pg_op *op, enum err_code code, const struct 
 static enum err_code read_files(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct leftovers_job *job = arg;
-    return leftovers_find(paths->data, &job->control, &job->found, err);
+    return leftovers_find(paths->data, &job->control, job->oid_limit, &job->found, err);
 }
 
 static void drop_job(void *arg)
@@ -93,11 +113,13 @@ static void start_reading(struct pg_op *op)
 {
     struct leftovers_job *job = mem_struct(struct leftovers_job);
     job->control = op->found->control;
+    job->oid_limit = op_state(op, struct comparison)->oid_limit;
     job->found.sql = text_new(LEFTOVERS_SQL_MAX);
     op_work_with_job(op, job, drop_job, read_files, after_files_read);
 }
 
 void pg_check_leftovers(struct pg_op *op)
 {
+    op_state(op, struct comparison)->oid_limit = op->found->control.next_oid;
     pg_prepare_connection(op, start_reading);
 }

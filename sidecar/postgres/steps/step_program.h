@@ -18,5 +18,6 @@ void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then);
 bool pg_should_retry_for_older_source(struct pg_op *op, const struct tool_result *result);
 int pg_source_version(struct pg_op *op);
 
-/* Reads a stopped server's WAL with pg_waldump, from the latest checkpoint to `end`. */
-void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_tool_fn *after);
+/* Reads a stopped server's last timeline with pg_waldump, from the latest checkpoint to `end`.
+ * `line` (may be NULL) gets the records of the resource manager XLOG. */
+void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_line_fn *line, op_tool_fn *after);

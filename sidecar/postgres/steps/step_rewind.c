@@ -13,6 +13,7 @@
 #include "sidecar/core/health/space.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
@@ -24,7 +25,6 @@ struct rewind {
     bool as_superuser;   /* the source has refused the rewind role */
     bool spare_database; /* it has refused postgresql.database to the current role */
     struct err refusal;  /* of the configured login, which is the one to repair */
-    bool standby_signal; /* it existed before the rewind */
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
     struct err err;
     char moved_log[LIMIT_PATH]; /* see rewind_obstacles_keep_log */
@@ -84,7 +84,6 @@ static lsn_t parse_fork_lsn(const char *output)
 struct cleanup_job {
     uint64_t segment_size;
     lsn_t fork;
-    bool standby_signal;
     char moved_log[LIMIT_PATH];
     char *hba; /* pg_hba.conf after a rewind from a standby cluster's remote; otherwise NULL */
 };
@@ -107,19 +106,11 @@ static enum err_code restore_wal(const struct pg_paths *paths, const struct clea
     return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
 
-/* Without this file, a standby whose rewind has failed would pass for a primary. */
-static enum err_code restore_standby_signal(const struct pg_paths *paths, struct err *err)
-{
-    return conf_write_signal(paths, CONF_SIGNAL_STANDBY, err);
-}
-
-/* Restores the files that were set aside for pg_rewind, and syncs the file system. pg_rewind runs
- * crash recovery without fsync, and the control file then shows a clean shutdown, so writes lost in
- * a power failure would never be replayed. */
+/* Restores the files that were set aside for pg_rewind, and syncs the file system. */
 static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
     const struct cleanup_job *job = arg;
-    char wal[LIMIT_PATH];
+    char wal[LIMIT_PATH], label[LIMIT_PATH];
     if (job->moved_log[0] != '\0') /* what is there now came from the source */
         (void)dir_remove(job->moved_log, NULL);
     enum err_code code = rewind_obstacles_restore(paths, err);
@@ -130,8 +121,10 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
         code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
     if (code == ERR_OK && job->hba != NULL)
         code = inherited_remove_source_config(paths->data, job->hba, err);
-    if (job->standby_signal) /* a full volume must not make the rewind count as interrupted */
-        (void)restore_standby_signal(paths, NULL);
+    /* pg_rewind removes the file. A full volume must not make the rewind count as interrupted, and
+     * the start writes it anyway. */
+    if (file_exists(path_join(label, paths->data, "backup_label")))
+        (void)standby_signal_ensure(paths->data, NULL);
     if (code == ERR_OK)
         code = dir_sync_filesystem(paths->data, err);
     return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
@@ -205,7 +198,6 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
-    job->standby_signal = op_state(op, struct rewind)->standby_signal;
     job->fork = parse_fork_lsn(result->output);
     if (op->remote && err.code == ERR_OK)
         job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
@@ -252,9 +244,7 @@ static void run_rewind(struct pg_op *op)
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
     if (strcmp(op->server->paths.conf_dir, op->server->paths.data) != 0)
         arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
-    /* Crash recovery would add a checkpoint record to a standby's WAL, and so make it diverge. */
-    if (!op->step.recovers)
-        arguments_add(&arguments, "--no-ensure-shutdown");
+    arguments_add(&arguments, "--no-ensure-shutdown"); /* only STEP_RECOVER may write WAL */
     if (conf_writes_restore_command(op->conf))
         arguments_add(&arguments, "--restore-target-wal");
     op_run_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
@@ -266,7 +256,6 @@ struct recovery_job {
     uint64_t segment_size;
     uint64_t wal_to_copy; /* 0: the free space is not checked */
     bool no_server;
-    bool standby_signal;        /* result */
     struct conf_survey *survey; /* result */
     char moved_log[LIMIT_PATH]; /* result */
 };
@@ -280,12 +269,12 @@ static void drop_recovery_job(void *arg)
 }
 
 static enum err_code write_configuration(const struct pg_paths *paths, struct recovery_job *job,
-                                         enum conf_signal signal, struct err *err)
+                                         struct err *err)
 {
     const struct conf_write write = {
         .paths = paths,
         .files = &job->files,
-        .signal = signal,
+        .signal = CONF_SIGNAL_KEEP,
         .starting = true,
         .exclusive = job->no_server,
         .ret_survey = &job->survey,
@@ -294,8 +283,6 @@ static enum err_code write_configuration(const struct pg_paths *paths, struct re
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
-    char path[LIMIT_PATH];
-    job->standby_signal = file_exists(path_join(path, paths->data, "standby.signal"));
     auto_close int lock_fd = -1;
     enum err_code code = write_lock_acquire(paths, &lock_fd, err);
     if (code == ERR_OK)
@@ -315,18 +302,13 @@ static enum err_code check_space(const struct pg_paths *paths, uint64_t wal_to_c
     return err_set(err, ERR_LIMIT, "No space left on device for pg_rewind: less than 10%% is free");
 }
 
-/* pg_rewind runs crash recovery itself, in single-user mode, which standby.signal forbids. The file
- * is removed for as long as the rewind is marked as running. The configuration is written first,
- * because that recovery reads it.
- *
- * An interrupted pg_rewind is never run again. It recovers without fsync and then replaces the WAL
- * that a second run would read. Near its end it also writes a backup_label, which a second crash
- * recovery would misuse. */
+/* The configuration is written first, because pg_rewind reads restore_command from it. An
+ * interrupted pg_rewind is never run again: it has replaced the WAL that a second run would read. */
 static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
     static const char content[] = "pg_rewind\n";
     struct recovery_job *job = arg;
-    enum err_code code = write_configuration(paths, job, CONF_SIGNAL_KEEP, err);
+    enum err_code code = write_configuration(paths, job, err);
     if (code == ERR_OK)
         code = check_space(paths, job->wal_to_copy, err);
     if (code != ERR_OK)
@@ -338,12 +320,8 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
         wal_pin(paths);
         code = file_replace(paths->rewinding, content, strlen(content), 0600, err);
     }
-    if (code == ERR_OK)
-        code = conf_write_signal(paths, CONF_SIGNAL_NONE, err);
     if (code != ERR_OK) { /* the member may have to start without a rewind */
         (void)rewind_obstacles_restore(paths, NULL);
-        if (job->standby_signal)
-            (void)restore_standby_signal(paths, NULL);
         (void)file_remove(paths->rewinding, NULL);
     }
     return code;
@@ -360,7 +338,6 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     struct recovery_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
     memcpy(op_state(op, struct rewind)->moved_log, job->moved_log, LIMIT_PATH);
-    op_state(op, struct rewind)->standby_signal = job->standby_signal;
     if (code == ERR_OK)
         run_rewind(op);
     else
@@ -414,11 +391,8 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     if (tool_check_result(result, "postgres --single", &err) == ERR_SYSTEM)
         note_lack_of_space(op, &err, result->output);
-    op_state(op, struct rewind)->err = err;
     if (err.code == ERR_SYSTEM && fallback_on_recovery_failure(op->conf, result->output))
         prepare_recovery(op);
-    else if (op_state(op, struct rewind)->standby_signal)
-        op_work(op, restore_standby_signal, after_cleanup);
     else
         op_finish(op, err.code, &err);
 }
@@ -433,8 +407,6 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
         fail_preparation(op, *err);
         return;
     }
-    if (job->standby_signal) /* a retry no longer finds it */
-        op_state(op, struct rewind)->standby_signal = true;
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
@@ -443,9 +415,14 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
                 after_recovery);
 }
 
+/* The scan after this step puts standby.signal back, however the step ends. */
 static enum err_code write_for_recovery(const struct pg_paths *paths, void *job, struct err *err)
 {
-    return write_configuration(paths, job, CONF_SIGNAL_NONE, err);
+    char path[LIMIT_PATH];
+    enum err_code code = write_configuration(paths, job, err);
+    if (code == ERR_OK)
+        code = file_remove(path_join(path, paths->data, "recovery.signal"), err);
+    return code == ERR_OK ? standby_signal_move_aside(paths->data, err) : code;
 }
 
 static void prepare_recovery(struct pg_op *op)
@@ -456,8 +433,14 @@ static void prepare_recovery(struct pg_op *op)
 
 void pg_recover(struct pg_op *op)
 {
+    enum { POLL_MS = 10 };
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "cannot run crash recovery while PostgreSQL is running");
+    else if (!datadir_scan_state(op->scan)->dir_known) /* the plan has just stopped the server */
+        op_run_after(op, POLL_MS, pg_recover);
+    else if (!op->found->control_known || scan_result_in_backup(op->found) ||
+             !last_run_needs_recovery(op->found->last_run))
+        op_done(op);
     else
         pg_ensure_version_known(op, prepare_recovery);
 }

@@ -1,6 +1,7 @@
 /* Steps that start the postmaster through the guard, which is its parent. */
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/steps/step_conf.h"
@@ -35,6 +36,8 @@ static void send_start(struct pg_op *op)
         arguments_add(&argv, "--hot_standby=off");
         arguments_add(&argv, "--recovery_target_action=promote");
     }
+    if (conf_role(op->conf)->started_held)
+        arguments_add(&argv, "--recovery_target_timeline=current");
     const char *env[TOOLS_ENV_MAX + 1];
     env[tools_environment(op->server->tools, env)] = NULL;
     const struct guard_start start = {
@@ -53,10 +56,12 @@ static void after_files_written(struct pg_op *op, enum err_code code, const stru
         send_start(op);
 }
 
+/* Every start passes here, with the files as they are now. A hold is the default (W3). */
 static enum conf_signal signal_file_for(const struct pg_op *op)
 {
     if (op->step.kind != STEP_START_PRIMARY)
-        return CONF_SIGNAL_STANDBY;
+        return op->found->last_run.held && !op->step.admits ? CONF_SIGNAL_HELD
+                                                            : CONF_SIGNAL_STANDBY;
     return op->found->dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
 }
 
@@ -65,6 +70,14 @@ static void write_files(struct pg_op *op)
     struct write_request *request = op_state(op, struct write_request);
     request->signal = signal_file_for(op);
     request->starting = true;
+    struct conf_role role = *conf_role(op->conf);
+    role.started_held = request->signal == CONF_SIGNAL_HELD;
+    role.held_on = role.started_held ? controldata_timeline(&op->found->control) : 0;
+    conf_set_role(op->conf, &role);
+    if (role.started_held)
+        log_info(
+            "this member was a primary, and stays on timeline %u until it leads or its files have been compared",
+            role.held_on);
     conf_use_listen_address(op->conf);
     pg_write_and_validate_conf(op, *request, after_files_written);
 }
@@ -135,10 +148,6 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
     role.sync_names = SYNC_NAMES_EMPTY;
     role.sync_names_list = (struct names){ .n = 0 };
     role.cancel_blocking_queries = false;
-    if (!op->step.uncompared)
-        role.uncompared = 0;
-    else if (scan_result_was_primary(op->found))
-        role.uncompared = controldata_timeline(&op->found->control);
     if (op->host[0] != '\0' || op->remote) {
         memcpy(role.upstream, op->step.name, sizeof(role.upstream));
         memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));

@@ -60,7 +60,7 @@ static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
                                          const struct err *err)
 {
     (void)code, (void)err;
-    pg_read_wal_up_to(op, op->confirmed, after_waldump);
+    pg_read_wal_up_to(op, op->confirmed, NULL, after_waldump);
 }
 
 void pg_verify_local_wal(struct pg_op *op)
@@ -87,7 +87,7 @@ void pg_verify_local_wal(struct pg_op *op)
 }
 
 /* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
- * leader's timeline forked. If a crashed primary has none, step_leftovers.c goes on with its files.
+ * leader's timeline forked. If a held server has none, step_leftovers.c goes on with its files.
  * STEP_TRIM_WAL removes such WAL from a standby that has not replayed it, so that it can follow. */
 
 struct fork_job {
@@ -95,27 +95,22 @@ struct fork_job {
     lsn_t fork;
 };
 
-/* Records whether there is WAL past the fork. Finding none proves nothing if the latest checkpoint
- * is on an earlier timeline, since crash recovery would not start on the one that was read. */
+/* Records whether there is WAL past the fork. */
 static void end_search(struct pg_op *op, enum fact has_record)
 {
-    const struct controldata *control = &op->found->control;
-    bool ends =
-        has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
-    bool uncompared = conf_role(op->conf)->uncompared == controldata_timeline(control);
-    if (ends && (scan_result_was_primary(op->found) || uncompared)) {
+    if (has_record == FACT_FALSE && op->found->last_run.held) {
         pg_check_leftovers(op);
         return;
     }
-    datadir_set_fork_check_result(op->scan, ends ? op->step.lsn : LSN_NONE,
-                                  has_record == FACT_TRUE ? op->step.lsn : LSN_NONE, FACT_UNKNOWN);
+    lsn_t continues_at = has_record == FACT_TRUE ? op->step.lsn : LSN_NONE;
+    datadir_set_fork_check_result(op->scan, (struct fork_check){ .continues_at = continues_at });
     op_done(op);
 }
 
 static void record_search_timeout(struct pg_op *op)
 {
     if (op_deadline_passed(op))
-        datadir_set_fork_check_result(op->scan, LSN_NONE, LSN_NONE, FACT_UNKNOWN);
+        datadir_set_fork_check_result(op->scan, (struct fork_check){ .ends_by = LSN_NONE });
 }
 
 /* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */
@@ -204,7 +199,7 @@ void pg_trim_wal(struct pg_op *op)
     char position[LSN_TEXT_MAX];
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
         !scan->result.control_known || scan_result_in_backup(&scan->result) ||
-        scan_result_was_primary(&scan->result) ||
+        scan->result.last_run.was_primary || scan->result.last_run.held ||
         controldata_wal_position(&scan->result.control) > op->step.lsn) {
         op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
         return;

@@ -25,7 +25,7 @@ enum {
 
 struct walk {
     const char *data;
-    uint32_t next_oid;
+    uint32_t first_oid, oid_limit; /* what may have been assigned since the checkpoint */
     unsigned tablespaces;
     struct leftovers *found;
     struct err *err;
@@ -55,7 +55,7 @@ static enum err_code visit_entries(struct walk *walk, const char *directory, vis
 static bool is_unreserved(const struct walk *walk, const char *name)
 {
     uint32_t number = (uint32_t)strtoul(name, NULL, 10);
-    return number >= FIRST_USER_OID && number - walk->next_oid < OID_HORIZON;
+    return number >= FIRST_USER_OID && number - walk->oid_limit < OID_HORIZON;
 }
 
 /* An empty main fork is harmless, and remains of every dropped relation until a checkpoint. An init
@@ -65,7 +65,8 @@ static enum err_code visit_relation(struct walk *walk, const char *path, const c
     char absolute[LIMIT_PATH], *fork;
     struct stat st;
     uint32_t number = (uint32_t)strtoul(name, &fork, 10);
-    bool recent = number >= FIRST_USER_OID && walk->next_oid - number <= OID_BLOCK;
+    bool recent =
+        number >= FIRST_USER_OID && number - walk->first_oid < walk->oid_limit - walk->first_oid;
     if (!recent && !is_unreserved(walk, name))
         return ERR_OK;
     if (stat(path_join(absolute, walk->data, path), &st) != 0)
@@ -130,10 +131,21 @@ static enum err_code add_aborted(const char *data, uint64_t xid, struct text *sq
     return ERR_OK;
 }
 
-enum err_code leftovers_find(const char *data, const struct controldata *control,
-                             struct leftovers *found, struct err *err)
+uint32_t leftovers_advance_oid_limit(uint32_t limit, const char *line)
 {
-    struct walk walk = { .data = data, .next_oid = control->next_oid, .found = found, .err = err };
+    static const char label[] = ", desc: NEXTOID ";
+    const char *at = strstr(line, ", desc: "); /* the first: a restore point's name can follow */
+    if (!text_starts_with(line, "rmgr: XLOG ") || at == NULL || !text_starts_with(at, label))
+        return limit;
+    uint32_t next = (uint32_t)strtoul(at + strlen(label), NULL, 10);
+    return next - limit < OID_HORIZON ? next : limit;
+}
+
+enum err_code leftovers_find(const char *data, const struct controldata *control,
+                             uint32_t oid_limit, struct leftovers *found, struct err *err)
+{
+    struct walk walk = { data, control->next_oid - OID_BLOCK, oid_limit, .found = found,
+                         .err = err };
     text_add(&found->sql, "SELECT NOT EXISTS (SELECT FROM (VALUES ('base','.')");
     enum err_code code = visit_database(&walk, "global", "");
     if (code == ERR_OK)

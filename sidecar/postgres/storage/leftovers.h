@@ -14,6 +14,10 @@ struct leftovers {
     struct text sql;
 };
 
-/* `found->sql` must be initialized. Fails unless everything could be read. */
+/* Returns the end of the reserved OIDs after this line of pg_waldump. */
+uint32_t leftovers_advance_oid_limit(uint32_t limit, const char *line);
+
+/* `oid_limit` is the checkpoint's next OID, or a later one from the WAL. `found->sql` must be initialized.
+ * Fails unless everything could be read. */
 enum err_code leftovers_find(const char *data, const struct controldata *control,
-                             struct leftovers *found, struct err *err);
+                             uint32_t oid_limit, struct leftovers *found, struct err *err);

@@ -1,0 +1,111 @@
+#include "sidecar/core/rejoin/admission.h"
+
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+struct source_server {
+    uint32_t tli;                   /* 0: there is none, or it is not ready */
+    const struct timeline *history; /* NULL: not known */
+    bool primary;
+};
+
+static struct source_server find_source(const struct view *view)
+{
+    const struct remote_view *remote = &view->remote;
+    if (remote_is_wal_source(view) && remote->system_id == view->pg.system_id)
+        return (struct source_server){ remote->timeline.tli,
+                                       view->policy.remote_streams ? &remote->timeline : NULL,
+                                       true };
+    if (!view_leader_is_primary(view))
+        return (struct source_server){ .tli = 0 };
+    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
+    return (struct source_server){ leader->timeline, history_of_leader(view),
+                                   leader->role == MEMBER_ROLE_PRIMARY };
+}
+
+const char *admission_source(const struct view *view)
+{
+    return remote_is_wal_source(view) ? REMOTE_NAME : view->dcs.leader;
+}
+
+lsn_t admission_fork_lsn(const struct view *view)
+{
+    const struct timeline *history = find_source(view).history;
+    return history != NULL ? timeline_divergence(history, &view->pg.timeline) : LSN_NONE;
+}
+
+static enum admission judge_running(const struct view *view, lsn_t fork)
+{
+    enum admission last = view->memory.admission;
+    bool stands = last == ADMISSION_DOUBTFUL || last == ADMISSION_DIVERGED ||
+                  (last == ADMISSION_BEHIND && view->pg.position < fork);
+    return stands && view->memory.admission_fork == fork ? last : ADMISSION_UNCHECKED;
+}
+
+/* Crash recovery would write other WAL in place of what is missing before the fork, so such a
+ * server cannot be rewound yet. One that was just promoted would skip crash recovery as a standby,
+ * and count as consistent with pages that are newer than its minimum recovery point. */
+static enum admission judge_files(const struct view *view, lsn_t fork)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct pg_down_view *down = &pg->down;
+    lsn_t searched = down->continues_at != LSN_NONE ? down->continues_at : down->ends_by;
+    if (!down->fork_checked || (searched != LSN_NONE && searched != fork))
+        return ADMISSION_UNCHECKED;
+    if (down->continues_at != LSN_NONE)
+        return ADMISSION_DIVERGED;
+    if (down->ends_by == LSN_NONE)
+        return ADMISSION_DOUBTFUL;
+    if (down->ends_early && pg->position < fork)
+        return ADMISSION_BEHIND;
+    if (!down->files_match)
+        return ADMISSION_DOUBTFUL;
+    if (down->just_promoted && pg->position < fork)
+        return pg->start_failures == 0 ? ADMISSION_BEHIND : ADMISSION_DOUBTFUL;
+    return ADMISSION_GRANTED;
+}
+
+enum admission admission_of(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct source_server source = find_source(view);
+    if (!pg->held)
+        return ADMISSION_GRANTED;
+    if (source.tli == 0 || pg->dir != DATA_DIR_VALID)
+        return ADMISSION_DEFERRED;
+    if (pg->down.rewinding)
+        return ADMISSION_DIVERGED;
+    /* A standby leader proves nothing until it has passed the end of this timeline. */
+    if (!source.primary && source.tli <= pg->timeline.tli &&
+        history_compare_with_leader(view) != HISTORY_DIVERGED)
+        return ADMISSION_DEFERRED;
+    lsn_t fork = admission_fork_lsn(view);
+    if (fork == LSN_NONE)
+        return ADMISSION_DOUBTFUL;
+    bool recovered = pg->down.was_primary && pg->down.clean_stop; /* which has written WAL */
+    if (recovered || !timeline_contains(source.history, &pg->timeline, pg->position))
+        return ADMISSION_DIVERGED;
+    if (view->guard.tree_alive)
+        return judge_running(view, fork);
+    /* Only one primary writes a timeline, so this is a snapshot of the source's own volume. */
+    if (timeline_equal(source.history, &pg->timeline))
+        return ADMISSION_GRANTED;
+    return judge_files(view, fork);
+}
+
+void admission_update_memory(struct view *view)
+{
+    if (view->guard.tree_alive || view->pg.state != PG_DOWN)
+        return;
+    view->memory.admission = admission_of(view);
+    view->memory.admission_fork = admission_fork_lsn(view);
+}
+
+bool admission_withholds_archive(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    return pg->held && (pg->repository || pg->standby.archive) &&
+           cluster_kind(view)->leader_is_primary && !sync_mode_is_active(&view->dcs.sync) &&
+           !history_is_latest(view);
+}
