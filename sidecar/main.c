@@ -16,6 +16,7 @@
 #include "sidecar/config/live_settings.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/relocation/hold.h"
+#include "sidecar/relocation/rename.h"
 #include "sidecar/replay/view_json.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/state_dir.h"
@@ -103,13 +104,16 @@ static const char *guard_path(char *buffer, size_t size)
     return "pgvigil-guard";
 }
 
-/* Claims the state directory and checks the member's address (E7) before any component exists.
- * Returns ERR_CANCELLED if a signal stopped the sidecar meanwhile. */
-static enum err_code prepare_startup(struct config *config, struct err *err)
+/* Claims the state directory and checks the member's name and address (E7) before any component
+ * exists. Returns ERR_CANCELLED if a signal stopped the sidecar meanwhile. */
+static enum err_code prepare_startup(struct config *config, char ret_former_name[LIMIT_NAME],
+                                     struct err *err)
 {
     char host[LIMIT_URL];
     struct api_settings rest;
     enum err_code code = state_dir_claim(config, err);
+    if (code == ERR_OK)
+        code = rename_check(config, ret_former_name, err);
     if (code == ERR_OK)
         code = api_settings_from_config(config, host, &rest, err);
     if (code != ERR_OK)
@@ -142,7 +146,8 @@ static int run(const struct arguments *args)
     log_info("start: pgvigil-sidecar " PGVIGIL_VERSION " for cluster %s%s", config->scope,
              args->witness ? ", as witness" : "");
 
-    enum err_code code = prepare_startup(config, &err);
+    char former_name[LIMIT_NAME], guard[LIMIT_PATH];
+    enum err_code code = prepare_startup(config, former_name, &err);
     if (code != ERR_OK) {
         if (code != ERR_CANCELLED)
             log_error("start: %s", err.text);
@@ -151,9 +156,9 @@ static int run(const struct arguments *args)
     }
     if (!args->witness)
         backup_provide_wrapper(config);
-    char guard[LIMIT_PATH];
     const struct sidecar_options options = { .config_path = args->file,
                                              .guard_path = guard_path(guard, sizeof(guard)),
+                                             .former_name = former_name,
                                              .witness = args->witness,
                                              .cpu_limited = cpu_limit_is_set(CPU_LIMIT_FILE) };
     struct loop *loop = loop_new();

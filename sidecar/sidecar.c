@@ -12,6 +12,7 @@
 #include "sidecar/core/health/alarms.h"
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/upkeep/upkeep.h"
 #include "sidecar/observe/stops_key.h"
 #include "sidecar/report/limit_alarm.h"
 #include "sidecar/report/member_key.h"
@@ -143,7 +144,7 @@ static void archive_keys_exchange(struct archiver *archiver, const struct cluste
                     archiver_report_to_publish(archiver));
 }
 
-static void collect_alarms(struct sidecar *sidecar)
+static void collect_alarms(struct sidecar *sidecar, const struct member *self)
 {
     struct alarms *alarms = &sidecar->alarms;
     *alarms = *postgres_alarms(sidecar->postgres);
@@ -166,6 +167,8 @@ static void collect_alarms(struct sidecar *sidecar)
                     watchdog_link_error(sidecar->watchdog));
     sidecar_tls_add_alarms(sidecar, alarms);
     limit_alarm_add(sidecar->cluster, sidecar->pooler_polls, alarms);
+    name_conflict_raise_alarm(&sidecar->names, &sidecar->view, self->api_url,
+                              sidecar->options.former_name, alarms);
     alarms_from_view(alarms, &sidecar->view, &sidecar->machine.decision);
     if (sidecar->machine.decision.needs_source)
         origin_explain_refusal(sidecar->origin, sidecar->config->scope,
@@ -192,7 +195,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     remote_key_update(sidecar->remote_key, view);
     backups_update(sidecar->backups);
     callbacks_update(sidecar->callbacks, facts->role);
-    collect_alarms(sidecar);
+    collect_alarms(sidecar, self);
     announcer_update(sidecar->announcer, &sidecar->alarms);
 }
 
@@ -273,19 +276,15 @@ void sidecar_send(void *arg, const struct machine_event *event)
 
 /* --- the cycle --- */
 
-/* Lets the local etcd member move Raft leadership off the primary's node. A transfer drops the
- * proposals in flight, so it is allowed only while no plan, such as a promotion, is running. It
- * also voids a renewal, so it must not follow an election that has voided one already. */
 static void report_leader_to_etcd_member(const struct sidecar *sidecar)
 {
     const struct view *view = &sidecar->view;
     if (sidecar->etcd_member == NULL)
         return;
-    bool lease_is_recent = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2 &&
-                           lease_keeper_stats(sidecar->keeper)->last == LEASE_CONFIRMED;
-    bool idle = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
+    bool may_move = raft_transfer_is_allowed(view, lease_keeper_stats(sidecar->keeper)->last,
+                                             sidecar->machine.run.running);
     etcd_member_set_leader(sidecar->etcd_member, view->dcs.leader_exists ? view->dcs.leader : "",
-                           lease_is_recent && idle);
+                           may_move);
 }
 
 static void arm_next_cycle(struct sidecar *sidecar)

@@ -13,6 +13,7 @@ struct sidecar;
 struct sidecar_options {
     const char *config_path; /* read again at SIGHUP; borrowed */
     const char *guard_path;  /* the executable for guards that the sidecar starts; borrowed */
+    const char *former_name; /* see rename_check; borrowed */
     bool witness;
     bool cpu_limited; /* the cgroup has a CPU limit, whatever the configuration says */
 };

@@ -18,6 +18,7 @@
 #include "sidecar/config/live_settings.h"
 #include "sidecar/config/origin.h"
 #include "sidecar/config/password_watch.h"
+#include "sidecar/core/health/name_conflict.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/operations/stop_delay.h"
 #include "sidecar/etcd_member/etcd_member.h"
@@ -52,6 +53,7 @@ struct sidecar {
 
     struct machine machine;
     struct view view;
+    struct name_conflict names;
     struct alarms alarms; /* as of the last cycle; none on a witness */
     struct wal_boundaries boundaries;
     struct source *cycle_timer; /* timer for the next cycle */

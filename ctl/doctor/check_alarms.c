@@ -36,6 +36,8 @@ static const struct known_alarm {
     { "password-failed", "alarms", LEVEL_WARNING,
       "Correct the cause, or restore the previous password" },
     { "reconcile-failed", "alarms", LEVEL_WARNING, "Correct the declared role or database" },
+    { "name-conflict", "alarms", LEVEL_CRITICAL, "Correct the name as the alarm describes" },
+    { "transfer-stalled", "alarms", LEVEL_CRITICAL, "Check the source, the network and the disk" },
     { "limit-exceeded", "alarms", LEVEL_WARNING, "Reduce what the alarm names" },
     { "script-failed", "alarms", LEVEL_WARNING,
       "Correct the script, then run \"pgvigilctl reload\"" },

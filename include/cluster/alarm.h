@@ -8,6 +8,7 @@
  * "alarm" shows only the first active one. */
 #define ALARM_CODES(X)                                                                             \
     X(ADDRESS_CHANGED, "address-changed")                                                          \
+    X(NAME_CONFLICT, "name-conflict")                                                              \
     X(VERSION_MISMATCH, "version-mismatch")                                                        \
     X(START_FAILED, "start-failed")                                                                \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
@@ -22,6 +23,7 @@
     X(DATABASE_UNAVAILABLE, "database-unavailable")                                                \
     X(WATCHDOG_FAILED, "watchdog-failed")                                                          \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
+    X(TRANSFER_STALLED, "transfer-stalled")                                                        \
     X(OPERATION_FAILED, "operation-failed")                                                        \
     X(REINIT_REQUIRED, "reinit-required")                                                          \
     X(REPLAY_STALLED, "replay-stalled")                                                            \

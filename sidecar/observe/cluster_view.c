@@ -163,8 +163,10 @@ static void read_own_member_key(struct etcd_table *table, const char *self, stru
     (void)snprintf(key, sizeof(key), KEY_MEMBERS "%s", self);
     struct etcd_entry *entry = etcd_table_find(table, key);
     struct member member = { .pause = false };
-    if (entry != NULL && member_from_json(self, entry->value, entry->len, &member, NULL) == ERR_OK)
-        view->self_paused = member.pause;
+    if (entry == NULL || member_from_json(self, entry->value, entry->len, &member, NULL) != ERR_OK)
+        return;
+    view->self_paused = member.pause;
+    memcpy(view->self_api_url, member.api_url, LIMIT_URL);
 }
 
 static void read_member(struct etcd_entry *entry, const char *self, struct dcs_view *view)

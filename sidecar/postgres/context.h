@@ -16,6 +16,7 @@
 #include "sidecar/postgres/stall_watch.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/storage/wal_pin.h"
+#include "sidecar/postgres/transfer_watch.h"
 #include "sidecar/postgres/unmanaged.h"
 #include "sidecar/postgres/upgrade/analyze.h"
 #include "sidecar/postgres/upgrade/survey.h"
@@ -71,6 +72,7 @@ struct postgres {
     struct replay_watch *replay;
     struct declared *declared;
     struct upgrade_survey survey;
+    struct transfer_watch transfer;
     struct upgrade_sweep sweep;
     struct upgrade_analyze analyze;
     struct upgrade_warnings warnings;

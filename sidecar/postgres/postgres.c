@@ -96,6 +96,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->survey =
         (struct upgrade_survey){ server, conf, postgres->archiver, postgres->ssl, postgres->slots };
     postgres->sweep.upkeep.server = server;
+    postgres->transfer = (struct transfer_watch){ { server }, &postgres->activity };
     upgrade_warnings_init(&postgres->warnings, server);
     upgrade_analyze_init(&postgres->analyze, server, &postgres->warnings);
     datadir_rescan(postgres->scan);
@@ -110,6 +111,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     upgrade_analyze_done(&postgres->analyze);
     upgrade_warnings_done(&postgres->warnings);
     upkeep_done(&postgres->sweep.upkeep);
+    upkeep_done(&postgres->transfer.upkeep);
     upgrade_survey_done(&postgres->survey);
     declared_free(postgres->declared);
     retention_free(postgres->retention);
@@ -397,6 +399,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     checkup_update(postgres->checkup, view);
     grants_update(&postgres->grants, view);
     oid_gap_update(&postgres->oid_gap, view);
+    transfer_watch_update(&postgres->transfer, view->now);
     peer_logins_update(postgres->peer_logins, view);
     fill_upgrade_view(postgres, view);
 }

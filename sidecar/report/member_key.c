@@ -105,7 +105,7 @@ static void add_timeline_fork_point(const struct view *view, json_t *extras)
 /* An asynchronous standby's published lag decides whether the primary hands over to it. */
 static bool may_pace_positions(const struct view *view)
 {
-    return view_is_primary(view) || (view->lease.owns_key && view_needs_promotion(view)) ||
+    return view_is_primary(view) || view_is_taking_over(view) ||
            (view->pg.standby.streaming && view_other_leads(view) && !view_failover_due(view) &&
             names_has(&view->dcs.sync.standbys, view->self));
 }

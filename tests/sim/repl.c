@@ -202,10 +202,9 @@ static bool accepts(struct sim *sim, int primary, int standby)
     const struct timeline *theirs = &sim->branch[up->branch].timeline;
     const struct timeline *ours = &sim->branch[down->branch].timeline;
     if (up->system_id != down->system_id || down->flush > up->flush ||
-        !timeline_contains(theirs, ours, down->flush))
+        (down->held && ours->tli != theirs->tli) || !timeline_contains(theirs, ours, down->flush))
         return false;
-    if (wal_contains(sim, up->branch, up->flush, down->branch, down->flush) &&
-        !(down->held && down->branch != up->branch))
+    if (wal_contains(sim, up->branch, up->flush, down->branch, down->flush))
         return true;
     /* Where a loss is accepted (asynchronous mode, a person's failover) two promotions from one position
      * give equal histories, and PostgreSQL cannot tell. Known; let it be found out here. */

@@ -62,9 +62,7 @@ void damage_fill_member(const struct view *view, struct member *member)
     member->damaged = view->pg.damage[0] != '\0' && (leads || !view->pg.damage_shared);
     memcpy(member->lost, view->pg.lost, sizeof(member->lost));
     member->checking = view->pg.checking && leads;
-    member->checked = view->lease.owns_key && !view_needs_promotion(view)
-                          ? damage_last_copy_revision(view) + 1
-                          : 0;
+    member->checked = view_has_taken_over(view) ? damage_last_copy_revision(view) + 1 : 0;
 }
 
 void damage_raise_alarm(struct alarms *alarms, const struct view *view,

@@ -40,6 +40,19 @@ enum task_role pooler_user_task_role(const struct view *view)
                                                                         : TASK_ROLE_NONE;
 }
 
+/* A transfer drops the proposals in flight, such as a plan's. It also voids a renewal, so it must
+ * not follow an election that has voided one already. Afterwards the loss of another node costs the
+ * primary an election, which a short lease may not outlast. */
+bool raft_transfer_is_allowed(const struct view *view, enum lease_verdict last_renewal,
+                              bool plan_runs)
+{
+    enum { TTL_MIN_MS = 5000 };
+    int64_t ttl_ms = view->policy.ttl_ms;
+    return ttl_ms >= TTL_MIN_MS && lease_left_ms(&view->lease, view->now) > ttl_ms / 2 &&
+           last_renewal == LEASE_CONFIRMED && view_is_primary(view) && view->pg.state == PG_UP &&
+           !plan_runs;
+}
+
 enum archive_slot_action archive_slot_action(const struct archive_slot_facts *facts)
 {
     if (!facts->exists)

@@ -14,6 +14,10 @@ enum task_role password_task_role(const struct view *view);
 enum task_role declared_objects_task_role(const struct view *view);
 enum task_role pooler_user_task_role(const struct view *view);
 
+/* May Raft leadership be moved off this primary's node now? */
+bool raft_transfer_is_allowed(const struct view *view, enum lease_verdict last_renewal,
+                              bool plan_runs);
+
 /* The slot that retains the WAL which this member may have to archive for another primary. */
 struct archive_slot_facts {
     lsn_t needed; /* the oldest such WAL; LSN_NONE: none */

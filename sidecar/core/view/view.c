@@ -68,6 +68,16 @@ bool view_failover_due(const struct view *view)
     return request->exists && request->due && !(request->scheduled && view->policy.pause);
 }
 
+bool view_is_taking_over(const struct view *view)
+{
+    return view->lease.owns_key && view_needs_promotion(view);
+}
+
+bool view_has_taken_over(const struct view *view)
+{
+    return view->lease.owns_key && !view_needs_promotion(view);
+}
+
 bool view_self_leads(const struct view *view)
 {
     return view->lease.owns_key && view->dcs.leader_exists &&

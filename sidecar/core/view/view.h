@@ -264,6 +264,9 @@ bool view_standby_is_closed(const struct view *view);
 bool view_standby_is_running(const struct view *view);
 /* The server is a standby, and this cluster's leader must be a primary. */
 bool view_needs_promotion(const struct view *view);
+/* This process owns the leader key, and its server still needs that promotion or does not. */
+bool view_is_taking_over(const struct view *view);
+bool view_has_taken_over(const struct view *view);
 /* The leader key exists in etcd, and this process owns it. */
 bool view_self_leads(const struct view *view);
 /* The leader key exists and names another member. */

@@ -91,6 +91,7 @@ struct failover_request {
     FIELD(bool, failsafe_committed)                                                                \
     FIELD(int64_t, renewed_ttl_ms)       /* the ttl in the renewal record (L7); 0: no record */    \
     FIELD(int64_t, renewed_mod_revision) /* of the key that the leader rewrites at each renewal */ \
+    TEXT(self_api_url, LIMIT_URL)        /* in the key with this member's name */                  \
     FIELD(bool, self_paused)             /* this member's own key shows `pause` (L8) */            \
     FIELD(struct failover_request, failover)                                                       \
     FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \

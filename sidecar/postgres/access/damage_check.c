@@ -315,7 +315,7 @@ static void search_if_due(struct damage_check *check, const struct view *view)
 {
     uint32_t occasions = damage_occasions(view);
     int64_t copy_revision = damage_last_copy_revision(view);
-    bool leads = view->lease.owns_key && !view_needs_promotion(view);
+    bool leads = view_has_taken_over(view);
     bool copied = leads && copy_revision != check->copy_revision;
     if (copied || check->occasions == 0)
         check->awaited_until = mono_add(view->now, copied ? COPY_MS : START_MS);

@@ -79,7 +79,7 @@ static void on_answer(void *arg, const struct session_answer *answer)
 void checkup_update(struct checkup *checkup, const struct view *view)
 {
     struct upkeep *upkeep = &checkup->upkeep;
-    if (upkeep->server->state != PG_UP || (view->lease.owns_key && view_needs_promotion(view))) {
+    if (upkeep->server->state != PG_UP || view_is_taking_over(view)) {
         upkeep_cancel(upkeep);
         upkeep_schedule_in(upkeep, SETTLE_MS);
         for (size_t i = 0; i < CHECKUP_QUERIES && upkeep->server->state == PG_DOWN; i++)

@@ -53,11 +53,21 @@ struct pg_slot_fact {
 
 enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };
 
+/* A running clone or rewind (transfer_watch.h). The long time is for phases that report nothing. */
+enum { TRANSFER_PATIENCE_MS = 60000, TRANSFER_LONG_PATIENCE_MS = 600000 };
+struct transfer {
+    const char *program; /* static; NULL: none runs */
+    int64_t patience_ms;
+    bool silent; /* it need not print its progress, so the data directory is measured too */
+};
+
 /* The progress of the running step, and the last error of a step or a server start. */
 struct pg_activity {
     /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
     enum member_state state;
     char progress[LIMIT_REASON];
+    struct mono progress_at;
+    struct transfer transfer;
     int clone_percent;
     char last_error[512];       /* error of the last failed step or start; cleared on success */
     struct mono no_space_until; /* until then, the view reports no disk space for a clone */

@@ -87,13 +87,22 @@ void *op_state_named(struct pg_op *op, const char *name, size_t size)
 void op_set_activity(struct pg_op *op, enum member_state state)
 {
     op->activity->state = state;
+    op_set_transfer(op, (struct transfer){ .program = NULL });
     if (state == MEMBER_STATE_UNKNOWN)
         op_set_progress(op, "", -1);
     pg_server_changed(op->server);
 }
 
+void op_set_transfer(struct pg_op *op, struct transfer transfer)
+{
+    op->activity->transfer = transfer;
+    op->activity->progress_at = loop_now(op->server->loop);
+}
+
 void op_set_progress(struct pg_op *op, const char *line, int percent)
 {
+    if (strcmp(op->activity->progress, line) != 0)
+        op->activity->progress_at = loop_now(op->server->loop);
     text_copy(op->activity->progress, sizeof(op->activity->progress), line);
     op->activity->clone_percent = percent;
 }

@@ -98,6 +98,7 @@ op_fn op_rescan; /* rescans the data directory; for use as op->cleanup */
 
 /* These publish what the step is doing, until it ends. */
 void op_set_activity(struct pg_op *op, enum member_state state);
+void op_set_transfer(struct pg_op *op, struct transfer transfer);
 void op_set_progress(struct pg_op *op, const char *line, int percent);
 void op_set_last_error(struct pg_op *op, const char *text);
 

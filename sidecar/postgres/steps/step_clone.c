@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "postgres/inherited.h"
 #include "settings/methods.h"
+#include "settings/option.h"
 #include "sidecar/core/health/login_fault.h"
 #include "sidecar/postgres/access/damage_file.h"
 #include "sidecar/postgres/conf/conf_write.h"
@@ -36,6 +37,7 @@ struct clone {
     enum populate_mode by; /* the way of populating that the data directory was prepared for */
     bool slot_available;   /* this member's slot exists on the source, and is not in use */
     bool spare_database;   /* the source has refused postgresql.database */
+    int64_t checkpoint_ms; /* how long pg_basebackup may wait for a spread checkpoint */
     bool *clear_orphans;   /* see pg_base_backup */
     struct err failure;    /* the last method's error, kept during the cleanup */
 };
@@ -184,8 +186,35 @@ static void on_output_line(struct pg_op *op, const char *line)
         log_info("clone: %s", line);
 }
 
+/* At 100%, pg_basebackup waits for the last WAL and syncs its files. */
+static void on_base_backup_line(struct pg_op *op, const char *line)
+{
+    on_output_line(op, line);
+    int64_t *patience_ms = &op->activity->transfer.patience_ms;
+    if (strstr(line, "waiting for checkpoint") != NULL)
+        *patience_ms = TRANSFER_PATIENCE_MS + clone_state(op)->checkpoint_ms;
+    else
+        *patience_ms =
+            op->activity->clone_percent == 100 ? TRANSFER_LONG_PATIENCE_MS : TRANSFER_PATIENCE_MS;
+}
+
+/* A spread checkpoint begins only after the running one. The last option counts. */
+static int64_t checkpoint_wait_ms(const struct pg_op *op, const struct arguments *arguments)
+{
+    int64_t timeout_s = 300;
+    bool spread = false;
+    auto_free char *timeout = conf_parameter(op->conf, true, "checkpoint_timeout");
+    if (timeout != NULL)
+        (void)option_parse_unit(timeout, "s", &timeout_s);
+    for (size_t i = 0; i < arguments->n; i++)
+        if (text_starts_with(arguments->item[i], "--checkpoint="))
+            spread = strcmp(arguments->item[i], "--checkpoint=fast") != 0;
+    return spread ? 2 * timeout_s * 1000 : 0;
+}
+
 static void after_method(struct pg_op *op, const struct tool_result *result)
 {
+    op_set_transfer(op, (struct transfer){ "the clone", TRANSFER_LONG_PATIENCE_MS });
     bool basebackup = current_method(op).basebackup;
     struct err err = { .code = ERR_OK };
     enum err_code code = basebackup ? tool_check_result(result, "clone", &err)
@@ -251,7 +280,8 @@ static void run_base_backup(struct pg_op *op)
     if (op->server->settings->use_slots && clone_state(op)->slot_available)
         arguments_add(&arguments, "--slot=%s", slot);
     arguments_add_options(&arguments, pg->basebackup, refused);
-    op_run_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
+    clone_state(op)->checkpoint_ms = checkpoint_wait_ms(op, &arguments);
+    op_run_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_base_backup_line,
                 after_method);
 }
 
@@ -396,6 +426,10 @@ static void run_command(struct pg_op *op, const struct method *method)
     }
     arguments_add_section(&arguments, method->section,
                           method->no_params ? reserved_no_params : reserved);
+    op_set_transfer(
+        op, (struct transfer){ "the replica method",
+                               method->keep_data ? TRANSFER_LONG_PATIENCE_MS : TRANSFER_PATIENCE_MS,
+                               .silent = true });
     op_run_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_output_line,
                    after_method);
 }
@@ -468,6 +502,7 @@ static void query_source_version(struct pg_op *op)
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    op_set_transfer(op, (struct transfer){ "the clone", TRANSFER_PATIENCE_MS });
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (op->host[0] != '\0')

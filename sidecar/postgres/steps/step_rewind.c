@@ -25,6 +25,7 @@ struct rewind {
     bool as_superuser;   /* the source has refused the rewind role */
     bool spare_database; /* it has refused postgresql.database to the current role */
     struct err refusal;  /* of the configured login, which is the one to repair */
+    lsn_t fork;          /* as pg_rewind has reported it */
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
     struct err err;
     char moved_log[LIMIT_PATH]; /* see rewind_obstacles_keep_log */
@@ -180,6 +181,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     op->activity->rewind_lacked_space = false;
+    op->activity->transfer.patience_ms = TRANSFER_LONG_PATIENCE_MS; /* for the sync */
     if (tool_check_result(result, "pg_rewind", &err) != ERR_OK &&
         is_connection_failure(result->output))
         err.code = ERR_UNREACHABLE;
@@ -198,7 +200,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
-    job->fork = parse_fork_lsn(result->output);
+    job->fork = op_state(op, struct rewind)->fork;
     if (op->remote && err.code == ERR_OK)
         job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
     op_work_with_job(op, job, drop_cleanup_job, clean_up_after_rewind,
@@ -209,6 +211,20 @@ static void on_output_line(struct pg_op *op, const char *line)
 {
     log_info("%s", line);
     op_set_progress(op, line, -1);
+}
+
+/* Only the copying reports its progress, once a second. The other long phases are local. */
+static void on_rewind_line(struct pg_op *op, const char *line)
+{
+    lsn_t fork = parse_fork_lsn(line);
+    if (fork != LSN_NONE)
+        op_state(op, struct rewind)->fork = fork;
+    bool local = fork != LSN_NONE || strstr(line, " target") != NULL;
+    op->activity->transfer.patience_ms = local ? TRANSFER_LONG_PATIENCE_MS : TRANSFER_PATIENCE_MS;
+    if (strstr(line, "%) copied") != NULL)
+        op_set_progress(op, line, -1);
+    else
+        on_output_line(op, line);
 }
 
 /* Returns the superuser's login for the source, with the rewind role's TLS verification if it has
@@ -247,7 +263,9 @@ static void run_rewind(struct pg_op *op)
     arguments_add(&arguments, "--no-ensure-shutdown"); /* only STEP_RECOVER may write WAL */
     if (conf_writes_restore_command(op->conf))
         arguments_add(&arguments, "--restore-target-wal");
-    op_run_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
+    arguments_add(&arguments, "--progress");
+    op_set_transfer(op, (struct transfer){ "pg_rewind", TRANSFER_PATIENCE_MS });
+    op_run_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_rewind_line,
                 after_rewind);
 }
 

@@ -497,6 +497,8 @@ class Cluster:
     def pin_raft_leader(self, primary):
         """Raft leadership to the primary's member of a new cluster, to stay: its sidecar moves it away only once a minute."""
         self.move_raft_leader(primary, settle=False)
+        if self.ttl < 5:
+            return
         wait_for(f"{primary} has moved raft leadership away", lambda: "transfer raft leadership: completed" in primary.logs(), 20, 0.2)
         self.move_raft_leader(primary, settle=False)
 

@@ -1,59 +1,18 @@
 """W3: what a crash leaves in the files ahead of the WAL does not make a copy differ."""
-import contextlib
-import os
 import signal
 
-from lab import copies, stall
+from lab import stall
 from lab.cluster import BIN, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import wait_first_checkpoint
+from scenarios.leftovers import CLUSTER, assert_equal_copies, crash_in, use_up_reserved_oids, with_table
 from scenarios.members import streaming
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster
 from scenarios.restore import switch_over
-from scenarios.stall import POSTGRES, up
+from scenarios.stall import POSTGRES
 
 from . import case
-
-NEXT_OID = "pg_nextoid('pg_am', 'oid', 'pg_am_oid_index')::int8"
-CLUSTER = "cluster t using t_pkey"
-
-
-def with_table(context, **options):
-    """No client goes on committing, which would flush the WAL."""
-    primary, standby = up(context, **options)
-    primary.sql("create table t (n int primary key); insert into t select generate_series(1, 1000)", timeout=30)
-    context.writer.stop()
-    return primary, standby
-
-
-def use_up_reserved_oids(primary):
-    """The next relation gets a number that no flushed WAL has reserved."""
-    primary.sql("checkpoint", timeout=60)
-    primary.sql(f"select max({NEXT_OID}) from pg_control_checkpoint(),"
-                f" generate_series((select {NEXT_OID}) + 1, next_oid::int8 - 1)", timeout=30)
-
-
-def crash_in(context, primary, sql, table="t"):
-    """Returns the path of the table's new file."""
-    session = primary.connect(timeout=30)
-    context.more.append(session.close)
-    assert primary.signal("walwriter", signal.SIGSTOP)
-    processes = primary.pids(POSTGRES)
-    cursor = session.cursor()
-    cursor.execute(f"{sql}; select pg_relation_filepath('{table}')")
-    # A backend that outlives the postmaster aborts its transaction, which removes the file.
-    for signum in (signal.SIGSTOP, signal.SIGKILL):
-        for pid in processes:
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signum)
-    return f"{PGDATA}/{cursor.fetchone()[0]}"
-
-
-def assert_equal_copies(context, primary, standby):
-    wait_for("the stream", lambda: standby.name in streaming(primary), 120, 0.3)
-    copies.insist(lambda: primary, [primary, standby], 90)
-    assert not context.writer.missing(standby)
 
 
 @case("leftover-files", short=True)

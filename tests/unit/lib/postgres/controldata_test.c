@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "postgres/last_run.h"
 #include "sidecar/postgres/version.h"
 #include "tests/unit/support/suite.h"
 
@@ -46,6 +47,11 @@ static struct controldata parse(const char *state, const char *end, int tli)
     return control;
 }
 
+static struct last_run last_run(const struct controldata *control)
+{
+    return last_run_of(control, &(struct timeline){ .tli = 0 }, STANDBY_SIGNAL_EMPTY, false);
+}
+
 /* "shut down → checkpoint LSN" */
 START_TEST(test_clean_primary)
 {
@@ -53,7 +59,7 @@ START_TEST(test_clean_primary)
     ck_assert_uint_eq(control.system_id, 7570000000000000001ULL);
     ck_assert_int_eq(control.state, CONTROL_SHUT_DOWN);
     ck_assert(controldata_is_shut_down(&control));
-    ck_assert(controldata_was_primary(&control));
+    ck_assert(last_run(&control).was_primary);
     ck_assert(!control.in_backup);
     ck_assert_uint_eq(controldata_wal_position(&control), 0x3000028);
     ck_assert_uint_eq(controldata_timeline(&control), 2);
@@ -68,7 +74,7 @@ START_TEST(test_standby)
 {
     struct controldata control = parse("shut down in recovery", "0/5000000", 3);
     ck_assert(controldata_is_shut_down(&control));
-    ck_assert(!controldata_was_primary(&control));
+    ck_assert(!last_run(&control).was_primary && !last_run(&control).held);
     ck_assert_uint_eq(controldata_wal_position(&control), 0x5000000);
     ck_assert_uint_eq(controldata_timeline(&control), 3);
     /* A minimum recovery end before the checkpoint is of an older recovery. */
@@ -89,7 +95,7 @@ START_TEST(test_crashed)
         struct controldata control = parse(states[i], "0/0", 0);
         ck_assert_int_eq(control.state, expected[i]);
         ck_assert(!controldata_is_shut_down(&control));
-        ck_assert(controldata_was_primary(&control));
+        ck_assert(last_run(&control).was_primary && last_run(&control).held);
     }
 }
 END_TEST

@@ -247,19 +247,6 @@ START_TEST(damage_that_the_leader_has_too_holds_nothing)
 }
 END_TEST
 
-START_TEST(the_end_of_wal_alone_skips_no_rewind)
-{
-    view_of_lost_postmaster(&view);
-    view.pg.down.clean_stop = false;
-    view.pg.down.ends_by = VIEW_LSN;
-    ck_assert(!gate_skips_rewind(&view, VIEW_LSN));
-    view.pg.down.leftovers = FACT_TRUE;
-    ck_assert(!gate_skips_rewind(&view, VIEW_LSN));
-    view.pg.down.leftovers = FACT_FALSE;
-    ck_assert(gate_skips_rewind(&view, VIEW_LSN) && !gate_skips_rewind(&view, VIEW_LSN - 8));
-}
-END_TEST
-
 START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
 {
     view_of_standby(&view);
@@ -354,7 +341,6 @@ int main(void)
     tcase_add_test(tests, a_damaged_leader_replaces_no_data);
     tcase_add_test(tests, a_handover_needs_its_successor_and_fencing_nothing);
     tcase_add_test(tests, damage_that_the_leader_has_too_holds_nothing);
-    tcase_add_test(tests, the_end_of_wal_alone_skips_no_rewind);
     tcase_add_test(tests, only_a_cold_start_asks_the_archive_for_timelines);
     tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
     tcase_add_loop_test(tests, a_reinit_ends_when_its_data_or_source_changes, 0, 4);

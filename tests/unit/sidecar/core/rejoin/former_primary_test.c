@@ -240,8 +240,8 @@ static struct decision run_plan(struct state *state, const struct visit *from)
 static void require_rejoin(const struct visit *from)
 {
     struct state state = from->state;
-    bool provable = setting.waldump_works && !server_is_ahead(&state.server, FORK);
-    bool may_give_up = !setting.use_rewind && !provable;
+    bool may_give_up =
+        !setting.waldump_works || (!setting.use_rewind && server_is_ahead(&state.server, FORK));
     for (int i = 0; i < PLANS_TO_REJOIN && state.server.process != FOLLOWS; i++) {
         if (run_plan(&state, from).needs_reinit && may_give_up)
             return;

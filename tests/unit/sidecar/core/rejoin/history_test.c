@@ -7,6 +7,7 @@
 
 #include "sidecar/core/plan/await.h"
 
+#include "sidecar/core/rejoin/admission.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -25,6 +26,7 @@ static void down(struct view *view, bool was_primary, bool clean)
     view->pg.state = PG_DOWN;
     view->pg.down.was_primary = was_primary;
     view->pg.down.clean_stop = clean;
+    view->pg.held = was_primary && !clean;
 }
 
 START_TEST(standby)
@@ -67,12 +69,12 @@ START_TEST(crashed_primary)
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     view.pg.position = VIEW_LSN + 1000;
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
-    view.pg.down.was_primary = false;
+    down(&view, false, false);
     view.pg.position = VIEW_LSN - 1000;
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
-    view.memory.rewind_checked = true; /* pg_rewind has read the WAL itself */
-    view.pg.down.was_primary = true;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    view.memory.rewind_checked = true; /* a pg_rewind that changed nothing is no proof */
+    down(&view, true, false);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     view.pg.down.rewinding = true; /* a later pg_rewind was interrupted */
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
 }
@@ -151,24 +153,56 @@ START_TEST(a_crashed_primary_that_loses_the_race_is_compared)
     struct view view;
     view_of_leaderless(&view);
     down(&view, true, false);
-    ck_assert(history_stays_uncompared(&view));
+    ck_assert_int_eq(admission_of(&view), ADMISSION_DEFERRED);
     leader_on_two(&view);
-    view.pg.uncompared = view.policy.pause = true;
+    view.pg.held = view.policy.pause = true;
     DECIDES(&view, "stop-uncompared", ACT_WAIT);
     view.policy.pause = false;
     PLANS(&view, ACT_READ_WAL, "fast stop?, kill");
     down(&view, false, true);
+    view.pg.held = true;
     PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.fork_checked = true;
     view.pg.down.ends_by = VIEW_LSN;
     const struct decision rewind = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     const struct plan plan = plan_for_decision(&view, &rewind);
     ck_assert(plan.steps[3].kind == STEP_RECOVER && !plan.steps[3].optional);
-    view.pg.down.leftovers = FACT_FALSE;
+    view.pg.down.files_match = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    ck_assert(!history_stays_uncompared(&view));
+    ck_assert_int_eq(admission_of(&view), ADMISSION_GRANTED);
     view.pg.position = history_fork_lsn(&view) + 1;
     ck_assert_int_eq(plan_for_decision(&view, &rewind).steps[3].kind, STEP_RECOVER);
+}
+END_TEST
+
+START_TEST(a_held_member_does_not_lead_without_the_archives_later_timeline)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.n_peers = 0;
+    view.pg.held = view.pg.standby.archive = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN };
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.pg.standby.archive = false;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.pg.repository = true;
+    DECIDES(&view, "race", ACT_WAIT);
+    view_ask_failover(&view, "", "a");
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(a_snapshot_of_the_leader_is_admitted_once_that_responds)
+{
+    struct view view;
+    view_of_stopped(&view);
+    down(&view, true, false);
+    PLANS(&view, ACT_START_STANDBY, "reach the leader:b, start standby:b");
+    ck_assert_int_eq(admission_of(&view), ADMISSION_GRANTED);
+    view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_STANDBY_LEADER;
+    ck_assert_int_eq(admission_of(&view), ADMISSION_DEFERRED);
 }
 END_TEST
 
@@ -183,7 +217,6 @@ START_TEST(diverged_while_starting)
     struct decision decision = DECIDES(&view, "starting", ACT_REWIND);
     view.pg.in_backup = _i == 1;
     struct plan plan = plan_for_decision(&view, &decision);
-    ck_assert_int_eq(plan.steps[plan.n - 2].recovers, !view.pg.in_backup);
     ck_assert_int_eq(plan.steps[plan.n - 4].kind == STEP_RECOVER, !view.pg.in_backup);
 }
 END_TEST
@@ -372,7 +405,7 @@ START_TEST(a_fork_before_the_kept_entries_is_unknown)
     for (leader->n = 0; leader->n < LIMIT_TIMELINES; leader->n++)
         leader->entries[leader->n] = (struct timeline_entry){ 10 + leader->n, VIEW_LSN };
     leader->tli = view_edit_peer(&view, "b")->member.timeline = 10 + LIMIT_TIMELINES;
-    ck_assert(history_of_leader_is_known(&view));
+    ck_assert_ptr_nonnull(history_of_leader(&view));
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
 }
 END_TEST
@@ -493,6 +526,8 @@ int main(void)
     tcase_add_test(tests, leader_history);
     tcase_add_test(tests, own_history_unknown);
     tcase_add_test(tests, surplus_wal);
+    tcase_add_test(tests, a_held_member_does_not_lead_without_the_archives_later_timeline);
+    tcase_add_test(tests, a_snapshot_of_the_leader_is_admitted_once_that_responds);
     tcase_add_test(tests, a_crashed_primary_that_loses_the_race_is_compared);
     tcase_add_loop_test(tests, diverged_while_starting, 0, 2);
     tcase_add_test(tests, mends);

@@ -71,7 +71,7 @@ static inline void server_replay(struct server *server, uint8_t offered, uint8_t
     if (server->state == CONTROL_IN_CRASH_RECOVERY) {
         server->state = CONTROL_IN_ARCHIVE_RECOVERY;
         server->minimum_recovery = server->wal_end;
-    } else if (server->latest && fork != NOWHERE && replayed <= fork) {
+    } else if (server->latest && server->checkpoint < fork && replayed <= fork) {
         server->process = FOLLOWS;
         return;
     } else if (!server->forged) {

@@ -370,27 +370,28 @@ START_TEST(crashed_primary_is_rewound)
     stopped_primary(&view);
     view.pg.position = VIEW_LSN - 200;
     view.pg.down.clean_stop = false;
+    view.pg.held = true;
     PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.fork_checked = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
     PLANS(&view, ACT_REWIND,
-          "reach the leader:b, archive pending WAL:b, write data id, crash recovery:b?, "
+          "reach the leader:b, archive pending WAL:b, write data id, crash recovery:b, "
           "await leader's checkpoint:b, pg_rewind:b, start standby:b");
     view.pg.down.ends_by = VIEW_LSN + 1; /* sought for another leader, which forked later */
-    DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    DECIDES(&view, "rewind-stopped", ACT_READ_WAL);
     view.pg.down.ends_by = VIEW_LSN;
-    view.pg.down.leftovers = FACT_TRUE;
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
-    view.pg.down.leftovers = FACT_FALSE;
+    view.pg.down.files_match = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.ends_by = LSN_NONE;
     view.pg.down.continues_at = VIEW_LSN;
     decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "has diverged");
     view.pg.down.continues_at = LSN_NONE;
-    view.memory.rewind_checked = true;
-    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.memory.rewind_checked =
+        true; /* a rewind that changed the files would have ended the hold */
+    DECIDES(&view, "rewind-stopped", ACT_REWIND);
 }
 END_TEST
 
@@ -408,7 +409,8 @@ START_TEST(stopped_standby)
     view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
     decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     struct plan plan = plan_for_decision(&view, &decision);
-    ck_assert(plan.steps[plan.n - 2].kind == STEP_REWIND && !plan.steps[plan.n - 2].recovers);
+    ck_assert(plan.steps[plan.n - 2].kind == STEP_REWIND &&
+              plan.steps[plan.n - 4].kind != STEP_RECOVER);
     view.memory.rewind_failed = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.memory.rewind_failed = view.pg.down.clean_stop = false;

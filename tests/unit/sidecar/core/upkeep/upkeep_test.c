@@ -72,6 +72,19 @@ START_TEST(test_archive_slot)
 }
 END_TEST
 
+START_TEST(raft_leadership_stays_with_a_short_ttl)
+{
+    struct view leader;
+    view_of_leader(&leader);
+    leader.policy.ttl_ms = 5000;
+    ck_assert(raft_transfer_is_allowed(&leader, LEASE_CONFIRMED, false));
+    ck_assert(!raft_transfer_is_allowed(&leader, LEASE_CONFIRMED, true));
+    ck_assert(!raft_transfer_is_allowed(&leader, LEASE_GONE, false));
+    leader.policy.ttl_ms = 4000;
+    ck_assert(!raft_transfer_is_allowed(&leader, LEASE_CONFIRMED, false));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("upkeep");

@@ -236,7 +236,7 @@ START_TEST(test_restored_by_hand)
     ck_assert_int_eq(manual_restore_check(&place, NULL) != ERR_OK, restores[_i].untouched);
     ck_assert_int_eq(manual_restore_reset_to_standby(place.data, NULL), ERR_OK);
     datadir_inspect(&place, &dir);
-    ck_assert(dir.dir == DATA_DIR_VALID && dir.standby_signal);
+    ck_assert(dir.dir == DATA_DIR_VALID && dir.signal == STANDBY_SIGNAL_EMPTY);
 }
 END_TEST
 

@@ -352,7 +352,8 @@ static void diverge_and_rewind(void)
     do_step(&a, STEP_KILL_TREE); /* in the middle of everything */
     await(&a, pg_node_is_down, NULL, "killed");
     ck_assert(!a.view.pg.down.clean_stop);
-    run_step(&a, (struct step){ .kind = STEP_REWIND, .name = "b", .recovers = true });
+    do_named(&a, STEP_RECOVER, "b");
+    do_named(&a, STEP_REWIND, "b");
     do_named(&a, STEP_START_STANDBY, "b");
     await(&a, pg_node_is_streaming, NULL, "rewound and streaming");
     ck_assert_str_eq(pg_node_sql(&a, "SELECT to_regclass('lost') IS NULL", value, sizeof(value)),

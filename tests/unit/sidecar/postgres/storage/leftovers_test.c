@@ -36,7 +36,7 @@ static void put(const char *name, const char *content, size_t len)
 static enum err_code find(uint32_t next_oid)
 {
     const struct controldata control = { .next_oid = next_oid, .next_xid = (1ULL << 32) + 5 };
-    return leftovers_find(data, &control, &found, NULL);
+    return leftovers_find(data, &control, next_oid, &found, NULL);
 }
 
 START_TEST(a_file_is_judged_by_its_number_and_fork)
@@ -64,6 +64,25 @@ START_TEST(a_file_is_judged_by_its_number_and_fork)
 }
 END_TEST
 
+START_TEST(numbers_that_the_wal_has_reserved_are_compared)
+{
+#define RECORD                                                                                     \
+    "rmgr: XLOG        len (rec/tot): 30/30, tx: 0, lsn: 0/03000028, prev 0/02000120, desc: "
+    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, RECORD "NEXTOID 56384"), 56384);
+    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, RECORD "NEXTOID 30000"), 40000);
+    ck_assert_uint_eq(
+        leftovers_advance_oid_limit(40000, RECORD "RESTORE_POINT , desc: NEXTOID 56384"), 40000);
+    put("base/5/39999", "x", 1);
+    put("base/5/56383", "x", 1);
+    ck_assert_int_eq(
+        leftovers_find(data, &(struct controldata){ .next_oid = 40000 }, 56384, &found, NULL),
+        ERR_OK);
+    ck_assert_str_eq(found.unreserved, "");
+    ck_assert(strstr(text_str(&found.sql), "39999") != NULL &&
+              strstr(text_str(&found.sql), "56383") != NULL);
+}
+END_TEST
+
 START_TEST(aborts_after_the_checkpoint_are_compared)
 {
     put("pg_xact/0000", "\x00\x26\x80", 3); /* 4, 6 and 11 aborted, and 5 committed */
@@ -85,6 +104,7 @@ int main(void)
     TCase *tests = tcase_create("rules");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, a_file_is_judged_by_its_number_and_fork, 0, 8);
+    tcase_add_test(tests, numbers_that_the_wal_has_reserved_are_compared);
     tcase_add_test(tests, aborts_after_the_checkpoint_are_compared);
     tcase_add_test(tests, a_directory_that_cannot_be_read_is_not_empty);
     suite_add_tcase(suite, tests);
