@@ -113,6 +113,15 @@ static void answer_stall(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
+/* Leftovers are only suspected, so without pg_rewind an operator has to decide. */
+static void answer_doubt(struct sim *sim, int i)
+{
+    const struct node *node = &sim->node[i];
+    if (node->machine.decision.needs_reinit && !node->view.requests.reinit &&
+        node->view.pg.down.ends_by != LSN_NONE && evidence_has_leftovers(sim, i))
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
+}
+
 /* An operator accepts the loss when a promotion stays blocked. */
 static void follow_archive(struct sim *sim, int i)
 {
@@ -144,6 +153,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
     answer_stall(sim, i);
+    answer_doubt(sim, i);
     upgrade_after_cycle(sim, i);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);

@@ -122,9 +122,8 @@ static enum history_verdict compare_with_leader(const struct view *view)
         return HISTORY_UNKNOWN;
     if (timeline_equal(leader, &pg->timeline) || standby_leader_is_behind(view, leader))
         return HISTORY_SAME;
-    /* A stopped primary's last record begins at its position, and must lie before the fork. */
     bool stopped = pg->state == PG_DOWN;
-    if (!timeline_contains(leader, &pg->timeline, pg->position + (stopped && pg->down.was_primary)))
+    if (!timeline_contains(leader, &pg->timeline, view_position_to_contain(view)))
         return verdict_past_fork(view, leader);
     return stopped ? verdict_stopped_before_fork(view) : HISTORY_SAME;
 }

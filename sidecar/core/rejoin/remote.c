@@ -89,9 +89,7 @@ bool has_diverged_from_remote(const struct view *view)
         pg->timeline.tli == 0 || remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
-    /* A stopped primary's last record begins at its position, and must lie before the fork. */
-    lsn_t end = pg->position + (pg->down.was_primary ? 1 : 0);
-    return !timeline_contains(&remote->timeline, &pg->timeline, end);
+    return !timeline_contains(&remote->timeline, &pg->timeline, view_position_to_contain(view));
 }
 
 bool initializes_standby_cluster(const struct view *view)

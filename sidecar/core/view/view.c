@@ -125,6 +125,14 @@ const struct walsender *view_walsender(const struct view *view, const char *name
     return NULL;
 }
 
+/* A checkpoint record begins at a stopped server's position, and must lie before the fork. */
+lsn_t view_position_to_contain(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    return pg->position +
+           (pg->state == PG_DOWN && (pg->down.was_primary || pg->down.at_checkpoint));
+}
+
 bool view_distrusts_dcs(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;

@@ -303,6 +303,8 @@ const struct walsender *view_walsender(const struct view *view, const char *name
 /* etcd does not match the state file, or that file cannot be read (S6). This member must not lead
  * until an administrator has accepted the etcd cluster. */
 bool view_distrusts_dcs(const struct view *view);
+/* The position that another history must contain for this member to follow it. */
+lsn_t view_position_to_contain(const struct view *view);
 /* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
 bool view_has_confirmed_wal(const struct view *view);
 /*

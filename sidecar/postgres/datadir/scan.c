@@ -428,6 +428,7 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.clean_stop = scan->state.result.last_run.clean_stop;
     pg->down.was_primary = scan->state.result.last_run.was_primary;
     pg->held = scan->state.result.last_run.held;
+    pg->down.at_checkpoint = scan->state.result.control.checkpoint == pg->position;
     pg->down.just_promoted = scan->state.result.control.checkpoint_tli != pg->timeline.tli;
     pg->down.rewinding = scan->state.result.dir.rewinding;
     pg->down.restoring = scan->state.result.dir.restoring;

@@ -71,6 +71,7 @@ static void observe_directory(struct state *state)
         const struct last_run last = read_directory(server);
         down->was_primary = last.was_primary;
         down->clean_stop = last.clean_stop;
+        down->at_checkpoint = view.pg.position == lsn_at(server->checkpoint);
         view.pg.held = last.held;
     }
     if (down->ends_by != LSN_NONE) {
@@ -196,7 +197,8 @@ static bool run_step(struct state *state, const struct step *step, const struct 
 {
     struct server *server = &state->server;
     enum step_kind kind = step->kind;
-    if (kind == STEP_START_STANDBY || kind == STEP_RECOVER || kind == STEP_REWIND)
+    if (kind == STEP_START_STANDBY || kind == STEP_RECOVER || kind == STEP_REWIND ||
+        kind == STEP_TRIM_WAL)
         state->known.searched = false;
     state->known.searched |= kind == STEP_CHECK_WAL_PAST_FORK;
     if (kind == STEP_START_STANDBY || kind == STEP_FOLLOW)
