@@ -1,14 +1,15 @@
 #include "postgres/last_run.h"
 
-/* The end-of-recovery record, and a page header. */
-enum { PROMOTION_BYTES_MAX = 56 + 40 };
+enum { END_OF_RECOVERY_MAX = 56, PAGE_BYTES = 8192, PAGE_HEADER_MAX = 40 };
 
 /* Until its first checkpoint, a primary keeps the minimum recovery point that its promotion set. */
 static bool ends_at_promotion(const struct controldata *control, const struct timeline *timeline)
 {
-    return control->minimum_recovery_tli > control->checkpoint_tli && timeline->n > 0 &&
-           control->minimum_recovery_end <=
-               timeline->entries[timeline->n - 1].switch_at + PROMOTION_BYTES_MAX;
+    if (control->minimum_recovery_tli <= control->checkpoint_tli || timeline->n == 0)
+        return false;
+    lsn_t begin = timeline->entries[timeline->n - 1].switch_at, end = control->minimum_recovery_end;
+    bool has_header = (begin - 1) / PAGE_BYTES != end / PAGE_BYTES;
+    return end <= begin + END_OF_RECOVERY_MAX + (has_header ? PAGE_HEADER_MAX : 0);
 }
 
 struct last_run last_run_of(const struct controldata *control, const struct timeline *timeline,

@@ -292,7 +292,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     if (is_on_former_timeline(view) && !is_failover_candidate(view))
         return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     if (admission_withholds_archive(view) && !is_failover_candidate(view))
-        return "this member crashed as the primary, and cannot replay the archive's later timeline; start "
+        return "this member crashed as the primary, and cannot replay a later timeline from the archive; start "
                "the last leader, restore a backup, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "

@@ -38,8 +38,9 @@ lsn_t admission_fork_lsn(const struct view *view)
 static enum admission judge_running(const struct view *view, lsn_t fork)
 {
     enum admission last = view->memory.admission;
+    lsn_t replayed = view->pg.state == PG_UP ? view->pg.standby.replayed : view->pg.position;
     bool stands = last == ADMISSION_DOUBTFUL || last == ADMISSION_DIVERGED ||
-                  (last == ADMISSION_BEHIND && view->pg.position < fork);
+                  (last == ADMISSION_BEHIND && replayed < fork);
     return stands && view->memory.admission_fork == fork ? last : ADMISSION_UNCHECKED;
 }
 
@@ -107,5 +108,5 @@ bool admission_withholds_archive(const struct view *view)
     const struct pg_view *pg = &view->pg;
     return pg->held && (pg->repository || pg->standby.archive) &&
            cluster_kind(view)->leader_is_primary && !sync_mode_is_active(&view->dcs.sync) &&
-           !history_is_latest(view);
+           pg->timeline.tli < history_latest_timeline(&view->dcs);
 }

@@ -200,6 +200,11 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
                             "identifier %llu, expected %llu); correct standby_cluster.host",
                             (unsigned long long)view->remote.system_id,
                             (unsigned long long)view->pg.system_id);
+    if (view->pg.held && view->policy.remote_streams)
+        return set_decision(
+            decision, ACT_WAIT,
+            "standby leader; not streaming. It crashed as a primary, and follows a later timeline "
+            "only once a primary in standby_cluster.host responds");
     return set_decision(decision, ACT_WAIT, "standby leader; %s",
                         view->policy.remote_streams ? "not streaming from the remote primary"
                                                     : "recovering from the archive");
