@@ -135,7 +135,7 @@ void view_of_lost_postmaster(struct view *view)
     view_of_leader(view);
     down(view);
     view->pg.down.clean_stop = false;
-    view->pg.down.was_primary = view->pg.held = true;
+    view->pg.down.was_primary = true;
 }
 
 void view_of_stopped(struct view *view)

@@ -94,6 +94,7 @@ static void fill_dcs(struct dcs_view *dcs)
     text_copy(dcs->failover.leader, LIMIT_NAME, "a");
     text_copy(dcs->failover.candidate, LIMIT_NAME, "b");
     memset(dcs->reserved_by, 0, LIMIT_NAME);
+    memset(dcs->self_api_url, 0, LIMIT_URL);
     memset(dcs->with_data, 0, LIMIT_NAME);
     memset(dcs->unreported, 0, LIMIT_NAME);
     text_copy(dcs->with_data, LIMIT_NAME, "b");

@@ -443,8 +443,9 @@ START_TEST(a_record_before_the_fork_proves_no_divergence)
     view.pg.position = VIEW_LSN - 100;
     view.pg.down.continues_at = VIEW_LSN - 1;
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
-    view.pg.down.was_primary = true;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    down(&view, true, false);
+    view.pg.down.fork_checked = true;
+    ck_assert_int_eq(admission_of(&view), ADMISSION_UNCHECKED);
 }
 END_TEST
 

@@ -260,7 +260,8 @@ START_TEST(rewinds_against_the_remote)
     diverged(&view);
     PLANS(&view, ACT_REWIND,
           "reach the leader:" REMOTE_NAME ", fast stop?, kill, archive pending WAL:" REMOTE_NAME
-          ", write data id, pg_rewind:" REMOTE_NAME ", " START_REMOTE);
+          ", write data id, crash recovery:" REMOTE_NAME ", pg_rewind:" REMOTE_NAME
+          ", " START_REMOTE);
     view.policy.pause = true;
     waits(&view, "diverged", true);
     view.policy.pause = view.policy.use_rewind = false;

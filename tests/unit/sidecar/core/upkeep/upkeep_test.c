@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 enum holder { NOBODY, SELF, OTHER };
 
@@ -91,6 +92,7 @@ int main(void)
     TCase *tests = tcase_create("upkeep");
     tcase_add_loop_test(tests, test_roles, 0, sizeof(members) / sizeof(members[0]));
     tcase_add_loop_test(tests, test_archive_slot, 0, sizeof(slots) / sizeof(slots[0]));
+    tcase_add_test(tests, raft_leadership_stays_with_a_short_ttl);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

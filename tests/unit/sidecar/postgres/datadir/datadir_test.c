@@ -14,6 +14,7 @@
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/scan.h"
 #include "sidecar/postgres/datadir/staging.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "tests/unit/support/suite.h"
 
 static char folder[64];
@@ -196,17 +197,42 @@ START_TEST(test_links_of_a_command)
 }
 END_TEST
 
+static struct last_run last_run(const struct scan_result *found)
+{
+    return last_run_of(&found->control, &found->timeline, found->dir.signal,
+                       found->dir.backup_label);
+}
+
+START_TEST(test_interrupted_recovery_keeps_the_signal)
+{
+    char path[LIMIT_PATH];
+    make_cluster(place.data);
+    put(place.data, "standby.signal", "");
+    path_join(path, place.data, "standby.signal");
+    for (int attempt = 0; attempt < 2; attempt++) {
+        ck_assert_int_eq(standby_signal_move_aside(place.data, NULL), ERR_OK);
+        ck_assert(!file_exists(path) && standby_signal_read(place.data) == STANDBY_SIGNAL_HELD);
+    }
+    ck_assert_int_eq(standby_signal_put_back(place.data, NULL), ERR_OK);
+    ck_assert_int_eq(standby_signal_ensure(place.data, NULL), ERR_OK);
+    ck_assert(file_exists(path) && standby_signal_read(place.data) == STANDBY_SIGNAL_HELD);
+    ck_assert_int_eq(standby_signal_move_aside(place.data, NULL), ERR_OK);
+    ck_assert_int_eq(standby_signal_write(place.data, STANDBY_SIGNAL_ABSENT, NULL), ERR_OK);
+    ck_assert_int_eq(standby_signal_read(place.data), STANDBY_SIGNAL_ABSENT);
+}
+END_TEST
+
 /* A base backup's pg_control is that of the primary it was taken of. */
 START_TEST(test_copy_was_no_primary)
 {
     struct scan_result found = { .control_known = true, .control.state = CONTROL_IN_PRODUCTION };
     make_cluster(place.data);
     datadir_inspect(&place, &found.dir);
-    ck_assert(scan_result_was_primary(&found));
+    ck_assert(last_run(&found).was_primary);
     put(place.data, "backup_label", "START WAL LOCATION: 0/2000028\n");
     put(place.data, "standby.signal", "");
     datadir_inspect(&place, &found.dir);
-    ck_assert(!scan_result_was_primary(&found));
+    ck_assert(!last_run(&found).was_primary);
 }
 END_TEST
 
@@ -559,6 +585,7 @@ int main(void)
     tcase_add_test(tcase, test_tablespaces_of_a_clone);
     tcase_add_test(tcase, test_tablespaces_are_adopted);
     tcase_add_test(tcase, test_links_of_a_command);
+    tcase_add_test(tcase, test_interrupted_recovery_keeps_the_signal);
     tcase_add_test(tcase, test_copy_was_no_primary);
     tcase_add_test(tcase, test_restoring);
     tcase_add_loop_test(tcase, test_restored_by_hand, 0, sizeof(restores) / sizeof(restores[0]));
