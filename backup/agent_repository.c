@@ -8,6 +8,7 @@
 #include "backup/output.h"
 #include "backup/pgbackrest.h"
 #include "backup/retention.h"
+#include "backup/uncounted.h"
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -18,10 +19,11 @@
 #include "pgbackrest/source.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 5 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 6 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
+#define MARK_EXTRA "--annotation=" BACKUP_EXTRA_ANNOTATION "=true"
 #define MARK_OVERDUE "--annotation=" BACKUP_OVERDUE_ANNOTATION "=true"
 
 /* Returns false if the program is stopping or the member's role has changed. The repository has no
@@ -95,8 +97,8 @@ static enum err_code run_with_connection(struct agent *agent, const char *const 
     setenv_unless_null("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
     setenv_unless_null("PGSSLCERT", login->sslcert);
     setenv_unless_null("PGSSLKEY", login->sslkey);
-    const char *const args[] = { words[0], path,     port,     user, words[1],
-                                 words[2], words[3], words[4], NULL };
+    const char *const args[] = { words[0], path,     port,     user,     words[1],
+                                 words[2], words[3], words[4], words[5], NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -105,6 +107,12 @@ static enum err_code run_with_connection(struct agent *agent, const char *const 
                                                      .proceed = may_continue,
                                                      .arg = agent },
                           err);
+}
+
+static bool has_only_backups_from_before_restore(const struct agent *agent, const json_t *catalog)
+{
+    int64_t timeline = strtoll(json_text_at_path(catalog, "latest.timeline"), NULL, 16);
+    return timeline != 0 && timeline < json_int_at_path(agent->instructions, "restore.timeline");
 }
 
 static enum err_code store_backup(struct agent *agent, const char *type, struct err *err)
@@ -121,6 +129,8 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
     size_t n = 3;
     if (json_true_at(agent->instructions, "damaged"))
         words[n++] = MARK_DAMAGED;
+    if (has_only_backups_from_before_restore(agent, json_object_get(agent->status, "catalog")))
+        words[n++] = MARK_EXTRA;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
     enum err_code code = run_with_connection(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
@@ -165,8 +175,7 @@ static enum err_code read_catalog_of(struct agent *agent, const char *owner, jso
 static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
 {
     enum err_code code = read_catalog_of(agent, "role.system_id", ret_catalog, err);
-    if (code == ERR_OK && strtoll(json_text_at_path(*ret_catalog, "latest.timeline"), NULL, 16) <
-                              json_int_at_path(agent->instructions, "restore.timeline"))
+    if (code == ERR_OK && has_only_backups_from_before_restore(agent, *ret_catalog))
         json_object_clear(json_object_get(*ret_catalog, "newest"));
     return code;
 }
@@ -247,6 +256,51 @@ static enum err_code add_retention(struct agent *agent, int repo, struct command
                                text_str(&of_expire));
     }
     return ERR_OK;
+}
+
+static enum err_code read_limits(struct agent *agent, int repo, struct retention_limits *ret_limits,
+                                 struct err *err)
+{
+    enum { FULL, DIFF, ARCHIVE, FULL_TYPE, ARCHIVE_TYPE, OPTIONS };
+    static const char *const options[OPTIONS] = { "full", "diff", "archive", "full-type",
+                                                  "archive-type" };
+    char values[OPTIONS][LIMIT_NAME];
+    for (size_t i = 0; i < OPTIONS; i++) {
+        auto_text struct text name = text_newf(LIMIT_NAME, "repo-retention-%s", options[i]);
+        auto_text struct text help = text_new(LIMIT_FILE);
+        const char *const args[] = { "help", "backup", text_str(&name), NULL };
+        enum err_code code = pgbackrest_query_text(agent, args, &help, err);
+        if (code != ERR_OK)
+            return code;
+        auto_text struct text value = retention_current_value(text_str(&help), repo);
+        (void)text_copy(values[i], LIMIT_NAME, text_str(&value));
+    }
+    enum backup_type type = backup_type_parse(values[ARCHIVE_TYPE]);
+    *ret_limits =
+        (struct retention_limits){ .full = strtol(values[FULL], NULL, 10),
+                                   .diff = strtol(values[DIFF], NULL, 10),
+                                   .archive = strtol(values[ARCHIVE], NULL, 10),
+                                   .full_in_days = text_equal(values[FULL_TYPE], "time"),
+                                   .archive_type = type != BACKUP_NONE ? type : BACKUP_FULL };
+    return ERR_OK;
+}
+
+static enum err_code allow_for_uncounted(struct agent *agent, struct command_line *expire,
+                                         struct err *err)
+{
+    json_t *history = json_object_get(agent->instructions, "history");
+    auto_json json_t *info = NULL;
+    struct retention_limits limits;
+    enum err_code code = read_info(agent, &info, err);
+    const struct stanza stanza = stanza_from_info(info);
+    if (code == ERR_OK && stanza.first_unreadable)
+        return pgbackrest_parse_error(stanza.unreadable, err);
+    if (code != ERR_OK || !uncounted_backups_exist(&stanza, history))
+        return code;
+    code = read_limits(agent, stanza.first_repo, &limits, err);
+    if (code == ERR_OK)
+        uncounted_raise_limits(&stanza, history, &limits, agent_now_s(), expire);
+    return code;
 }
 
 /* After a major upgrade, it can be that of the old version. NULL: there is none. */
@@ -361,6 +415,8 @@ static enum err_code expire_backups(struct agent *agent, const json_t *catalog, 
         return code;
     if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
         (code = add_retention(agent, repo, &expire, err)) != ERR_OK)
+        return code;
+    if ((code = allow_for_uncounted(agent, &expire, err)) != ERR_OK)
         return code;
     json_t *verification = last_verification(agent, catalog);
     const char *verified = json_string_or_empty(verification, "backup");

@@ -11,6 +11,7 @@
 #include "cluster/backup.h"
 #include "pgbackrest/messages.h"
 #include "pgbackrest/stanza.h"
+#include "pgbackrest/window.h"
 #include "json/json.h"
 
 static json_t *truncated_string(const char *value, size_t max)
@@ -35,28 +36,21 @@ static json_t *catalog_entry(const json_t *backup)
                      "damaged", stanza_backup_is_damaged(backup) ? json_true() : NULL);
 }
 
-/* True if the backup ends past the LSN at which the cluster left the backup's timeline, as can
- * happen after a failover to a lagging standby. */
-static bool ends_past_switch_point(const json_t *backup, lsn_t stop, json_t *history)
+static lsn_t stop_lsn(const json_t *backup)
+{
+    lsn_t stop;
+    return lsn_parse(json_text_at_path(backup, "lsn.stop"), &stop) ? stop : LSN_NONE;
+}
+
+bool output_is_abandoned(const struct stanza *stanza, const json_t *backup, json_t *history)
 {
     char timeline[sizeof("00000001")];
     const char *oldest = json_object_iter_key(json_object_iter(history));
     (void)text_copy(timeline, sizeof(timeline), json_text_at_path(backup, "archive.stop"));
-    if (oldest == NULL || strcmp(timeline, oldest) < 0)
+    if (oldest == NULL || !stanza_generation_of(stanza, backup).current ||
+        strcmp(timeline, oldest) < 0)
         return false;
-    return stop > (lsn_t)json_integer_value(json_object_get(history, timeline));
-}
-
-/* True if point-in-time recovery can start from this backup. Retention may have removed the WAL
- * that follows an old backup, and archiving may have been off. */
-static bool starts_recovery_window(const json_t *backup, const json_t *archive,
-                                   lsn_t archived_since, json_t *history)
-{
-    lsn_t stop;
-    const char *oldest = json_string_or_empty(archive, "min");
-    return lsn_parse(json_text_at_path(backup, "lsn.stop"), &stop) && stop >= archived_since &&
-           !ends_past_switch_point(backup, stop, history) && oldest[0] != '\0' &&
-           strcmp(oldest, json_text_at_path(backup, "archive.start")) <= 0;
+    return stop_lsn(backup) > (lsn_t)json_integer_value(json_object_get(history, timeline));
 }
 
 /* Copies the backup's verification result to the catalog, unless the catalog's is newer. A later
@@ -104,7 +98,7 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
     json_t *catalog =
         json_pack("{s:i,s:o,s:o}", "repo", stanza->first_repo, "backups", list, "newest", newest);
     size_t i, count = 0, earlier = 0, full = 0;
-    json_int_t verified_earlier = -1;
+    json_int_t verified_earlier = -1, from_s = 0;
     json_array_foreach (stanza->backups, i, item) {
         if (json_int_at_path(item, "database.repo-key") != stanza->first_repo)
             continue;
@@ -116,6 +110,8 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
             json_array_remove(list, 0);
         note_damage(catalog, entry); /* an upgrade keeps damaged pages */
         keep_newest_verification(catalog, item);
+        if (stanza_annotation(item, BACKUP_EXTRA_ANNOTATION)[0] != '\0')
+            json_object_set_new(entry, "extra", json_true());
         if (!generation.current) {
             earlier++;
             verified_earlier = json_int_at_path(catalog, "verification.time");
@@ -124,12 +120,14 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
-        if (stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0')
-            json_object_del(catalog, "recoverable_from");
-        else if (json_object_get(catalog, "recoverable_from") == NULL &&
-                 starts_recovery_window(item, generation.archive, archived_since, history))
-            json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
+        bool abandoned = output_is_abandoned(stanza, item, history);
+        if (abandoned)
+            json_object_set_new(entry, "abandoned", json_true());
+        from_s = window_add_backup(from_s, item, &generation,
+                                   !abandoned && stop_lsn(item) >= archived_since);
     }
+    if (from_s != 0)
+        json_object_set_new(catalog, "recoverable_from", json_integer(from_s));
     if (json_true_at_path(catalog, "verification.ok") &&
         json_int_at_path(catalog, "verification.time") == verified_earlier) {
         json_object_set(catalog, "earlier_verification", json_object_get(catalog, "verification"));

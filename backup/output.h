@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "cluster/lsn.h"
+#include "pgbackrest/stanza.h"
 
 /* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is
  * where uninterrupted archiving began. `history` maps the primary's timelines, oldest first and
@@ -13,6 +14,9 @@
  * stanza), ERR_CONFLICT (the repository is another cluster's), ERR_REFUSED. */
 enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                                    json_t *history, json_t **ret_catalog, struct err *err);
+/* True if the backup ends past the position at which the cluster left its timeline, by a restore in
+ * place or a failover to a lagging standby. */
+bool output_is_abandoned(const struct stanza *stanza, const json_t *backup, json_t *history);
 /* True if the retention must wait, because it could remove the last sound backup,
  * or because the only full backup of this version is the extra one after a major upgrade. */
 bool output_must_keep_backups(const json_t *catalog);

@@ -38,9 +38,9 @@ bool retention_is_same(const char *backup_help, const char *expire_help)
            text_equal(text_str(&of_backup), text_str(&of_expire));
 }
 
-/* Empty if the option is not set. The help has "current: 2" if all repositories agree, and otherwise
+/* The help has "current: 2" if all repositories agree, and otherwise
  * "current:" and lines such as "  repo1: 2". */
-static struct text current_value(const char *help, int repo)
+struct text retention_current_value(const char *help, int repo)
 {
     auto_text struct text own = text_newf(LIMIT_NAME, "\n  repo%d: ", repo);
     struct text value = text_new(LIMIT_FILE);
@@ -59,8 +59,8 @@ static struct text current_value(const char *help, int repo)
 void retention_add_argument(struct command_line *expire, const char *option, int repo,
                             const char *backup_help, const char *expire_help)
 {
-    auto_text struct text wanted = current_value(backup_help, repo);
-    auto_text struct text present = current_value(expire_help, repo);
+    auto_text struct text wanted = retention_current_value(backup_help, repo);
+    auto_text struct text present = retention_current_value(expire_help, repo);
     if (text_equal(text_str(&wanted), text_str(&present)))
         return;
     if (wanted.len > 0)

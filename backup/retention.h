@@ -31,3 +31,6 @@ struct partial_expiry retention_spare(const struct stanza *stanza, const json_t 
  * Takes the two commands' help of that option. */
 void retention_add_argument(struct command_line *expire, const char *option, int repo,
                             const char *backup_help, const char *expire_help);
+
+/* The value in the help of one option; empty if it is not set. */
+struct text retention_current_value(const char *help, int repo);

@@ -112,6 +112,28 @@ static void show_versions(struct ctl_table *table, const json_t *backups)
                               json_integer(json_int_at(backup, "version")));
 }
 
+static const char *retention_mark(const json_t *backup)
+{
+    if (json_true_at(backup, "abandoned"))
+        return "abandoned";
+    return json_true_at(backup, "extra") ? "extra" : "";
+}
+
+/* Adds a column, if any backup does not count toward the retention. */
+static void mark_uncounted_backups(struct ctl_table *table, const json_t *backups)
+{
+    bool any = false;
+    size_t i;
+    json_t *backup;
+    json_array_foreach (backups, i, backup)
+        any |= retention_mark(backup)[0] != '\0';
+    if (!any)
+        return;
+    table->columns[table->n_columns++] = "Not counted";
+    json_array_foreach (backups, i, backup)
+        json_array_append_new(json_array_get(table->rows, i), json_string(retention_mark(backup)));
+}
+
 static void print_backup_list(json_t *report, enum ctl_format format)
 {
     struct ctl_table table = { .n_columns = 7,
@@ -134,6 +156,7 @@ static void print_backup_list(json_t *report, enum ctl_format format)
                                   size_cell(json_int_at_path(backup, "repository_size"), format)));
     mark_damaged_backups(&table, json_object_get(report, "backups"));
     show_versions(&table, json_object_get(report, "backups"));
+    mark_uncounted_backups(&table, json_object_get(report, "backups"));
     ctl_table_print(&table, format, false);
     json_decref(table.rows);
     if (format == CTL_PRETTY)

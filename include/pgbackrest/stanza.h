@@ -12,6 +12,8 @@
 /* Likewise on a verified backup that has outlasted the retention. It and the earlier ones have only
  * the WAL that makes them consistent. */
 #define BACKUP_OVERDUE_ANNOTATION "pgvigil-overdue"
+/* Likewise on the full backup that a restore in place has caused. */
+#define BACKUP_EXTRA_ANNOTATION "pgvigil-extra"
 
 struct stanza {
     const json_t *json;

@@ -115,7 +115,7 @@ def verified_is_kept(context):
     for _ in range(2):
         backup.take(cluster, "full")
     report = backup.wait_backups(primary, ["full", "incr", "full"])
-    assert report["recoverable_from"] == report["last"]["stop"]
+    assert report["recoverable_from"] == report["last"]["stop"] + 1
     assert not primary.exec("find", "/shared", "-name", f"{segment}-*")
     assert "before the end of the oldest backup" in program.restore(f"--time={moment}", ok=False)
     assert program.steps(f"--backup={verified}", f"--lsn={report['backups'][1]['lsn']}") == "a"

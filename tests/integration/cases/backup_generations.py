@@ -45,7 +45,7 @@ def major_upgrade(context):
     print(primary.ctl("upgrade", "--to", "18", "--force", timeout=300))
     report = backup.wait_backups(primary, ["full", "full"])
     assert [entry["version"] for entry in report["backups"]] == [17, 18], report
-    assert report["recoverable_from"] == report["backups"][1]["stop"], report
+    assert report["recoverable_from"] == report["backups"][1]["stop"] + 1, report
     primary.sql("insert into steps values ('c')")
     backup.take(cluster)
     assert old in primary.ctl("backup", "list")

@@ -43,12 +43,13 @@ def volume(context):
     assert first not in primary.exec("ls", "/shared/repository/backup/demo")
     assert primary.exec("head", "-c", "8", f"/shared/repository/backup/demo/{second}/bundle/1") == "Salted__"
 
-    assert report["recoverable_from"] == report["last"]["stop"]
+    assert report["recoverable_from"] == report["last"]["stop"] + 1
     assert primary.metric("pgvigil_backup_last_timestamp_seconds") == report["last"]["stop"]
     assert standby.metric("pgvigil_backup_last_timestamp_seconds") is None
     wait_for("the clock passes the backup", lambda: time.time() > report["last"]["stop"] + 4, 10)
     write_segments(primary, 1)
-    wait_for("the window grows", lambda: backup.report(primary)["recoverable_until"] > report["last"]["stop"], 20, 0.3)
+    wait_for("the window grows", lambda: backup.report(primary)["recoverable_until"] > report["recoverable_from"],
+             20, 0.3)
     assert doctor(primary)["status"] == "ok"
     wait_for("the event", lambda: second in cluster.etcd("get", "--prefix", "/service/demo/pgvigil/events"), 20, 0.3)
     assert "archive_command" not in json.dumps(primary.rest("/config")[1])

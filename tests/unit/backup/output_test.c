@@ -61,19 +61,19 @@ static json_int_t window_start(const char *oldest_wal, lsn_t archived_since, con
 
 START_TEST(the_window_needs_continuous_wal)
 {
-    ck_assert_int_eq(window_start("0001", 0, ""), 101);
-    ck_assert_int_eq(window_start("0003", 0, ""), 103);
-    ck_assert_int_eq(window_start("0001", 4, ""), 104);
+    ck_assert_int_eq(window_start("0001", 0, ""), 102);
+    ck_assert_int_eq(window_start("0003", 0, ""), 104);
+    ck_assert_int_eq(window_start("0001", 4, ""), 105);
     ck_assert_int_eq(window_start("0001", 6, ""), 0);
 }
 END_TEST
 
 START_TEST(the_window_skips_abandoned_branches)
 {
-    ck_assert_int_eq(window_start("0001", 0, "{\"00000001\": 1, \"00000003\": 9}"), 101);
-    ck_assert_int_eq(window_start("0002", 0, "{\"00000001\": 1, \"00000003\": 9}"), 104);
+    ck_assert_int_eq(window_start("0001", 0, "{\"00000001\": 1, \"00000003\": 9}"), 102);
+    ck_assert_int_eq(window_start("0002", 0, "{\"00000001\": 1, \"00000003\": 9}"), 105);
     ck_assert_int_eq(window_start("0002", 0, "{\"00000001\": 1, \"00000004\": 9}"), 0);
-    ck_assert_int_eq(window_start("0001", 0, "{\"00000003\": 9}"), 101);
+    ck_assert_int_eq(window_start("0001", 0, "{\"00000003\": 9}"), 102);
 }
 END_TEST
 
