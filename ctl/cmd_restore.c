@@ -14,15 +14,15 @@
 static bool check_arguments(const struct ctl_args *args)
 {
     int modes = (args->time != NULL) + (args->lsn != NULL) + (args->name != NULL) + args->latest +
-                args->cancel + args->finish;
-    bool qualified = args->check || args->exclusive || args->timeline != NULL ||
-                     args->backup != NULL || args->accept != NULL;
+                args->cancel + args->finish + args->undo;
+    bool refined = args->exclusive || args->timeline != NULL || args->backup != NULL;
+    bool qualified = refined || args->check || args->accept != NULL;
     char *end = NULL;
-    if (modes != 1)
+    if (modes > 1 || (modes == 0 && args->backup == NULL))
         ctl_fail(
-            "restore requires exactly one of --time, --lsn, --name, --latest, --cancel and --finish");
-    else if ((args->cancel || args->finish) && qualified)
-        ctl_fail("--cancel and --finish take none of a target's options");
+            "restore requires exactly one of --time, --lsn, --name, --latest, --undo, --cancel and --finish, or only --backup");
+    else if (((args->cancel || args->finish) && qualified) || (args->undo && refined))
+        ctl_fail("--undo, --cancel and --finish take none of a target's options");
     else if (args->timeline != NULL && (strtoll(args->timeline, &end, 10) < 1 || *end != '\0'))
         ctl_fail("--timeline: expected a decimal number from 1");
     else
@@ -64,7 +64,7 @@ static int cancel_or_finish(struct ctl *ctl, const char *api_url)
     if (ctl->args.finish &&
         !ctl_confirm(
             ctl,
-            "This deletes the old data directory of %s. Its backups expire again, and abandoned ones count toward the retention. Finish?",
+            "This deletes the kept data directories of %s, so that --undo is no longer possible, and backups expire again. Finish?",
             ctl->scope != NULL ? ctl->scope : api_url))
         return ctl_fail("Aborted");
     auto_answer struct ctl_answer answer = ctl_upgrade_ask(ctl, api_url, REST_RESTORE, body);
@@ -82,11 +82,12 @@ static json_t *request_body(const struct ctl_args *args)
     for (char *rest = words, *word; (word = strsep(&rest, ",")) != NULL;)
         json_array_append_new(accept, json_string(word));
     return json_pack(
-        "{s:b,s:s*,s:s*,s:s*,s:b,s:o*,s:s*,s:o,s:o,s:b}", "latest", args->latest, "time",
+        "{s:b,s:s*,s:s*,s:s*,s:b,s:o*,s:s*,s:o,s:o,s:b,s:o*}", "latest", args->latest, "time",
         args->time, "lsn", args->lsn, "name", args->name, "exclusive", args->exclusive, "timeline",
         args->timeline != NULL ? json_integer(strtoll(args->timeline, NULL, 10)) : NULL, "backup",
         args->backup, "accept", accept, "id",
-        json_sprintf("restore-%llx", (unsigned long long)clock_wall().ms), "check", true);
+        json_sprintf("restore-%llx", (unsigned long long)clock_wall().ms), "check", true, "undo",
+        args->undo ? json_true() : NULL);
 }
 
 static void print_losses(const struct ctl_args *args, const json_t *plan)
@@ -103,6 +104,8 @@ static void print_losses(const struct ctl_args *args, const json_t *plan)
             at);
     else if (target != NULL)
         printf("Every commit after \"%s\" is discarded, in all databases.\n", target);
+    else if (!args->latest)
+        puts("Every commit after the end of that backup is discarded, in all databases.");
     else
         printf(
             "Every commit that is not in that timeline's archive, last written at %s, is discarded.\n",
@@ -112,11 +115,28 @@ static void print_losses(const struct ctl_args *args, const json_t *plan)
                (long long)json_int_at(plan, "present_timeline"));
     if (args->accept != NULL && strstr(args->accept, "unarchived") != NULL)
         puts(
-            "An undo brings back only archived commits. Others remain only in <data_dir>.abandoned and <data_dir>.old-*.");
+            "Commits that are not archived remain only in <data_dir>.abandoned and <data_dir>.old-*.");
     puts(
         "Unlogged tables are emptied, logical slots are lost, and subscriptions are disabled.\n"
         "Roles that pgvigil does not manage get back the passwords and rights that they had at the target.\n"
         "Clients are disconnected until the restore ends, and the standbys are cloned afterwards.");
+}
+
+static void print_undo_plan(const json_t *member, const json_t *plan)
+{
+    char at[CTL_UTC_MAX];
+    printf("%s would bring back the data directory that it has kept since %s.\n",
+           json_string_or_empty(member, "name"),
+           ctl_format_utc(json_int_at(plan, "source") / 1000, at));
+    if (json_true_at(plan, "standby"))
+        printf(
+            "Warning: it was a standby then, so the archive may have later commits; \"restore --latest --timeline %lld\" replays those.\n",
+            (long long)json_int_at(plan, "timeline"));
+    puts(
+        "Every commit since then is discarded, in all databases. The present data is kept until --finish.\n"
+        "Unlogged tables are emptied, logical slots are lost, and subscriptions are disabled.\n"
+        "Clients are disconnected briefly, and the standbys are cloned afterwards.");
+    (void)fflush(stdout);
 }
 
 static void print_plan(const struct ctl_args *args, const json_t *member, const json_t *plan)
@@ -130,7 +150,15 @@ static void print_plan(const struct ctl_args *args, const json_t *member, const 
         puts("Warning: that backup is damaged; choose an earlier one with --backup.");
     if (args->name != NULL)
         puts(
-            "Warning: only the restore itself shows whether the restore point exists, and which backup precedes it.");
+            "Warning: only the restore itself shows whether the restore point exists, and which backup precedes it. If the name was used several times, recovery stops at the first after that backup.");
+    if (json_string_at(plan, "gap") != NULL)
+        printf(
+            "Warning: the archive lacks WAL file %s. Recovery cannot pass it, so later commits may exist only in the data directory that is kept for --undo.\n",
+            json_string_at(plan, "gap"));
+    if (json_true_at(plan, "gaps_unchecked"))
+        puts("Warning: the archive is too large or too slow to be checked for gaps in full.");
+    if (json_true_at(plan, "tight"))
+        puts("Warning: if most of that WAL adds data, the restore fails for lack of space.");
     print_losses(args, plan);
     (void)fflush(stdout);
 }
@@ -160,20 +188,21 @@ static bool confirm_name(const struct ctl *ctl, const char *scope)
     return text_equal(answer, scope);
 }
 
-static void print_next_steps(const json_t *plan)
+static void print_next_steps(const struct ctl_args *args, const json_t *plan)
 {
     const char *program =
         getenv("KUBERNETES_SERVICE_HOST") != NULL ? "kubectl pgvigil" : "pgvigilctl";
     long long original = json_int_at(plan, "original_timeline");
-    bool undoable = !json_true_at(plan, "predecessor");
+    long long present = json_int_at(plan, "present_timeline");
     printf("Afterwards, with the options that select the cluster %s:\n",
            json_string_or_empty(plan, "scope"));
-    if (undoable)
-        printf("  To undo this restore: %s restore --latest --timeline %lld\n", program,
-               (long long)json_int_at(plan, "present_timeline"));
-    if (undoable && original != 0)
-        printf("  To undo all unfinished restores: %s restore --latest --timeline %lld\n", program,
-               original);
+    if (!args->undo && !json_true_at(plan, "predecessor"))
+        printf("  To return to the original data: %s restore --undo\n"
+               "  The same from the archive: %s restore --latest --timeline %lld\n",
+               program, program, original != 0 ? original : present);
+    if (original != 0 && !json_true_at(plan, "predecessor"))
+        printf("  To return to the previous try: %s restore --latest --timeline %lld\n", program,
+               present);
     printf("  When the data is right: %s restore --finish\n", program);
     (void)fflush(stdout);
 }
@@ -188,7 +217,7 @@ static int restore_and_wait(struct ctl *ctl, const struct ctl_cluster *cluster, 
         return report_refusal(&answer);
     puts(
         "The restore goes on if you interrupt this command. Until it is committed, \"restore --cancel\" ends it.");
-    print_next_steps(plan);
+    print_next_steps(&ctl->args, plan);
     int status = ctl_upgrade_wait(ctl, cluster, api_url, &operation, NULL);
     if (status != CTL_OK)
         return status;
@@ -219,7 +248,10 @@ int ctl_cmd_restore(struct ctl *ctl)
     auto_json json_t *plan = ctl_answer_json(&answer);
     if (plan == NULL)
         return report_refusal(&answer);
-    print_plan(&ctl->args, member, plan);
+    if (ctl->args.undo)
+        print_undo_plan(member, plan);
+    else
+        print_plan(&ctl->args, member, plan);
     if (ctl->args.check) {
         puts("Success: the check found no obstacle");
         return CTL_OK;

@@ -58,7 +58,7 @@ struct ctl_args {
     const char *to, *accept, *hold; /* options of "upgrade" */
     bool check, cluster_only;
     const char *time, *lsn, *name, *timeline, *backup; /* options of "restore" */
-    bool latest, exclusive, cancel, finish;
+    bool latest, exclusive, cancel, finish, undo;
     const char *uri_file, *duration, *max_gap; /* options of "drill" */
     bool switchover;
     double watch_s;              /* repeat interval; 0 to run once */

@@ -52,9 +52,9 @@ static const struct {
     { "backup", ctl_cmd_backup, "[--type full|diff|incr] [--timeout S] | list [-f FORMAT]",
       "Take a backup and wait for it, or list the backups", true },
     { "restore", ctl_cmd_restore,
-      "--time TIME | --lsn LSN | --name POINT | --latest [--exclusive] [--timeline N] [--backup LABEL]\n"
-      "                  [--check] [--accept slots,space,unarchived,predecessor] [-m MEMBER] [--timeout S] | --cancel | --finish",
-      "Take the cluster back in time, from its own backups" },
+      "--time TIME | --lsn LSN | --name POINT | --latest [--exclusive] [--timeline N] [--backup LABEL] | --undo\n"
+      "                  [--check] [--accept slots,space,growth,unarchived,predecessor] [-m MEMBER] [--timeout S] | --cancel | --finish",
+      "Take the cluster back in time, from its own backups, or undo that" },
     { "upgrade", ctl_cmd_upgrade,
       "--to MAJOR [--check [--cluster-only [-f json]]] [--accept pause,slots,space] [--hold S] [--timeout S]",
       "Rehearse and run a major upgrade of PostgreSQL" },

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "cluster/backup.h"
 #include "pgbackrest/messages.h"
 #include "pgbackrest/stanza.h"
+#include "pgbackrest/window.h"
 #include "json/json.h"
 
 enum {
@@ -46,9 +46,11 @@ static bool parse_backup(const json_t *json, struct backup *backup)
     *backup = (struct backup){ .damaged = stanza_backup_is_damaged(json),
                                .size = (uint64_t)nested_int(json, "info", "size"),
                                .began = { nested_int(json, "timestamp", "start") * 1000 },
-                               .ended = { (nested_int(json, "timestamp", "stop") + 1) * 1000 } };
+                               .ended = { window_backup_end_s(json) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
                     json_string_or_empty(json_object_get(json, "archive"), "stop"));
+    (void)text_copy(backup->first_segment, sizeof(backup->first_segment),
+                    json_text_at_path(json, "archive.start"));
     backup->tli = segment_timeline(backup->last_segment);
     return text_copy(backup->label, sizeof(backup->label), json_string_or_empty(json, "label")) &&
            backup->tli != 0 &&
@@ -113,6 +115,7 @@ static void read_generation(const struct stanza *stanza, struct generation chose
         auto_json json_t *record =
             json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
         json_object_update(catalog->promotions, json_object_get(record, "timelines"));
+        catalog->window_from_s = window_add_backup(catalog->window_from_s, item, &generation, true);
         bool overdue = stanza_annotation(item, BACKUP_OVERDUE_ANNOTATION)[0] != '\0';
         if (overdue && !with_overdue)
             catalog->n = 0;
@@ -239,6 +242,7 @@ static enum err_code find_backup_by_label(const struct catalog *catalog,
 enum err_code catalog_choose_backup(const struct catalog *catalog, const struct target *target,
                                     struct wall now, size_t *ret_index, struct err *err)
 {
+    char lsn[LSN_TEXT_MAX];
     bool stale = catalog->last_archived.ms != 0 &&
                  target->time.ms > catalog->last_archived.ms + CLOCK_SKEW_MS;
     if (target->kind == TARGET_TIME && (stale || target->time.ms > now.ms))
@@ -251,36 +255,13 @@ enum err_code catalog_choose_backup(const struct catalog *catalog, const struct 
             *ret_index = i;
             return ERR_OK;
         }
-    return err_set(err, ERR_INVALID, "the target %s %s is before the end of the oldest backup",
-                   target_kind_name(target), target->text);
+    return err_set(
+        err, ERR_INVALID, "the target %s %s is before the end of the oldest backup (LSN %s)",
+        target_kind_name(target), target->text, lsn_format(catalog->backups[0].end, lsn));
 }
 
 size_t catalog_next_earlier_backup(const struct catalog *catalog, size_t missed)
 {
     size_t step = catalog->n - missed;
     return missed > step ? missed - step : 0;
-}
-
-static void add_time(struct text *to, struct wall at)
-{
-    char buffer[CLOCK_ISO_MAX];
-    text_addf(to, "%.19sZ", clock_iso(at, buffer));
-}
-
-void catalog_describe_window(const struct catalog *catalog, const char *end, struct text *to)
-{
-    char lsn[LSN_TEXT_MAX];
-    text_add(to, "The recoverable window is from ");
-    add_time(to, catalog->backups[0].ended);
-    text_addf(to, " (LSN %s) to ", lsn_format(catalog->backups[0].end, lsn));
-    if (end != NULL) {
-        text_add(to, end);
-        return;
-    }
-    if (catalog->last_archived.ms != 0) {
-        text_add(to, "about ");
-        add_time(to, catalog->last_archived);
-        text_add(to, " ");
-    }
-    text_addf(to, "(WAL file %s)", catalog->last_segment);
 }

@@ -10,7 +10,7 @@
 
 struct backup {
     char label[LIMIT_NAME];
-    char last_segment[WAL_NAME_MAX];
+    char first_segment[WAL_NAME_MAX], last_segment[WAL_NAME_MAX];
     uint32_t tli;
     lsn_t end; /* the first consistent position */
     struct wall began;
@@ -34,6 +34,7 @@ struct catalog {
          * if there is no WAL. */
         [WAL_NAME_MAX];
     struct wall last_archived; /* when last_segment was archived; 0 if unknown */
+    int64_t window_from_s;     /* where the recoverable window begins; 0: there is none */
     size_t n;
     struct backup *backups; /* oldest first */
     json_t *promotions;     /* the "timelines" of all BACKUP_PROMOTIONS_ANNOTATIONs; may be NULL */
@@ -73,9 +74,6 @@ enum err_code catalog_choose_backup(const struct catalog *catalog, const struct 
  * The repository does not record which backup precedes one, so the search goes back in doubling
  * steps. `missed` must not be 0. */
 size_t catalog_next_earlier_backup(const struct catalog *catalog, size_t missed);
-
-/* Describes the recoverable window. `end` is the end that recovery reached, or NULL. */
-void catalog_describe_window(const struct catalog *catalog, const char *end, struct text *to);
 
 /* Extract the parts of a WAL file name, or return 0 for an invalid name. Positions can be compared
  * regardless of the segment size. */

@@ -1,5 +1,7 @@
 /* Recovers the cluster's own backup into a directory beside its stopped data. It changes neither that
  * data nor the repository; the sidecar commits and installs the result (T1). */
+#include "restore/in_place.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -13,50 +15,82 @@
 #include "restore/in_place_check.h"
 #include "restore/options.h"
 #include "restore/restore.h"
-
-#define HALF_DROPPED " was being dropped at the target of the restore, and cannot be used"
+#include "restore/wal_search.h"
 
 /* A publisher's slot is past the restored position. The catalog is shared, and ALTER SUBSCRIPTION
  * would need a connection to each database. */
 static const char disable_subscriptions[] =
     "UPDATE pg_catalog.pg_subscription SET subenabled = false FROM pg_catalog.pg_database d"
     " WHERE subenabled AND d.oid = subdbid RETURNING pg_catalog.format("
-    "'the restore has disabled subscription %I in database %I, which would skip changes;"
-    " copy its tables again before you enable it', subname, datname);\n";
+    "'the restore has disabled subscription %I in database %I, which would skip changes%s"
+    " copy its tables again before you enable it', subname, datname, ";
 
 static const char list_leftovers[] =
     "SELECT 'the restore has brought back ' || count(*) || ' prepared transactions with their locks;"
     " commit or roll back those in pg_prepared_xacts' FROM pg_catalog.pg_prepared_xacts HAVING count(*) > 0;\n"
-    "SELECT pg_catalog.format('database %I" HALF_DROPPED
-    "', datname) FROM pg_catalog.pg_database WHERE datconnlimit = -2;\n";
+    "SELECT pg_catalog.format('database %I was being dropped at the target of the restore, and cannot be used', datname) FROM pg_catalog.pg_database WHERE datconnlimit = -2;\n";
 
-/* Recovery to a time stops only at the next commit, and DROP DATABASE removes the files before its own. */
-static enum err_code report_dropped_database(const struct server *server, struct err *err)
+/* The sidecar's files are beside --datadir, which an undo does not create. */
+static const char *beside_datadir(const struct options *options, const char *name,
+                                  char path[LIMIT_PATH])
 {
-    return err_set(
-        err, ERR_REFUSED,
-        "recovery to this time replays a DROP DATABASE. Set the target to an LSN before it, or to the exclusive time of the last commit (%s), which discards that commit too. To accept the drop, set it to the exclusive LSN %s",
-        server->log.committed[0] != '\0' ? server->log.committed : "none follows the backup",
-        server->log.end);
+    (void)snprintf(path, LIMIT_PATH, "%.*s/%s",
+                   (int)(strrchr(options->datadir, '/') - options->datadir), options->datadir,
+                   name);
+    return path;
 }
 
-static enum err_code adapt_catalogs(const struct server *server, struct err *err)
+/* The check misses a drop that is under way at the target, or that it had no time to find. */
+static enum err_code check_dropped_databases(const struct server *server, struct err *err)
+{
+    static const char sql[] =
+        "SELECT pg_relation_filenode('pg_database') || translate(ctid::text, '(,)', '   ')"
+        " FROM pg_database WHERE datconnlimit = -2;\n";
+    auto_text struct text rows = text_new(LIMIT_FILE);
+    lsn_t end;
+    if (server->options->target.kind != TARGET_TIME || !lsn_parse(server->log.end, &end))
+        return ERR_OK;
+    enum err_code code = restore_run_sql(server, sql, &rows, err);
+    struct database_row row;
+    for (char *at = rows.data;
+         code == ERR_OK && rows.len > 0 && (row.file = strtoul(at, &at, 10)) != 0;) {
+        row.block = strtoul(at, &at, 10);
+        row.offset = strtoul(at, &at, 10);
+        lsn_t drop = wal_search_invalidation(server->arg, row, end);
+        if (drop != LSN_NONE)
+            code = wal_search_report_drop(server->arg, drop, err);
+    }
+    return code;
+}
+
+enum err_code in_place_set_passwords(const struct server *server, struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_text struct text sql = text_new(LIMIT_FILE), warnings = text_new(LIMIT_FILE / 4);
+    auto_text struct text sql = text_new(LIMIT_FILE);
+    enum err_code code =
+        file_read(beside_datadir(server->options, RESTORE_SQL_FILE, path), &sql, err);
+    if (code == ERR_OK && restore_run_sql(server, text_str(&sql), NULL, err) != ERR_OK)
+        return err_wrap(err, "could not set the passwords of pgvigil's roles in the restored data");
+    return code;
+}
+
+enum err_code in_place_adapt_catalogs(const struct server *server, struct err *err)
+{
+    auto_text struct text sql = text_newf(
+        LIMIT_FILE, "%s'%s');\n%s", disable_subscriptions,
+        server->options->undo != NULL ? " if it has run since the first restore; in that case,"
+                                      : ";",
+        list_leftovers);
+    auto_text struct text warnings = text_new(LIMIT_FILE / 4);
     enum err_code code = restore_check_wal_end(server, err);
     if (code == ERR_OK)
-        code =
-            file_read(path_join(path, server->options->datadir, "../" RESTORE_SQL_FILE), &sql, err);
+        code = restore_check_limits(server, err);
+    if (code == ERR_OK)
+        code = check_dropped_databases(server, err);
     if (code != ERR_OK)
         return code;
-    text_add(&sql, disable_subscriptions);
-    text_add(&sql, list_leftovers);
     if (restore_run_sql(server, text_str(&sql), &warnings, err) != ERR_OK)
-        return err_wrap(err, "could not set the passwords of pgvigil's roles in the restored data");
-    if (server->options->target.kind == TARGET_TIME &&
-        strstr(text_str(&warnings), HALF_DROPPED) != NULL)
-        return report_dropped_database(server, err);
+        return err_wrap(err, "could not disable the subscriptions in the restored data");
     text_clear(&sql);
     warnings_add_sql(&sql, text_str(&warnings));
     return warnings.len > 0 ? restore_run_sql(server, text_str(&sql), NULL, err) : ERR_OK;
@@ -76,30 +110,30 @@ static enum err_code sign_history(const char *data, const struct restore_mark *m
     return file_replace(path, text_str(&marked), marked.len, MODE_OF_PGDATA, err);
 }
 
-static enum err_code complete_directory(const struct recovery *recovery, struct err *err)
+enum err_code in_place_complete(const struct recovery *recovery, struct err *err)
 {
     const struct options *options = recovery->options;
     const struct restore_mark mark = { recovery->server.log.new_timeline, recovery->own_timeline,
                                        clock_wall() };
-    auto_text struct text result = text_newf(LIMIT_NAME, "%u %u\n", mark.timeline, mark.left);
+    auto_text struct text result = text_newf(LIMIT_REASON, "%u %u\n", mark.timeline, mark.left);
     char path[LIMIT_PATH];
+    const char *data = recovery->destination.data;
     bool empty = false;
-    if (dir_is_empty(path_join(path, options->datadir, "pg_tblspc"), &empty, NULL) != ERR_OK ||
-        !empty)
+    server_log_describe_stop(&recovery->server.log, &result);
+    if (dir_is_empty(path_join(path, data, "pg_tblspc"), &empty, NULL) != ERR_OK || !empty)
         return err_set(err, ERR_REFUSED, IN_PLACE_TABLESPACES);
-    enum err_code code = sign_history(options->datadir, &mark, err);
-    if (code == ERR_OK && file_exists(path_join(path, options->old_data, "postgresql.conf"))) {
-        progress_print("this member's present configuration files replace those of the backup");
-        code = carry_configuration(options->old_data, options->datadir, err);
+    enum err_code code = sign_history(data, &mark, err);
+    if (code == ERR_OK && file_exists(path_join(path, options->old_data, "PG_VERSION"))) {
+        progress_print("this member's present configuration files replace the recovered ones");
+        code = carry_configuration(options->old_data, data, err);
     }
     if (code == ERR_OK)
-        code = dir_sync_filesystem(options->datadir, err);
+        code = dir_sync_filesystem(data, err);
     if (code == ERR_OK)
-        code = dir_fsync(path_join(path, options->datadir, "pg_wal/archive_status"), err);
-    return code == ERR_OK
-               ? file_replace(path_join(path, options->datadir, "../" RESTORE_RESULT_FILE),
-                              text_str(&result), result.len, 0600, err)
-               : code;
+        code = dir_fsync(path_join(path, data, "pg_wal/archive_status"), err);
+    return code == ERR_OK ? file_replace(beside_datadir(options, RESTORE_RESULT_FILE, path),
+                                         text_str(&result), result.len, 0600, err)
+                          : code;
 }
 
 /* `ret_next` gets another timeline on which to look for a restore point, or 0. A failed attempt is
@@ -108,10 +142,11 @@ static enum err_code attempt(const struct options *options, uint32_t *ret_next, 
 {
     struct recovery recovery;
     enum err_code code = in_place_prepare(&recovery, options, err);
+    recovery.server.set_passwords = in_place_set_passwords;
     if (code == ERR_OK)
-        code = restore_to_target(&recovery, adapt_catalogs, err);
+        code = restore_to_target(&recovery, in_place_adapt_catalogs, err);
     if (code == ERR_OK)
-        code = complete_directory(&recovery, err);
+        code = in_place_complete(&recovery, err);
     const struct branch *left = lineage_find_abandoned(&recovery.lineage, recovery.timeline);
     bool missed = code == ERR_INVALID && options->target.kind == TARGET_NAME &&
                   recovery.server.log.not_reached;

@@ -1,21 +1,20 @@
 #include "restore/in_place_check.h"
 
 #include <inttypes.h>
-#include <libgen.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/volume.h"
 #include "program/progress.h"
 #include "restore/options.h"
+#include "restore/space.h"
+#include "restore/wal_search.h"
 #include "json/json.h"
 
 enum { ARCHIVE_MS = 30000, POLL_MS = 50, RESERVED_MAX = 1000 };
-enum { SPARE_SEGMENTS = 4, FILE_TIME_MS = 1000 };
+enum { FILE_TIME_MS = 1000 };
 
 static lsn_t segment_end(const struct catalog *catalog, const char *name)
 {
@@ -46,7 +45,7 @@ static enum err_code check_lsn(const struct recovery *recovery, struct err *err)
         return ERR_OK;
     (void)err_set(err, ERR_INVALID, "the target LSN %s is after the last archived WAL",
                   target->text);
-    return recovery_append_window_to_error(recovery, NULL, err);
+    return recovery_append_window_to_error(recovery, err);
 }
 
 /* The cluster returns to an abandoned timeline's end only if that timeline is named. */
@@ -100,7 +99,7 @@ static enum err_code report_unarchived(const struct options *options, struct err
 {
     return err_set(
         err, ERR_REFUSED,
-        "WAL file %s has not reached the repository, so the restore could not be undone; repair archiving (see \"pgvigilctl doctor\"), or accept \"unarchived\"",
+        "WAL file %s has not reached the repository, so only one volume would have the present data; repair archiving (see \"pgvigilctl doctor\"), or accept \"unarchived\"",
         options->file);
 }
 
@@ -133,53 +132,6 @@ static enum err_code check_archived(const struct recovery *recovery, struct err 
     return ERR_OK;
 }
 
-/* An upper bound, except for a restore point that precedes the chosen backup. */
-static uint64_t wal_to_replay(const struct recovery *recovery)
-{
-    const struct catalog *catalog = &recovery->catalog;
-    const struct target *target = &recovery->options->target;
-    lsn_t from = catalog->backups[recovery->chosen].end,
-          to = segment_end(catalog, catalog->last_segment);
-    if (target->kind == TARGET_LSN)
-        to = target->lsn;
-    else if (target->backup == NULL && recovery->chosen + 1 < catalog->n)
-        to = catalog->backups[recovery->chosen + 1].end;
-    return to > from ? to - from : 0;
-}
-
-static enum err_code require_space(const char *path, uint64_t bytes, struct err *err)
-{
-    struct volume volume = volume_measure(path);
-    if (volume.size == 0 || volume.free >= bytes)
-        return ERR_OK;
-    return err_set(
-        err, ERR_LIMIT,
-        "there is too little space: the restore needs %" PRIu64
-        " MB beside the old data in %s, and %" PRIu64
-        " MB are free. Enlarge the volume, or delete later tries in <data_dir>.abandoned; keep the oldest, which is the original data, and any with unarchived commits",
-        (bytes >> 20) + 1, path, volume.free >> 20);
-}
-
-/* Recovery keeps the WAL between two of the source's checkpoints. What the replay adds to the tables
- * is not known. If it does not fit, the restore fails safely. */
-static enum err_code check_space(const struct recovery *recovery, struct err *err)
-{
-    char data[LIMIT_PATH], wal[LIMIT_PATH];
-    struct stat of_data, of_wal;
-    uint64_t size = recovery->catalog.backups[recovery->chosen].size;
-    uint64_t replayed = wal_to_replay(recovery),
-             most = options_number(recovery->options->max_wal_mb) << 20;
-    uint64_t kept = (replayed < most ? replayed : most) +
-                    SPARE_SEGMENTS * catalog_segment_size(&recovery->catalog);
-    (void)text_copy(data, sizeof(data), recovery->options->old_data);
-    path_join(wal, data, "pg_wal");
-    const char *parent = dirname(data);
-    if (stat(parent, &of_data) != 0 || stat(wal, &of_wal) != 0 || of_data.st_dev == of_wal.st_dev)
-        return require_space(parent, size + kept, err);
-    enum err_code code = require_space(parent, size, err);
-    return code == ERR_OK ? require_space(wal, kept, err) : code;
-}
-
 static enum err_code check_tablespaces(const struct recovery *recovery, struct err *err)
 {
     auto_text struct text set =
@@ -192,17 +144,75 @@ static enum err_code check_tablespaces(const struct recovery *recovery, struct e
     return code;
 }
 
-static void print_plan(const struct recovery *recovery)
+/* A restore point can be anywhere after the backup. */
+static struct time_search locate_target(const struct recovery *recovery,
+                                        const struct wal_path *path)
+{
+    const struct catalog *catalog = &recovery->catalog;
+    const struct target *target = &recovery->options->target;
+    uint64_t last = wal_path_number(recovery, catalog->last_segment),
+             of_backup = wal_path_number(recovery, catalog->backups[recovery->chosen].last_segment);
+    struct time_search found = { .likely = last };
+    if (target->kind == TARGET_TIME)
+        found = wal_search_time(recovery, path);
+    else if (target->kind == TARGET_LSN)
+        found.likely = found.needed = target->lsn / catalog_segment_size(catalog);
+    else if (target->kind == TARGET_BACKUP)
+        found.likely = of_backup;
+    else if (target->kind == TARGET_LATEST)
+        found.needed = last;
+    found.needed = found.needed > of_backup ? found.needed : of_backup;
+    found.likely = found.likely > found.needed ? found.likely : found.needed;
+    return found;
+}
+
+/* Up to a timeline's start, PostgreSQL can also read that segment from the parent. */
+static enum err_code check_gap(const struct recovery *recovery, uint64_t gap, uint64_t needed,
+                               struct err *err)
+{
+    char name[WAL_NAME_MAX];
+    if (gap == 0 || gap > needed ||
+        (gap == needed && wal_path_timeline(recovery, gap - 1) != wal_path_timeline(recovery, gap)))
+        return ERR_OK;
+    return err_set(
+        err, ERR_INVALID,
+        "the archive has a gap: WAL file %s is missing between backup %s and the target. Put it back, or choose a target before it or after a later backup%s",
+        wal_path_name(recovery, gap, name), recovery->catalog.backups[recovery->chosen].label,
+        recovery->options->original_timeline != NULL
+            ? ". \"pgvigilctl restore --undo\" needs no archive"
+            : "");
+}
+
+/* Adds its findings to `plan`. */
+static enum err_code check_wal_and_space(const struct recovery *recovery,
+                                         const struct wal_path *path, json_t *plan, struct err *err)
+{
+    char name[WAL_NAME_MAX];
+    const struct time_search found = locate_target(recovery, path);
+    uint64_t gap = wal_path_gap(path);
+    enum err_code code = check_gap(recovery, gap, found.needed, err);
+    if (code != ERR_OK)
+        return code;
+    if (found.drop != LSN_NONE)
+        return wal_search_report_drop(recovery, found.drop, err);
+    if (gap != 0)
+        json_object_set_new(plan, "gap", json_string(wal_path_name(recovery, gap, name)));
+    if (path->partial)
+        json_object_set_new(plan, "gaps_unchecked", json_true());
+    return space_check_restore(recovery, path, found.likely, plan, err);
+}
+
+static void print_plan(const struct recovery *recovery, json_t *findings)
 {
     const struct catalog *catalog = &recovery->catalog;
     const struct backup *backup = &catalog->backups[recovery->chosen];
-    auto_json json_t *plan =
-        json_pack("{s:o,s:s,s:b,s:I,s:I,s:I,s:I,s:I}", "system_id",
-                  json_sprintf("%" PRIu64, catalog->system_id), "backup", backup->label, "damaged",
-                  backup->damaged, "size", (json_int_t)backup->size, "wal",
-                  (json_int_t)wal_to_replay(recovery), "timeline", (json_int_t)recovery->timeline,
-                  "present_timeline", (json_int_t)recovery->own_timeline, "last_archived",
-                  (json_int_t)(catalog->last_archived.ms / 1000));
+    auto_json json_t *plan = json_pack(
+        "{s:o,s:s,s:b,s:I,s:I,s:I,s:I}", "system_id", json_sprintf("%" PRIu64, catalog->system_id),
+        "backup", backup->label, "damaged", backup->damaged, "size", (json_int_t)backup->size,
+        "timeline", (json_int_t)recovery->timeline, "present_timeline",
+        (json_int_t)recovery->own_timeline, "last_archived",
+        (json_int_t)(catalog->last_archived.ms / 1000));
+    json_object_update(plan, findings);
     auto_text struct text text = json_to_text(plan, LIMIT_LOG_LINE);
     progress_print("%s", text_str(&text));
 }
@@ -216,15 +226,21 @@ enum err_code in_place_check(const struct options *options, struct err *err)
     enum err_code code = archive_check_owner(&of_old_data, err);
     if (code != ERR_OK || (code = wait_for_archiver(options, err)) != ERR_OK)
         return code;
+    struct wal_path path = { .segments = NULL };
+    auto_json json_t *findings = json_object();
     code = in_place_prepare(&recovery, options, err);
+    recovery.destination.data = options->old_data;
     if (code == ERR_OK)
         code = check_archived(&recovery, err);
     if (code == ERR_OK)
-        code = check_space(&recovery, err);
+        code = wal_path_list(&recovery, &path, err);
+    if (code == ERR_OK)
+        code = check_wal_and_space(&recovery, &path, findings, err);
     if (code == ERR_OK)
         code = check_tablespaces(&recovery, err);
     if (code == ERR_OK)
-        print_plan(&recovery);
+        print_plan(&recovery, findings);
+    free(path.segments);
     recovery_done(&recovery);
     return code;
 }

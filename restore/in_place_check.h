@@ -8,5 +8,5 @@
 /* Like recovery_prepare, with the refusals of a restore in place. */
 enum err_code in_place_prepare(struct recovery *recovery, const struct options *options,
                                struct err *err);
-/* Also checks the archiving and the free space, and prints the plan as one line of JSON. */
+/* Also checks the archiving, the archived WAL and the free space, and prints the plan as one line of JSON. */
 enum err_code in_place_check(const struct options *options, struct err *err);

@@ -39,6 +39,7 @@ int main(int argc, char **argv)
         return command_archive(&options);
     prepare_environment();
     enum err_code code = options.command == COMMAND_VERIFY     ? command_verify(&options, &err)
+                         : options.undo != NULL                ? command_undo(&options, &err)
                          : options.command == COMMAND_IN_PLACE ? command_in_place(&options, &err)
                                                                : command_restore(&options, &err);
     if (code != ERR_OK)

@@ -22,6 +22,7 @@ const char options_usage[] =
     "  --bin-dir=DIR         PostgreSQL's programs (by the backup's version, or from PATH)\n"
     "  --user=NAME           a superuser of the backup (postgres)\n"
     "  --preload=LIBRARIES   shared_preload_libraries, if recovery or the check needs them\n"
+    "  --library-path=PATH   dynamic_library_path, likewise\n"
     "verify:\n"
     "  --jobs=N              connections of pg_amcheck (2)\n"
     "restore:\n"
@@ -69,6 +70,7 @@ static const struct row {
     { "bin-dir", AT(options.bin_dir), BOTH, true },
     { "user", AT(options.user), BOTH },
     { "preload", AT(options.preload), BOTH },
+    { "library-path", AT(options.library_path), BOTH },
     { "scratch", AT(options.scratch), VERIFY, true },
     { "jobs", AT(options.jobs), VERIFY },
     { "datadir", AT(options.datadir), RESTORE | ARCHIVE, true },
@@ -91,6 +93,13 @@ static const struct row {
     { "check", AT(options.check), IN_PLACE },
     { "database", AT(options.database), IN_PLACE },
     { "prepared", AT(options.prepared), IN_PLACE },
+    { "origins", AT(options.origins), IN_PLACE },
+    { "slots", AT(options.slots), IN_PLACE },
+    { "accept-growth", AT(options.accept_growth), IN_PLACE },
+    { "kept", AT(options.kept), IN_PLACE },
+    { "original-timeline", AT(options.original_timeline), IN_PLACE },
+    { "undo", AT(options.undo), IN_PLACE },
+    { "new-timeline", AT(options.new_timeline), IN_PLACE },
     { "system-id", AT(options.system_id), IN_PLACE },
     { "own-timeline", AT(options.own_timeline), IN_PLACE },
     { "used-timeline", AT(options.used_timeline), IN_PLACE },
@@ -134,6 +143,22 @@ static bool is_from_1_to_999(const char *text)
     return text[0] != '0' && strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0';
 }
 
+/* In place, a backup alone means its end. For a new cluster, the chart takes it to mean "latest". */
+static enum err_code parse_target(struct raw_options *raw_options, struct err *err)
+{
+    struct options *options = &raw_options->options;
+    struct target_args args = raw_options->target;
+    bool only_backup = options->command == COMMAND_IN_PLACE && args.backup != NULL &&
+                       args.latest == NULL && args.time == NULL && args.lsn == NULL &&
+                       args.name == NULL;
+    if (only_backup || options->undo != NULL)
+        args.latest = "true";
+    enum err_code code = target_parse(&args, &options->target, err);
+    if (only_backup)
+        options->target.kind = TARGET_BACKUP;
+    return code;
+}
+
 static enum err_code validate_options(struct raw_options *raw_options, struct err *err)
 {
     struct options *options = &raw_options->options;
@@ -154,7 +179,7 @@ static enum err_code validate_options(struct raw_options *raw_options, struct er
     if (!is_from_1_to_999(options->jobs) || !is_from_1_to_999(options->source.number))
         return err_set(err, ERR_INVALID, "--jobs and --repo must be numbers from 1 to 999");
     if (!verify)
-        return target_parse(&raw_options->target, &options->target, err);
+        return parse_target(raw_options, err);
     options->target.kind = TARGET_CONSISTENT;
     return ERR_OK;
 }

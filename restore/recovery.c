@@ -9,6 +9,8 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cluster/failover.h"
+#include "pgbackrest/window.h"
 #include "program/progress.h"
 #include "restore/inherited.h"
 #include "restore/lineage.h"
@@ -133,11 +135,21 @@ static enum err_code list_archive_timelines(const struct repository *repository,
 
 /* ---- choosing and restoring a backup ---- */
 
-enum err_code recovery_append_window_to_error(const struct recovery *recovery, const char *end,
-                                              struct err *err)
+/* The window is the cluster's, also if the target has led to an abandoned timeline. */
+enum err_code recovery_append_window_to_error(const struct recovery *recovery, struct err *err)
 {
+    const struct catalog *catalog = &recovery->catalog;
+    const struct branch *own = lineage_find_timeline(&recovery->lineage, recovery->own_timeline);
+    struct wall until = own != NULL ? own->last_archived : catalog->last_archived;
+    bool replayed = recovery->server.log.not_reached &&
+                    recovery->timeline == recovery->own_timeline &&
+                    iso_parse(recovery->server.log.committed, &until) == ISO_OK;
+    if (catalog->window_from_s == 0)
+        return err->code = ERR_INVALID;
     auto_text struct text text = text_newf(ERR_TEXT_MAX, "%s. ", err->text);
-    catalog_describe_window(&recovery->catalog, end, &text);
+    window_describe(catalog->window_from_s, until.ms / 1000, &text);
+    if (!replayed)
+        text_add(&text, ", when the last WAL file was stored");
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
@@ -195,20 +207,19 @@ static enum err_code restrict_to_timeline(struct recovery *recovery, const struc
     struct catalog *catalog = &recovery->catalog;
     const struct branch *branch = lineage_find_timeline(lineage, recovery->timeline);
     auto_text struct text history = text_new(TIMELINE_FILE_MAX);
-    struct timeline timeline;
     uint32_t newest = segment_timeline(catalog->last_segment);
     uint32_t of_last_backup = catalog->backups[catalog->n - 1].tli;
     enum err_code code = repository_read_history(&recovery->options->source, catalog,
                                                  recovery->timeline, &history, err);
     if (code == ERR_OK)
-        code = timeline_parse(recovery->timeline, text_str(&history), &timeline, err);
+        code = timeline_parse(recovery->timeline, text_str(&history), &recovery->history, err);
     if (code != ERR_OK)
         return code;
     if (branch != NULL) {
         memcpy(catalog->last_segment, branch->last_segment, sizeof(catalog->last_segment));
         catalog->last_archived = branch->last_archived;
     }
-    catalog_filter_by_timeline(catalog, &timeline);
+    catalog_filter_by_timeline(catalog, &recovery->history);
     if (catalog->n == 0)
         return err_set(err, ERR_INVALID,
                        "no backup leads to timeline %u. The newest archived timeline is %u and the "
@@ -229,6 +240,9 @@ static enum err_code find_timeline(struct recovery *recovery, struct err *err)
         code = choose_timeline(recovery, lineage, err);
     if (code == ERR_OK && target->kind == TARGET_TIME && target->timeline == 0)
         recovery->timeline = lineage_timeline_at(lineage, recovery->timeline, target->time);
+    for (size_t i = 0; target->kind == TARGET_BACKUP && i < recovery->catalog.n; i++)
+        if (text_equal(recovery->catalog.backups[i].label, target->backup))
+            recovery->timeline = recovery->catalog.backups[i].tli;
     if (code == ERR_OK && recovery->options->target.kind != TARGET_CONSISTENT)
         code = restrict_to_timeline(recovery, lineage, err);
     return code;
@@ -263,11 +277,11 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
     if ((code = find_timeline(recovery, err)) != ERR_OK)
         return code;
     code = catalog_choose_backup(catalog, &options->target, clock_wall(), &recovery->chosen, err);
-    return code == ERR_OK ? code : recovery_append_window_to_error(recovery, NULL, err);
+    return code == ERR_OK ? code : recovery_append_window_to_error(recovery, err);
 }
 
 /* Creates the work directory in /tmp, where the socket's path stays within 107 bytes. */
-static enum err_code make_work_dir(struct recovery *recovery, struct err *err)
+enum err_code recovery_make_work_dir(struct recovery *recovery, struct err *err)
 {
     char path[] = "/tmp/pgvigil-restore.XXXXXX";
     if (mkdtemp(path) == NULL)
@@ -290,8 +304,7 @@ static void mention_earlier_generation(const struct catalog *catalog, struct err
             cause.text, catalog->earlier_label, catalog->earlier_version);
 }
 
-enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
-                               struct err *err)
+void recovery_init(struct recovery *recovery, const struct options *options)
 {
     *recovery = (struct recovery){
         .options = options,
@@ -299,12 +312,18 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
         .server = { .options = options, .destination = &recovery->destination, .arg = recovery },
         .auto_conf = text_new(LIMIT_FILE),
     };
+}
+
+enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
+                               struct err *err)
+{
+    recovery_init(recovery, options);
     enum err_code code = choose_backup(recovery, err);
     if (code == ERR_OK)
         code = server_find_programs(&recovery->server, recovery->catalog.version, err);
     if (code != ERR_OK && options->command == COMMAND_RESTORE)
         mention_earlier_generation(&recovery->catalog, err);
-    return code == ERR_OK ? make_work_dir(recovery, err) : code;
+    return code == ERR_OK ? recovery_make_work_dir(recovery, err) : code;
 }
 
 static void warn_if_damaged(const struct recovery *recovery)
@@ -325,7 +344,7 @@ static void warn_if_damaged(const struct recovery *recovery)
 
 /* PostgreSQL takes the first number that has a history file in neither the archive nor pg_wal. These
  * files are archived with the new timeline, where they yield to real ones (V3). */
-static enum err_code reserve_timelines(const struct recovery *recovery, struct err *err)
+enum err_code recovery_reserve_timelines(const struct recovery *recovery, struct err *err)
 {
     static const char reserved[] = TIMELINE_RESERVED;
     char name[WAL_NAME_MAX], path[LIMIT_PATH];
@@ -345,7 +364,7 @@ static enum err_code reserve_timelines(const struct recovery *recovery, struct e
     return code;
 }
 
-enum err_code recovery_run(struct recovery *recovery, struct err *err)
+static enum err_code restore_and_recover(struct recovery *recovery, struct err *err)
 {
     const struct backup *backup = &recovery->catalog.backups[recovery->chosen];
     const struct options *options = recovery->options;
@@ -361,12 +380,20 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
     if (code == ERR_OK)
         code = remove_inherited_config(recovery->destination.data, &recovery->auto_conf, err);
     if (code == ERR_OK)
-        code = reserve_timelines(recovery, err);
+        code = recovery_reserve_timelines(recovery, err);
     if (code != ERR_OK)
         return code;
     progress_print("replaying WAL on timeline %u",
                    same_timeline ? backup->tli : recovery->timeline);
     return server_recover_and_stop(&recovery->server, err);
+}
+
+enum err_code recovery_run(struct recovery *recovery, struct err *err)
+{
+    enum err_code code = restore_and_recover(recovery, err);
+    while (code == ERR_SYSTEM && server_raise_limits(&recovery->server))
+        code = restore_and_recover(recovery, err);
+    return code;
 }
 
 void recovery_done(struct recovery *recovery)

@@ -7,10 +7,11 @@ struct recovery {
     const struct options *options;
     struct catalog catalog; /* only the backups that lead to `timeline` */
     struct lineage lineage;
-    uint32_t own_timeline;  /* the source cluster's present one */
-    uint32_t timeline;      /* the one to follow */
-    uint32_t used_timeline; /* recovery must end on a later one; 0: PostgreSQL chooses */
-    size_t chosen;          /* index in the catalog */
+    uint32_t own_timeline;   /* the source cluster's present one */
+    uint32_t timeline;       /* the one to follow */
+    struct timeline history; /* of that timeline; not for a verification */
+    uint32_t used_timeline;  /* recovery must end on a later one; 0: PostgreSQL chooses */
+    size_t chosen;           /* index in the catalog */
     char work[LIMIT_PATH];
     struct destination destination;
     struct server server;
@@ -25,6 +26,10 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
 enum err_code recovery_run(struct recovery *recovery, struct err *err);
 void recovery_done(struct recovery *recovery);
 
-/* Appends the recoverable time range to `err`. `end` is where recovery ended, or NULL. */
-enum err_code recovery_append_window_to_error(const struct recovery *recovery, const char *end,
-                                              struct err *err);
+/* Appends the recoverable time range to `err`. */
+enum err_code recovery_append_window_to_error(const struct recovery *recovery, struct err *err);
+
+/* For a recovery without a backup: the parts of the functions above that need no repository. */
+void recovery_init(struct recovery *recovery, const struct options *options);
+enum err_code recovery_make_work_dir(struct recovery *recovery, struct err *err);
+enum err_code recovery_reserve_timelines(const struct recovery *recovery, struct err *err);

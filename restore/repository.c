@@ -153,6 +153,19 @@ enum err_code repository_restore(const struct repository *repository, const char
     return run_pgbackrest(&command, NULL, err);
 }
 
+enum err_code repository_fetch(const struct repository *repository,
+                               const struct destination *destination, const char *name,
+                               const char *to, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    pgbackrest_begin_command(repository, "archive-get", &command);
+    add_destination(destination, &command);
+    command_add(&command, "--no-archive-async");
+    command_add(&command, "%s", name);
+    command_add(&command, "%s", to);
+    return run_pgbackrest(&command, NULL, err);
+}
+
 void repository_build_restore_command(const struct repository *repository,
                                       const struct destination *destination, struct text *to)
 {

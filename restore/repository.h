@@ -39,6 +39,11 @@ struct destination {
 enum err_code repository_restore(const struct repository *repository, const char *label,
                                  const struct destination *destination, struct err *err);
 
+/* Fetches a WAL file. destination->data must be a data directory of its database system. */
+enum err_code repository_fetch(const struct repository *repository,
+                               const struct destination *destination, const char *name,
+                               const char *to, struct err *err);
+
 /* Appends a restore_command that aborts recovery on every error except a missing file. */
 void repository_build_restore_command(const struct repository *repository,
                                       const struct destination *destination, struct text *to);

@@ -126,10 +126,50 @@ enum err_code restore_check_wal_end(const struct server *server, struct err *err
     return ERR_OK;
 }
 
+/* `configured` may be NULL, and then only more than PostgreSQL's default is worth a warning. */
+static enum err_code check_limit(const char *name, uint64_t needed, const char *configured,
+                                 uint64_t usual, struct err *err)
+{
+    if (configured != NULL && needed > options_number(configured))
+        return err_set(
+            err, ERR_REFUSED,
+            "the restored data would not start; raise %s to at least %llu, and repeat the command",
+            name, (unsigned long long)needed);
+    if (configured == NULL && needed > usual)
+        progress_print("warning: the restored data starts only if %s is at least %llu", name,
+                       (unsigned long long)needed);
+    return ERR_OK;
+}
+
+enum err_code restore_check_limits(const struct server *server, struct err *err)
+{
+    enum { DEFAULT_ORIGINS = 10 };
+    const struct options *options = server->options;
+    auto_text struct text counts = text_new(LIMIT_NAME);
+    char *rest;
+    if (restore_run_sql(
+            server,
+            "SELECT count(*) FROM pg_prepared_xacts; SELECT count(*) FROM pg_replication_origin_status;\n",
+            &counts, err) != ERR_OK)
+        return err_wrap(
+            err,
+            "could not query the restored data as \"%s\", which must be a superuser of the source",
+            options->user);
+    enum err_code code =
+        check_limit("max_prepared_transactions", strtoull(text_str(&counts), &rest, 10),
+                    options->prepared, 0, err);
+    return code == ERR_OK ? check_limit(server_origins_setting(server), options_number(rest),
+                                        server->version >= 18 ? options->origins : options->slots,
+                                        DEFAULT_ORIGINS, err)
+                          : code;
+}
+
 static enum err_code finish_after_promotion(const struct server *server, struct err *err)
 {
     enum err_code code = restore_check_wal_end(server, err);
-    return code == ERR_OK ? set_password(server, err) : code;
+    if (code == ERR_OK)
+        (void)restore_check_limits(server, &(struct err){ .code = ERR_OK });
+    return code;
 }
 
 /* ---- recovery ---- */
@@ -138,9 +178,7 @@ static enum err_code report_missed_target(struct recovery *recovery, struct err 
 {
     const struct target *target = &recovery->options->target;
     const struct server_log *log = &recovery->server.log;
-    auto_text struct text end =
-        text_newf(LIMIT_REASON, "%s (LSN %s)",
-                  log->committed[0] != '\0' ? log->committed : "the same time", log->end);
+
     if (log->too_early)
         err_set(err, ERR_INVALID, "the target %s \"%s\" is before the end of backup %s",
                 target_kind_name(target), target->text,
@@ -155,8 +193,7 @@ static enum err_code report_missed_target(struct recovery *recovery, struct err 
                 "the target %s %s is after the last archived %s; choose an earlier one, or latest",
                 target_kind_name(target), target->text,
                 target->kind == TARGET_TIME ? "commit" : "WAL record");
-    return recovery_append_window_to_error(recovery, log->end[0] != '\0' ? text_str(&end) : NULL,
-                                           err);
+    return err->code;
 }
 
 static bool missed_target(const struct server_log *log)
@@ -237,10 +274,15 @@ enum err_code restore_to_target(struct recovery *recovery, server_use_fn *use, s
         code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
         code = fix_history_file(data, log->new_timeline, err);
+    auto_text struct text stop = text_new(LIMIT_REASON);
+    const struct err cause = *err;
+    server_log_describe_stop(log, &stop);
     if (code == ERR_OK)
-        progress_print("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
-                       log->committed[0] != '\0' ? "; the last transaction committed at " : "",
-                       log->committed);
+        progress_print("restored backup %s; %s", label, text_str(&stop));
+    else if (stop.len > 0)
+        (void)err_set(err, code, "%s (%s)", cause.text, text_str(&stop));
+    if (code == ERR_INVALID && missed_target(log) && recovery->options->command == COMMAND_RESTORE)
+        return recovery_append_window_to_error(recovery, err);
     return code;
 }
 
@@ -255,6 +297,7 @@ enum err_code command_restore(const struct options *options, struct err *err)
     if (code != ERR_OK)
         return code;
     code = recovery_prepare(&recovery, options, err);
+    recovery.server.set_passwords = set_password;
     if (code == ERR_OK)
         code = restore_to_target(&recovery, finish_after_promotion, err);
     if (code == ERR_OK)

@@ -6,6 +6,8 @@
 enum err_code restore_to_target(struct recovery *recovery, server_use_fn *use, struct err *err);
 /* For `use`: fails if the target is "latest" and recovery has ended before the archive does. */
 server_use_fn restore_check_wal_end;
+/* For `use`: reports what the data needs of the settings with which it will be started. */
+server_use_fn restore_check_limits;
 /* Runs statements, which may contain passwords, in --database. `rows` may be NULL. */
 enum err_code restore_run_sql(const struct server *server, const char *sql, struct text *rows,
                               struct err *err);

@@ -8,11 +8,12 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "postgres/controldata.h"
+#include "base/volume.h"
 #include "postgres/session_settings.h"
 #include "program/progress.h"
 
 enum { SPARE_PREPARED = 100 }; /* the source may have raised max_prepared_transactions since */
+enum { SHORTAGES_MAX = 5, DEFAULT_CONNECTIONS = 100, FREE_MIN = 24 << 20 };
 
 static int print_line(void *arg, const char *line)
 {
@@ -100,7 +101,7 @@ static const char isolation[] = "listen_addresses = ''\n"
                                 "max_logical_replication_workers = 0\n"
                                 "autovacuum = off\n"
                                 "wal_log_hints = on\n"
-                                "max_wal_size = 512MB\n"
+                                "superuser_reserved_connections = 0\n"
                                 "dynamic_shared_memory_type = mmap\n"
                                 "recovery_target_action = promote\n"
                                 "lc_messages = C\n"
@@ -123,7 +124,9 @@ static void add_recovery_target(const struct server *server, struct text *conf)
                                          [TARGET_NAME] = "recovery_target_name" };
     const struct target *target = &server->options->target;
     if (target->kind == TARGET_CONSISTENT)
-        text_add(conf, "recovery_target = immediate\nfsync = off\n");
+        text_add(conf, "fsync = off\n");
+    if (target->kind == TARGET_CONSISTENT || target->kind == TARGET_BACKUP)
+        text_add(conf, "recovery_target = immediate\n");
     else if (target->kind != TARGET_LATEST)
         add_setting(conf, names[target->kind], target->text);
     text_addf(conf, "recovery_target_inclusive = %s\n", target->exclusive ? "off" : "on");
@@ -133,41 +136,84 @@ static void add_recovery_target(const struct server *server, struct text *conf)
         text_addf(conf, "recovery_target_timeline = '%u'\n", server->timeline);
 }
 
-/* This server's WAL will be the cluster's. So it stays for the archiver, which has no command here,
- * and must not make a standby that replays it need higher limits. */
-static void add_in_place_settings(const struct server *server, const struct controldata *control,
-                                  struct text *conf)
+enum err_code server_read_control(const struct server *server, const char *data,
+                                  struct controldata *ret_control, struct err *err)
 {
-    long long now = (long long)options_number(server->options->prepared),
-              then = control->max_prepared_transactions;
-    text_addf(conf, "archive_mode = on\nmax_connections = %lld\nmax_prepared_transactions = %lld\n",
-              (long long)control->max_connections, now > then ? now : then);
+    auto_text struct text output = text_new(LIMIT_FILE);
+    enum err_code code = capture_output(server, "pg_controldata", data, &output, err);
+    return code == ERR_OK ? controldata_parse(text_str(&output), ret_control, err) : code;
 }
 
-/* Copies settings from pg_control. Prepared transactions need their slots and locks, and commit
- * timestamps are discarded if a server runs without track_commit_timestamp. */
-static enum err_code add_controldata_settings(const struct server *server, struct text *conf,
-                                              struct err *err)
+static long long higher(int64_t a, int64_t b)
 {
-    static const char tracking[] = "track_commit_timestamp setting:";
-    auto_text struct text output = text_new(LIMIT_FILE);
-    struct controldata control;
-    enum err_code code =
-        capture_output(server, "pg_controldata", server->destination->data, &output, err);
-    if (code == ERR_OK)
-        code = controldata_parse(text_str(&output), &control, err);
-    if (code != ERR_OK)
-        return code;
-    const char *tracks = strstr(text_str(&output), tracking);
-    tracks = tracks != NULL ? tracks + strlen(tracking) : "";
-    text_addf(conf, "track_commit_timestamp = %s\n",
-              text_starts_with(tracks + strspn(tracks, " "), "on") ? "on" : "off");
-    text_addf(conf, "max_prepared_transactions = %lld\nmax_locks_per_transaction = %lld\n",
-              (long long)control.max_prepared_transactions + SPARE_PREPARED,
-              (long long)control.max_locks_per_transaction);
-    if (server->options->command == COMMAND_IN_PLACE)
-        add_in_place_settings(server, &control, conf);
-    return ERR_OK;
+    return a > b ? a : b;
+}
+
+/* pg_control follows the source's settings as their changes are replayed. */
+static enum err_code read_limits(struct server *server, struct err *err)
+{
+    const struct controldata known = server->limits;
+    struct controldata *limits = &server->limits;
+    enum err_code code = server_read_control(server, server->destination->data, limits, err);
+    limits->max_connections = higher(limits->max_connections, known.max_connections);
+    limits->max_prepared_transactions =
+        higher(limits->max_prepared_transactions, known.max_prepared_transactions);
+    limits->max_locks_per_transaction =
+        higher(limits->max_locks_per_transaction, known.max_locks_per_transaction);
+    return code;
+}
+
+bool server_raise_limits(struct server *server)
+{
+    const char *error = server->log.error;
+    int64_t prepared = server->limits.max_prepared_transactions;
+    bool lacks_locks = text_starts_with(error, "out of shared memory");
+    if ((!lacks_locks && !text_starts_with(error, "maximum number of prepared transactions")) ||
+        read_limits(server, NULL) != ERR_OK)
+        return false;
+    if (lacks_locks ? ++server->shortages > SHORTAGES_MAX
+                    : server->limits.max_prepared_transactions == prepared)
+        return false;
+    server->log = (struct server_log){ .ready = false };
+    progress_print("restoring again, with higher limits for prepared transactions and their locks");
+    return true;
+}
+
+/* The settings without which recovery fails or loses something, by PostgreSQL's source files.
+ * rmgr.c also needs the libraries of custom resource managers. */
+static void add_recovery_needs(const struct server *server, struct text *conf)
+{
+    const struct controldata *limits = &server->limits;
+    /* In place, this server's WAL will be the cluster's. So it stays for the archiver, which has no
+ * command here, and should not make a standby that replays it need higher limits. */
+    bool in_place = server->options->command == COMMAND_IN_PLACE;
+    if (in_place)
+        text_add(conf, "archive_mode = on\n");
+    /* twophase.c */
+    text_addf(conf, "max_prepared_transactions = %lld\n",
+              higher(limits->max_prepared_transactions + (in_place ? 0 : SPARE_PREPARED),
+                     (int64_t)options_number(server->options->prepared)));
+    /* lock.c and predicate.c: prepared transactions take their locks again. The size of those tables
+ * also depended on settings that pg_control lacks. */
+    text_addf(
+        conf,
+        "max_connections = %lld\nmax_locks_per_transaction = %lld\nmax_pred_locks_per_transaction = %d\n",
+        higher(limits->max_connections, in_place ? 0 : DEFAULT_CONNECTIONS),
+        (long long)limits->max_locks_per_transaction << (server->shortages / 2),
+        64 << (2 * server->shortages));
+    /* origin.c: nothing records the source's limit, but an origin's ID has 16 bits. */
+    text_addf(conf, "%s = %d\n", server_origins_setting(server), UINT16_MAX);
+    /* xlog.c: each must hold two segments. */
+    long long least_mb = 2 * (long long)(limits->segment_size >> 20);
+    text_addf(conf, "min_wal_size = %lldMB\nmax_wal_size = %lldMB\n", least_mb,
+              higher(least_mb, 512));
+    /* commit_ts.c discards the timestamps otherwise, and xlogrecovery.c refuses such tablespaces. */
+    text_add(conf, "track_commit_timestamp = on\nallow_in_place_tablespaces = on\n");
+}
+
+const char *server_origins_setting(const struct server *server)
+{
+    return server->version >= 18 ? "max_active_replication_origins" : "max_replication_slots";
 }
 
 static enum err_code write_file(const char *directory, const char *name, const char *content,
@@ -189,11 +235,13 @@ static enum err_code write_server_config(const struct server *server, struct err
     add_setting(&conf, "data_directory", destination->data);
     add_setting(&conf, "unix_socket_directories", destination->work);
     add_setting(&conf, "shared_preload_libraries", server->options->preload);
-    add_setting(&conf, "restore_command", text_str(&restore_command));
+    if (server->options->library_path != NULL)
+        add_setting(&conf, "dynamic_library_path", server->options->library_path);
+    add_setting(&conf, "restore_command",
+                server->options->undo != NULL ? "exit 1" : text_str(&restore_command));
     add_recovery_target(server, &conf);
-    enum err_code code = add_controldata_settings(server, &conf, err);
-    if (code == ERR_OK)
-        code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
+    add_recovery_needs(server, &conf);
+    enum err_code code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
     if (code == ERR_OK)
         code = write_file(destination->work, "pg_hba.conf", "local all all trust\n", err);
     if (code == ERR_OK)
@@ -207,7 +255,24 @@ struct run {
     struct server *server;
     struct mono last_progress_at;
     bool gave_up;
+    bool recovers; /* otherwise it only sets the passwords, without libraries */
+    bool passwords_rejected;
+    bool out_of_space;
 };
+
+/* The volume may also be etcd's, and the old data must be able to start again. */
+static void watch_space(void *arg)
+{
+    struct run *run = arg;
+    const struct options *options = run->server->options;
+    if (options->command != COMMAND_IN_PLACE || options->undo != NULL || run->server->log.ready ||
+        run->out_of_space)
+        return;
+    struct volume volume = volume_measure(options->datadir);
+    run->out_of_space = volume.size != 0 && volume.free < FREE_MIN;
+    if (run->out_of_space)
+        subprocess_signal(run->server->postmaster, SIGQUIT);
+}
 
 static int on_line(void *arg, const char *line)
 {
@@ -230,6 +295,9 @@ static enum err_code report_failure(const struct run *run, int status, struct er
 {
     struct server_log *log = &run->server->log;
     log->not_reached |= run->gave_up;
+    if (run->out_of_space)
+        return err_set(err, ERR_LIMIT,
+                       "there is too little space beside the old data; enlarge the volume");
     if (log->external[0] != '\0' && !log->not_reached)
         return err_set(err, ERR_SYSTEM, "could not fetch WAL: %s", log->external);
     if (log->error[0] != '\0')
@@ -237,10 +305,17 @@ static enum err_code report_failure(const struct run *run, int status, struct er
     return err_set(err, ERR_SYSTEM, "PostgreSQL exited with status %d", status);
 }
 
-static enum err_code run_callback_and_stop(struct server *server, struct err *err)
+static enum err_code run_callbacks_and_stop(struct run *run, struct err *err)
 {
+    struct server *server = run->server;
     int status = 0;
-    enum err_code code = server->use(server, err);
+    enum err_code code = run->recovers ? server->use(server, err) : ERR_OK;
+    if (code == ERR_OK && server->set_passwords != NULL) {
+        code = server->set_passwords(server, err);
+        run->passwords_rejected =
+            code == ERR_SYSTEM && run->recovers && server->options->preload[0] != '\0';
+        code = run->passwords_rejected ? ERR_OK : code;
+    }
     subprocess_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
     enum err_code stopped =
         subprocess_wait(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
@@ -249,29 +324,47 @@ static enum err_code run_callback_and_stop(struct server *server, struct err *er
     return code != ERR_OK ? code : stopped;
 }
 
-enum err_code server_recover_and_stop(struct server *server, struct err *err)
+static enum err_code run_server(struct run *run, struct err *err)
 {
+    struct server *server = run->server;
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
-    struct run run = { .server = server, .last_progress_at = clock_mono() };
-    const struct subprocess_spec spec = { &command, NULL, NULL,
-                                          on_line,  &run, .stop_signal = SIGQUIT };
+    const struct subprocess_spec spec = { &command, .line = on_line, .arg = run,
+                                          .stop_signal = SIGQUIT, .tick = watch_space };
     int status = 0;
-    server->log = (struct server_log){ .ready = false };
-    session_settings(SESSION_SUPERUSER, server->version * 10000, &settings);
-    (void)setenv("PGOPTIONS", text_str(&settings), 1);
+    server->log.ready = false;
     command_add(&command, "%spostgres", server->bin_dir);
     command_add(&command, "-D%s", server->destination->work);
-    enum err_code code = write_server_config(server, err);
-    if (code == ERR_OK)
-        code = subprocess_start(&spec, &server->postmaster, err);
+    if (!run->recovers)
+        command_add(&command, "--shared_preload_libraries=");
+    enum err_code code = subprocess_start(&spec, &server->postmaster, err);
     if (code != ERR_OK)
         return code;
     code = subprocess_wait(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
-        code = status < 0 ? run_callback_and_stop(server, err) : report_failure(&run, status, err);
+        code = status < 0 ? run_callbacks_and_stop(run, err) : report_failure(run, status, err);
     server->postmaster = subprocess_free(server->postmaster);
     return code;
+}
+
+/* A library such as passwordcheck can reject a password that is in use. Recovery may need the
+ * libraries, but a start after a clean shutdown does not. */
+enum err_code server_recover_and_stop(struct server *server, struct err *err)
+{
+    auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
+    struct run run = { .server = server, .last_progress_at = clock_mono(), .recovers = true };
+    server->log = (struct server_log){ .ready = false };
+    session_settings(SESSION_SUPERUSER, server->version * 10000, &settings);
+    (void)setenv("PGOPTIONS", text_str(&settings), 1);
+    enum err_code code = read_limits(server, err);
+    if (code == ERR_OK)
+        code = write_server_config(server, err);
+    if (code == ERR_OK)
+        code = run_server(&run, err);
+    if (code != ERR_OK || !run.passwords_rejected)
+        return code;
+    progress_print("setting the passwords without the preloaded libraries");
+    run.recovers = false;
+    return run_server(&run, err);
 }
 
 void server_begin_client_command(const struct server *server, const char *program,

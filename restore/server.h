@@ -2,6 +2,7 @@
 /* A private PostgreSQL server on restored data. It ignores the configuration in the backup, has no
  * network listener, does not archive, and runs no subscriptions, background workers or
  * autovacuum. */
+#include "postgres/controldata.h"
 #include "program/subprocess.h"
 #include "restore/options.h"
 #include "restore/repository.h"
@@ -20,8 +21,11 @@ struct server {
         /* Recovery is abandoned past this segment position, because the target is known not to
          * follow; 0 for no limit. */
         give_up_after;
-    server_use_fn *use; /* called once recovery has ended */
+    server_use_fn *use;           /* called once recovery has ended */
+    server_use_fn *set_passwords; /* called after that; may be NULL */
     void *arg;
+    struct controldata limits; /* the highest that the data is known to have run with */
+    int shortages;             /* attempts that have failed for lack of shared memory */
     struct subprocess
         *postmaster; /* passed as subprocess_spec.background_child to client programs */
     struct server_log log;
@@ -35,6 +39,13 @@ enum err_code server_find_programs(struct server *server, const char *version, s
 /* Recovers to the target, calls `use` and shuts down. After a failure, `log` has the details. */
 enum err_code server_recover_and_stop(struct server *server, struct err *err);
 
+/* After a failure: returns true if a limit was too low, and is now higher for another attempt. */
+bool server_raise_limits(struct server *server);
+enum err_code server_read_control(const struct server *server, const char *data,
+                                  struct controldata *ret_control, struct err *err);
+
 /* Begins the command line of a client program that connects as the superuser. */
 void server_begin_client_command(const struct server *server, const char *program,
                                  struct command_line *command);
+/* The name of the parameter that limits the replication origins. */
+const char *server_origins_setting(const struct server *server);

@@ -34,6 +34,9 @@ static bool parse_log_message(struct server_log *log, const char *message)
         (void)text_copy(log->committed, sizeof(log->committed), rest);
     if ((rest = strip_prefix(message, "selected new timeline ID: ")) != NULL)
         log->new_timeline = (uint32_t)strtoul(rest, NULL, 10);
+    if (text_starts_with(message, "recovery stopping at restore point ") &&
+        (rest = strip_prefix(strrchr(message, ','), ", time ")) != NULL)
+        (void)text_copy(log->point_made, sizeof(log->point_made), rest);
     log->ready |= strcmp(message, "database system is ready to accept connections") == 0;
     return text_starts_with(message, "recovery stopping") || strstr(message, "invalid") != NULL ||
            strstr(message, "incorrect") != NULL || strstr(message, "terminated by") != NULL;
@@ -52,4 +55,17 @@ bool server_log_parse_line(struct server_log *log, const char *line)
     else if (own == NULL && log->external[0] == '\0' && (message = strstr(line, "ERROR: ")) != NULL)
         (void)text_copy(log->external, sizeof(log->external), message + strlen("ERROR: "));
     return strstr(line, "skipping missing configuration file") == NULL;
+}
+
+void server_log_describe_stop(const struct server_log *log, struct text *to)
+{
+    if (log->end[0] != '\0')
+        text_addf(to, "recovery stopped at LSN %s", log->end);
+    else if (log->segment[0] != '\0')
+        text_addf(to, "recovery stopped in WAL file %s", log->segment);
+    if (log->point_made[0] != '\0')
+        text_addf(to, ", at the first restore point of that name since the backup, made at %s",
+                  log->point_made);
+    else if (log->committed[0] != '\0')
+        text_addf(to, ", after the transaction of %s", log->committed);
 }

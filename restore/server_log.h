@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "cluster/archive.h"
 #include "cluster/lsn.h"
 
@@ -17,9 +18,12 @@ struct server_log {
     char segment[WAL_NAME_MAX];  /* the furthest WAL file fetched from the archive */
     char end[LSN_TEXT_MAX];      /* LSN of the last replayed record */
     char committed[LIMIT_NAME];  /* time of the last replayed transaction */
+    char point_made[LIMIT_NAME]; /* time of the restore point at which recovery stopped */
     char error[ERR_TEXT_MAX];    /* the first FATAL or PANIC */
     char external[ERR_TEXT_MAX]; /* the first error of restore_command */
 };
 
 /* Updates `log` from one line of the server log. Returns true if the line is worth printing. */
 bool server_log_parse_line(struct server_log *log, const char *line);
+/* Appends where recovery stopped, as a clause; nothing if it did not begin. */
+void server_log_describe_stop(const struct server_log *log, struct text *to);

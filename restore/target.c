@@ -82,10 +82,9 @@ enum err_code target_parse(const struct target_args *args, struct target *ret_ta
 
 const char *target_kind_name(const struct target *target)
 {
-    static const char *const nouns[] = { [TARGET_LATEST] = "",
-                                         [TARGET_CONSISTENT] = "",
-                                         [TARGET_TIME] = "time",
-                                         [TARGET_LSN] = "LSN",
-                                         [TARGET_NAME] = "restore point" };
+    static const char *const nouns[] = {
+        [TARGET_LATEST] = "",   [TARGET_CONSISTENT] = "", [TARGET_BACKUP] = "",
+        [TARGET_TIME] = "time", [TARGET_LSN] = "LSN",     [TARGET_NAME] = "restore point"
+    };
     return nouns[target->kind];
 }

@@ -10,7 +10,8 @@
 
 enum target_kind {
     TARGET_LATEST,     /* the end of the archive */
-    TARGET_CONSISTENT, /* the end of the backup */
+    TARGET_CONSISTENT, /* the end of the latest backup, for a verification */
+    TARGET_BACKUP,     /* the end of the named backup */
     TARGET_TIME,
     TARGET_LSN,
     TARGET_NAME,

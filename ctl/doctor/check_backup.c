@@ -18,6 +18,30 @@ static void summarize(struct check *check, const json_t *backup)
                   json_int_at_path(backup, "verification.duration_seconds"));
 }
 
+/* Many volumes are over half full, so a lack of space is mentioned without a warning. */
+static void check_restore_in_place(struct check *check, int64_t backup_size)
+{
+    char needed[SIZE_TEXT_MAX];
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        const json_t *details = json_at_path(member, "status.details");
+        const json_t *volume = json_at_path(details, "volumes.data");
+        const char *obstacle = json_text_at_path(details, "backup.restore_obstacle");
+        if (obstacle[0] != '\0')
+            check_add_finding(
+                check,
+                (struct finding){
+                    LEVEL_WARNING, "restore-obstacle", name_of(member),
+                    "Correct that, or plan to restore into a new cluster (docs/backup/restore.md)." },
+                "a restore in place would be refused: this member %s", obstacle);
+        else if (json_int_at(volume, "size") > 0 && json_int_at(volume, "free") < backup_size)
+            text_addf(&check->summary,
+                      "; a restore in place needs %s of free space, which %s lacks",
+                      size_text(backup_size, needed), name_of(member));
+    }
+}
+
 void check_backup(struct check *check)
 {
     char due[CTL_UTC_MAX];
@@ -31,7 +55,7 @@ void check_backup(struct check *check)
             check,
             (struct finding){
                 LEVEL_WARNING, "restore-unfinished", NULL,
-                "When the restored data is right, run \"pgvigilctl restore --finish\"." },
+                "When the restored data is right, run \"pgvigilctl restore --finish\". To return to the original data, run \"pgvigilctl restore --undo\"." },
             "no backup expires and the old data directory is kept, so that the last restore can be undone");
     if (backup == NULL)
         check_skip(check, "backups are not enabled");
@@ -53,4 +77,6 @@ void check_backup(struct check *check)
                           ctl_format_utc(next_s, due));
     else
         summarize(check, backup);
+    if (backup != NULL && !is_standby_leader(check->primary))
+        check_restore_in_place(check, json_int_at_path(backup, "last.size"));
 }

@@ -40,6 +40,9 @@ struct archive_ledger {
     uint32_t histories; /* each skipped timeline up to this one has a history file in the archive */
     uint32_t reported;  /* a skipped timeline whose leader had reported that file as archived */
     uint32_t foreign;   /* highest timeline that another server has archived above `tli`; 0: none */
+    /* After a restore in place: the earlier segment at which archiving began, or 1 if that is not
+ * known. 0: it began at `since`. */
+    uint64_t began;
 };
 
 /* A former primary's archiving progress, which it writes to etcd under its lease. */

@@ -7,7 +7,15 @@
 #define RESTORED_AS_FILE RESTORED_FILE "_as"
 
 /* Files beside the new data directory of a restore in place. The sidecar writes the statements that
- * set its roles' passwords. pgvigil-restore writes the new and the abandoned timeline, once the
+ * set its roles' passwords. pgvigil-restore writes the new and the abandoned timeline and, in a
+ * second line, where recovery stopped, once the
  * directory is complete and durable. */
 #define RESTORE_SQL_FILE "roles.sql"
 #define RESTORE_RESULT_FILE "timelines"
+
+/* <data_dir>.abandoned/<ID> is the data directory that the restore with this ID has replaced. */
+#define ABANDONED_SUFFIX ".abandoned"
+/* Files in such a directory. The first has the ID, and identifies it wherever it is moved. The second
+ * exists if pg_rewind had not finished on it. No *.signal is carried into another directory. */
+#define ABANDONED_FILE "abandoned.signal"
+#define INCOMPLETE_FILE "incomplete.signal"

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "base/text.h"
 #include "cluster/operation.h"
 #include "cluster/sync_state.h"
 
@@ -26,18 +27,21 @@ enum {
 }; /* from an older version, pg_upgrade ignores logical slots */
 enum { UPGRADE_CONSUMERS_MS = 5000 }; /* how long the stop waits for WAL consumers */
 
-enum { RESTORE_KIND_MAX = 8 };
+enum { RESTORE_KIND_MAX = 8, RESTORE_STOP_MAX = 224 };
 
 /* What an administrator has asked to restore. pgvigil-restore validates the target. */
 struct restore_request {
-    char kind[RESTORE_KIND_MAX]; /* "latest", "time", "lsn" or "name"; "": this is no restore */
+    /* "latest", "time", "lsn", "name", "backup" or "undo"; "": this is no restore */
+    char kind[RESTORE_KIND_MAX];
     char target[LIMIT_NAME], backup[LIMIT_NAME];
     uint32_t timeline;
     bool exclusive;
-    bool accepts_unarchived, accepts_predecessor;
+    bool accepts_unarchived, accepts_predecessor, accepts_growth;
     bool leaderless; /* the cluster had no leader, so the member works without the key */
     bool canceled;
-    uint64_t system_id; /* of the repository */
+    uint64_t system_id;    /* of the repository */
+    int64_t source;        /* of an undo: the directory in <data_dir>.abandoned */
+    uint32_t new_timeline; /* of an undo */
 };
 
 /* The last restore that was committed. Every later record inherits it (T2). */
@@ -45,11 +49,14 @@ struct last_restore {
     int64_t id; /* its requested_ms; 0: there was none */
     uint64_t system_id;
     uint32_t timeline; /* the one that it began */
-    uint32_t
-        original; /* the cluster's before the first unfinished restore; 0: not in the archive */
+    /* The cluster's timeline before the first restore that can be undone; 0: none can be. */
+    uint32_t original;
     uint32_t
         unarchived;   /* data from before this timeline may have commits that the archive lacks */
     int64_t finished; /* the last ID whose abandoned data an administrator has released */
+    int64_t kept; /* the ID of that first restore, and of its directory; 0: release 0.6.0 ran it */
+    char keeper[LIMIT_NAME];     /* the member that has this directory */
+    char stop[RESTORE_STOP_MAX]; /* where recovery stopped, in words */
 };
 
 struct upgrade {
@@ -114,6 +121,11 @@ void upgrade_inherit(struct upgrade *request, const struct upgrade *last);
 static inline bool upgrade_is_restore(const struct upgrade *upgrade)
 {
     return upgrade->restore.kind[0] != '\0';
+}
+
+static inline bool restore_is_undo(const struct restore_request *request)
+{
+    return text_equal(request->kind, "undo");
 }
 
 static inline const char *upgrade_noun(const struct upgrade *upgrade)

@@ -21,6 +21,7 @@ struct archive_ledger ledger_from_json(const char *text)
         .histories = (uint32_t)json_to_uint64(json_object_get(json, "histories")),
         .reported = (uint32_t)json_to_uint64(json_object_get(json, "reported")),
         .foreign = (uint32_t)json_to_uint64(json_object_get(json, "foreign")),
+        .began = json_to_uint64(json_object_get(json, "began")),
     };
     for (size_t i = 0; i < ARCHIVE_RANGES_MAX; i++) {
         const json_t *row = json_array_get(json_object_get(json, "pending"), i);
@@ -51,6 +52,8 @@ void ledger_write(struct text *to, const struct archive_ledger *ledger)
         text_addf(to, ",\"reported\":%u", ledger->reported);
     if (ledger->foreign != 0)
         text_addf(to, ",\"foreign\":%u", ledger->foreign);
+    if (ledger->began != 0)
+        text_addf(to, ",\"began\":%" PRIu64, ledger->began);
     text_add(to, "}");
 }
 

@@ -18,6 +18,9 @@ static struct restore_request request_from_json(const json_t *json)
         .exclusive = json_true_at(json, "exclusive"),
         .accepts_unarchived = json_true_at(json, "accepts_unarchived"),
         .accepts_predecessor = json_true_at(json, "accepts_predecessor"),
+        .accepts_growth = json_true_at(json, "accepts_growth"),
+        .source = json_int_at(json, "source"),
+        .new_timeline = (uint32_t)json_int_at(json, "new_timeline"),
         .leaderless = json_true_at(json, "leaderless"),
         .canceled = json_true_at(json, "canceled"),
         .system_id = strtoull(json_string_or_empty(json, "system_id"), NULL, 10),
@@ -30,33 +33,40 @@ static struct restore_request request_from_json(const json_t *json)
 
 static json_t *request_to_json(const struct restore_request *request)
 {
-    return json_pack("{s:s,s:s,s:s,s:I,s:b,s:b,s:b,s:b,s:b,s:o}", "kind", request->kind, "target",
-                     request->target, "backup", request->backup, "timeline",
-                     (json_int_t)request->timeline, "exclusive", request->exclusive,
-                     "accepts_unarchived", request->accepts_unarchived, "accepts_predecessor",
-                     request->accepts_predecessor, "leaderless", request->leaderless, "canceled",
-                     request->canceled, "system_id", json_sprintf("%" PRIu64, request->system_id));
+    return json_pack(
+        "{s:s,s:s,s:s,s:I,s:b,s:b,s:b,s:b,s:b,s:o,s:b,s:I,s:I}", "kind", request->kind, "target",
+        request->target, "backup", request->backup, "timeline", (json_int_t)request->timeline,
+        "exclusive", request->exclusive, "accepts_unarchived", request->accepts_unarchived,
+        "accepts_predecessor", request->accepts_predecessor, "leaderless", request->leaderless,
+        "canceled", request->canceled, "system_id", json_sprintf("%" PRIu64, request->system_id),
+        "accepts_growth", request->accepts_growth, "source", (json_int_t)request->source,
+        "new_timeline", (json_int_t)request->new_timeline);
 }
 
 static struct last_restore restored_from_json(const json_t *json)
 {
-    return (struct last_restore){
+    struct last_restore last = {
         .id = json_int_at(json, "id"),
         .system_id = strtoull(json_string_or_empty(json, "system_id"), NULL, 10),
         .timeline = (uint32_t)json_int_at(json, "timeline"),
         .original = (uint32_t)json_int_at(json, "original"),
         .unarchived = (uint32_t)json_int_at(json, "unarchived"),
         .finished = json_int_at(json, "finished"),
+        .kept = json_int_at(json, "kept"),
     };
+    (void)text_copy(last.keeper, LIMIT_NAME, json_string_or_empty(json, "keeper"));
+    (void)text_copy(last.stop, RESTORE_STOP_MAX, json_string_or_empty(json, "stop"));
+    return last;
 }
 
 static json_t *restored_to_json(const struct last_restore *last)
 {
-    return json_pack("{s:I,s:o,s:I,s:I,s:I,s:I}", "id", (json_int_t)last->id, "system_id",
-                     json_sprintf("%" PRIu64, last->system_id), "timeline",
+    return json_pack("{s:I,s:o,s:I,s:I,s:I,s:I,s:I,s:s,s:s}", "id", (json_int_t)last->id,
+                     "system_id", json_sprintf("%" PRIu64, last->system_id), "timeline",
                      (json_int_t)last->timeline, "original", (json_int_t)last->original,
                      "unarchived", (json_int_t)last->unarchived, "finished",
-                     (json_int_t)last->finished);
+                     (json_int_t)last->finished, "kept", (json_int_t)last->kept, "keeper",
+                     last->keeper, "stop", last->stop);
 }
 
 struct upgrade upgrade_from_json(const char *value, int64_t mod_revision)

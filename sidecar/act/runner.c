@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/upgrade/log_names.h"
 
 struct runner {
     struct runner_spec spec;
@@ -28,11 +29,11 @@ struct runner *runner_free(struct runner *runner)
     return NULL;
 }
 
-static void log_step_end(const struct ended *end)
+static void log_step_end(const struct view *view, const struct ended *end)
 {
     bool failed = end->step == OUTCOME_FAILED;
-    const struct log_fields fields = { .action = action_name(end->action),
-                                       .step = step_name(end->kind),
+    const struct log_fields fields = { .action = action_name_in(view, end->action),
+                                       .step = step_name_in(view, end->kind),
                                        .outcome = failed ? "failed" : "completed" };
     if (!failed)
         log_with(LOG_LEVEL_DEBUG, fields, "step: %s completed in %d ms", fields.step,
@@ -46,16 +47,17 @@ static void log_step_end(const struct ended *end)
                  fields.step, (int)end->step_ms, end->failure.text, fields.action);
 }
 
-static void log_plan_end(const struct ended *end)
+static void log_plan_end(const struct view *view, const struct ended *end)
 {
-    struct log_fields fields = { .action = action_name(end->action), .outcome = "completed" };
+    struct log_fields fields = { .action = action_name_in(view, end->action),
+                                 .outcome = "completed" };
     if (end->plan == OUTCOME_COMPLETED) {
         log_with(LOG_LEVEL_INFO, fields, "plan: %s completed in %d ms", fields.action,
                  (int)end->plan_ms);
         return;
     }
     bool interrupted = end->plan == OUTCOME_INTERRUPTED;
-    fields.step = step_name(end->kind);
+    fields.step = step_name_in(view, end->kind);
     fields.outcome = interrupted ? "interrupted" : "failed";
     log_with(interrupted ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, fields,
              "plan: %s %s at \"%s\" after %d ms: %s", fields.action, fields.outcome, fields.step,
@@ -65,20 +67,21 @@ static void log_plan_end(const struct ended *end)
 void runner_end_step(struct runner *runner, const struct ended *end)
 {
     if (end->step != OUTCOME_INTERRUPTED)
-        log_step_end(end);
+        log_step_end(runner->spec.machine->view, end);
     runner->op = step_op_free(runner->op);
     if (end->plan != OUTCOME_NONE)
-        log_plan_end(end);
+        log_plan_end(runner->spec.machine->view, end);
 }
 
-static void log_plan_start(const struct plan *plan)
+static void log_plan_start(const struct view *view, const struct plan *plan)
 {
     auto_text struct text steps = text_new(LIMIT_LOG_LINE);
     for (size_t i = 0; i < plan->n; i++)
-        text_addf(&steps, "%s%s", i > 0 ? ", " : "", step_name(plan->steps[i].kind));
-    log_with(LOG_LEVEL_INFO,
-             (struct log_fields){ .action = action_name(plan->action), .outcome = "started" },
-             "plan: %s started (steps: %s)", action_name(plan->action), text_str(&steps));
+        text_addf(&steps, "%s%s", i > 0 ? ", " : "", step_name_in(view, plan->steps[i].kind));
+    log_with(
+        LOG_LEVEL_INFO,
+        (struct log_fields){ .action = action_name_in(view, plan->action), .outcome = "started" },
+        "plan: %s started (steps: %s)", action_name_in(view, plan->action), text_str(&steps));
 }
 
 static void on_operation_done(void *arg, enum err_code code, const struct err *err)
@@ -93,7 +96,7 @@ void runner_start_step(struct runner *runner, bool first)
     const struct runner_spec *spec = &runner->spec;
     struct run *run = &spec->machine->run;
     if (first) {
-        log_plan_start(&run->plan);
+        log_plan_start(runner->spec.machine->view, &run->plan);
         steps_dcs_begin_plan(spec->dcs);
     }
     const struct step *step = run_current_step(run);

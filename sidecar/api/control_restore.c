@@ -1,9 +1,10 @@
-/* POST /pgvigil/restore: requests, checks, cancels or finishes a restore in place. */
+/* POST /pgvigil/restore: requests, checks, cancels, undoes or finishes a restore in place. */
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/keys.h"
 #include "cluster/upgrade_json.h"
 #include "sidecar/api/control_dcs_internal.h"
+#include "sidecar/core/upgrade/obstacles.h"
 #include "json/json.h"
 
 static enum err_code read_target(const json_t *body, struct restore_request *restore,
@@ -21,8 +22,17 @@ static enum err_code read_target(const json_t *body, struct restore_request *res
         fits &= value[0] != '\0' && text_copy(restore->target, LIMIT_NAME, value);
         (void)text_copy(restore->kind, RESTORE_KIND_MAX, kinds[i]);
     }
-    if (given != 1)
-        return err_set(err, ERR_INVALID, "set exactly one target: latest, time, lsn or name");
+    if (json_true_at(body, "undo")) {
+        (void)text_copy(restore->kind, RESTORE_KIND_MAX, "undo");
+        bool qualified =
+            given > 0 || restore->backup[0] != '\0' || restore->timeline != 0 || restore->exclusive;
+        return qualified ? err_set(err, ERR_INVALID, "undo takes no target") : ERR_OK;
+    }
+    if (given == 0 && restore->backup[0] != '\0')
+        (void)text_copy(restore->kind, RESTORE_KIND_MAX, "backup");
+    else if (given != 1)
+        return err_set(err, ERR_INVALID,
+                       "set exactly one target: latest, time, lsn, name, undo, or only backup");
     return fits ? ERR_OK
                 : err_set(err, ERR_INVALID, "a target or a backup's label has 1 to 63 bytes");
 }
@@ -31,11 +41,12 @@ static enum err_code read_request(json_t *body, struct upgrade *request, struct 
 {
     json_error_t error;
     if (json_unpack_ex(body, &error, JSON_STRICT | JSON_VALIDATE_ONLY,
-                       "{s?b,s?s,s?s,s?s,s?b,s?I,s?s,s?[*],s?s,s?b}", "latest", "time", "lsn",
-                       "name", "exclusive", "timeline", "backup", "accept", "id", "check") != 0)
+                       "{s?b,s?s,s?s,s?s,s?b,s?I,s?s,s?[*],s?s,s?b,s?b}", "latest", "time", "lsn",
+                       "name", "exclusive", "timeline", "backup", "accept", "id", "check",
+                       "undo") != 0)
         return err_set(
             err, ERR_INVALID,
-            "%s; the keys are latest, time, lsn, name, exclusive, timeline, backup, accept, id and check, or else only cancel or finish",
+            "%s; the keys are latest, time, lsn, name, exclusive, timeline, backup, undo, accept, id and check, or else only cancel or finish",
             error.text);
     json_int_t timeline = json_int_at(body, "timeline");
     if (json_object_get(body, "timeline") != NULL && (timeline < 1 || timeline > UINT32_MAX))
@@ -45,6 +56,8 @@ static enum err_code read_request(json_t *body, struct upgrade *request, struct 
                                  .restore = { .timeline = (uint32_t)timeline,
                                               .exclusive = json_true_at(body, "exclusive") } };
     enum err_code code = read_target(body, &request->restore, err);
+    /* A standby has only the data of a try, of which the leader keeps a copy. */
+    request->accepts_space = restore_is_undo(&request->restore);
     return code == ERR_OK ? control_upgrade_complete(request, json_string_at(body, "id"),
                                                      json_object_get(body, "accept"), err)
                           : code;
@@ -80,7 +93,7 @@ static void cancel_restore(struct dcs_op *op)
     if (!upgrade_is_restore(&record) || !upgrade_is_pending(&record)) {
         dcs_op_end(
             op, 409,
-            "no restore is waiting for its commit; one that is committed is undone by another restore. See \"pgvigilctl operations\"");
+            "no restore is waiting for its commit; one that is committed is undone by \"pgvigilctl restore --undo\". See \"pgvigilctl operations\"");
         return;
     }
     record.phase = UPGRADE_FAILED;
@@ -104,14 +117,18 @@ static void finish_restore(struct dcs_op *op)
     }
 }
 
-/* The members' check looks only at the end of the archive. A repeated request gets its record. */
+/* The archive must be able to stand in for the kept directory (T3). */
 static bool gap_prevents_undo(const struct dcs_op *op)
 {
     const struct api_state *state = op->dcs->spec.state(op->dcs->spec.arg);
     const struct restore_request *restore = &op->request.restore;
     return alarm_active(&state->alarms, ALARM_ARCHIVE_GAP) && !restore->accepts_unarchived &&
-           !restore->accepts_predecessor &&
-           !text_equal(op->request.id, state->view->dcs.upgrade.id);
+           !restore->accepts_predecessor && !restore_is_undo(restore);
+}
+
+static bool is_repeated(const struct dcs_op *op)
+{
+    return text_equal(op->request.id, dcs_op_view(op)->dcs.upgrade.id);
 }
 
 void control_restore(void *arg, const struct api_control_request *control,
@@ -121,6 +138,7 @@ void control_restore(void *arg, const struct api_control_request *control,
     const struct view *view = dcs_op_view(op);
     auto_text struct text question = text_new(LIMIT_FILE);
     struct err err = { .code = ERR_OK };
+    char why[LIMIT_REASON];
     if (json_object_size(op->body) == 1 && json_true_at(op->body, "cancel")) {
         cancel_restore(op);
     } else if (json_object_size(op->body) == 1 && json_true_at(op->body, "finish")) {
@@ -129,10 +147,13 @@ void control_restore(void *arg, const struct api_control_request *control,
         dcs_op_end(op, 400, err.text);
     } else if (view->dcs.leader_exists && !view_self_leads(view)) {
         dcs_op_end(op, 503, "this member is not the leader; send the request to the leader");
-    } else if (gap_prevents_undo(op)) {
+    } else if (!is_repeated(op) && restore_is_undo(&op->request.restore) &&
+               !restore_may_undo_here(view, why)) {
+        dcs_op_end(op, 409, why);
+    } else if (!is_repeated(op) && gap_prevents_undo(op)) {
         dcs_op_end(
             op, 409,
-            "the archive has a gap, so an undo may fail; act on the alarm archive-gap, or accept \"unarchived\"");
+            "the archive has a gap, so only one volume would have the present data; act on the alarm archive-gap, or accept \"unarchived\"");
     } else {
         op->request.restore.leaderless = !view->dcs.leader_exists;
         (void)text_copy(op->request.leader, LIMIT_NAME, view->self);

@@ -3,12 +3,14 @@
  * (control_restore.c) takes the same way. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/keys.h"
 #include "cluster/operation_json.h"
 #include "cluster/upgrade_json.h"
+#include "pgbackrest/window.h"
 #include "sidecar/api/control_dcs_internal.h"
 #include "sidecar/core/upgrade/obstacles.h"
 #include "json/json.h"
@@ -34,9 +36,11 @@ static enum err_code read_consents(const json_t *words, struct upgrade *request,
             request->restore.accepts_unarchived = true;
         else if (restores && text_equal(word, "predecessor"))
             request->restore.accepts_predecessor = true;
+        else if (restores && text_equal(word, "growth"))
+            request->restore.accepts_growth = true;
         else if (restores || !text_equal(word, "pause"))
             return err_set(err, ERR_INVALID, "accept may contain only %s, \"slots\" and \"space\"",
-                           restores ? "\"predecessor\", \"unarchived\"" : "\"pause\"");
+                           restores ? "\"growth\", \"predecessor\", \"unarchived\"" : "\"pause\"");
     }
     return ERR_OK;
 }
@@ -99,7 +103,7 @@ static void on_record_written(struct dcs_op *op, const struct etcd_outcome *outc
         return;
     }
     if (upgrade_is_restore(&record))
-        log_info("rest: administrator requested a restore to %s %s", record.restore.kind,
+        log_info("rest: administrator requested a restore: %s %s", record.restore.kind,
                  record.restore.target);
     else
         log_info("rest: administrator requested an upgrade to PostgreSQL %d", record.to);
@@ -114,6 +118,9 @@ static void write_record(struct dcs_op *op, const struct view *view, struct upgr
         upgrade_is_restore(last)) /* it may have progressed */
         op->upgrade_revision = last->mod_revision;
     upgrade_inherit(request, last);
+    auto_json json_t *plan = json_loads(view->upgrade.answer, 0, NULL);
+    request->restore.source = json_int_at(plan, "source");
+    request->restore.new_timeline = (uint32_t)json_int_at(plan, "new_timeline");
     request->from = view->upgrade.major;
     if (upgrade_is_restore(request))
         request->from = request->to =
@@ -139,6 +146,26 @@ static void end_with_plan(struct dcs_op *op, const struct view *view)
     dcs_op_end(op, 200, text_str(&body));
 }
 
+/* The primary knows more about the window than the repository shows, so its refusal has the one that
+ * "backup list" prints. It first waits to notice the WAL that the check has just archived. */
+static void refuse_restore(struct dcs_op *op, const char *why)
+{
+    enum { NOTICED_WITHIN_MS = 4000 };
+    const json_t *report = op->dcs->spec.state(op->dcs->spec.arg)->backup;
+    const char *window = strstr(why, WINDOW_WORDS);
+    int64_t until_s = json_int_at(report, "recoverable_until");
+    if (window == NULL || until_s == 0 || !json_true_at(report, "primary")) {
+        dcs_op_end(op, 409, why);
+    } else if (until_s < op->request.requested_ms / 1000 &&
+               mono_before(clock_mono(), mono_add(op->until, NOTICED_WITHIN_MS - SURVEY_MS))) {
+        source_arm_in(op->timer, POLL_MS);
+    } else {
+        auto_text struct text text = text_newf(LIMIT_LOG_LINE, "%.*s", (int)(window - why), why);
+        window_describe(json_int_at(report, "recoverable_from"), until_s, &text);
+        dcs_op_end(op, 409, text_str(&text));
+    }
+}
+
 static void judge_request(void *arg)
 {
     struct dcs_op *op = arg;
@@ -156,7 +183,7 @@ static void judge_request(void *arg)
         mono_before(clock_mono(), mono_add(op->until, reads ? RESTORE_SURVEY_MS - SURVEY_MS : 0)))
         source_arm_in(op->timer, POLL_MS);
     else if (restores && answered && view->upgrade.finding == UPGRADE_FOUND_NO_RESTORE)
-        dcs_op_end(op, 409, view->upgrade.answer);
+        refuse_restore(op, view->upgrade.answer);
     else if (verdict != UPGRADE_POSSIBLE)
         dcs_op_end(op, verdict == UPGRADE_REFUSED ? 409 : 503, why);
     else if (restores && json_true_at(op->body, "check"))

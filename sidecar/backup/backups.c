@@ -10,6 +10,7 @@
 #include "cluster/backup.h"
 #include "settings/parameters.h"
 #include "sidecar/backup/mailbox.h"
+#include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upkeep/archive_clock.h"
 #include "sidecar/postgres/access/damage_check.h"
 #include "sidecar/postgres/storage/archive_conflict.h"
@@ -95,8 +96,10 @@ static void add_recovery_window(const struct backups *backups, json_t *report)
         json_object_set(report, "last", last);
     if (is_primary(backups) && backups->clock.archived_until_s > until_s)
         until_s = backups->clock.archived_until_s;
-    if (json_object_get(report, "recoverable_from") != NULL)
-        json_object_set_new(report, "recoverable_until", json_integer(until_s));
+    int64_t from_s = json_int_at(report, "recoverable_from");
+    if (from_s != 0)
+        json_object_set_new(report, "recoverable_until",
+                            json_integer(until_s > from_s ? until_s : from_s));
 }
 
 static bool announces_backup(const json_t *report)
@@ -131,6 +134,10 @@ static void make_report(struct backups *backups)
         json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
     if (restore_is_unfinished(&backups->view->dcs.upgrade))
         json_object_set_new(report, "restore_unfinished", json_true());
+    if (backups->view->upgrade.restore_obstacle > UPGRADE_FOUND_NOTHING)
+        json_object_set_new(
+            report, "restore_obstacle",
+            json_string(upgrade_finding_text(backups->view->upgrade.restore_obstacle)));
     add_recovery_window(backups, report);
     if (announces_backup(report) &&
         !announces_backup(backups->report)) /* it may expire others (H2) */
@@ -414,10 +421,13 @@ static void update_archive_progress(struct backups *backups, const struct archiv
     if (size == 0)
         return;
     const struct wal_moment now = { view->pg.position / size, (clock_wall().ms - age_ms) / 1000 };
-    lsn_t began = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
+    uint64_t since = ledger->began != 0 ? ledger->began : ledger->since;
+    lsn_t began = since <= now.segment ? since * size : LSN_NONE;
     lsn_t gap_end = ignored_wal_end(backups, size);
     backups->archived_since = gap_end > began ? gap_end : began;
     compare_end_of_archive(backups, size, (clock_wall().ms - age_ms) / 1000);
+    if (now.segment < backups->clock.writing.segment) /* a restore has taken the cluster back */
+        backups->clock = (struct archive_clock){ .archived_until_s = 0 };
     archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
 }
 

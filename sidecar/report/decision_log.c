@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "sidecar/core/upgrade/log_names.h"
 
 void decision_log_add(struct decision_log *log, const struct machine *machine)
 {
@@ -24,7 +25,7 @@ void decision_log_add(struct decision_log *log, const struct machine *machine)
     log->last_logged = !waits;
     bool quiet = waits || (same_message && decision->action == ACT_WAIT);
     const struct log_fields fields = { .rule = decision->rule,
-                                       .action = action_name(decision->action) };
+                                       .action = action_name_in(machine->view, decision->action) };
     log_with(quiet ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, fields, "%s: %s (action: %s)", fields.rule,
              decision->reason, fields.action);
     (void)text_copy(log->last_rule, sizeof(log->last_rule), decision->rule);

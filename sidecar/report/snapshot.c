@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/keys.h"
+#include "sidecar/core/upgrade/log_names.h"
 #include "sidecar/report/certificate_meter.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/report/volume_meter.h"
@@ -211,10 +212,13 @@ static bool is_brief_routine_action(enum action action)
 static void fill_running_plan(const struct snapshot *shot, struct api_state *state)
 {
     const struct plan *plan = run_current_plan(&shot->spec.machine->run);
-    state->running =
-        plan != NULL && !is_brief_routine_action(plan->action) ? action_name(plan->action) : NULL;
-    state->running_step =
-        plan != NULL ? step_name(run_current_step(&shot->spec.machine->run)->kind) : NULL;
+    state->running = plan != NULL && !is_brief_routine_action(plan->action)
+                         ? action_name_in(shot->spec.machine->view, plan->action)
+                         : NULL;
+    state->running_step = plan != NULL
+                              ? step_name_in(shot->spec.machine->view,
+                                             run_current_step(&shot->spec.machine->run)->kind)
+                              : NULL;
 }
 
 /* Refreshes the strings that are valid only until control returns to the loop. A watch event may

@@ -1,4 +1,4 @@
-"""The time without writes in a restore in place, against bare pgBackRest, and the memory that it takes."""
+"""The time without writes in a restore in place, against bare pgBackRest, the memory that it takes, and its undo."""
 import concurrent.futures
 import contextlib
 import functools
@@ -47,8 +47,13 @@ def rows_of(scale: int) -> list[Row]:
             Row(f"{name}-pause-program", "  peak memory of pgvigil-restore", "MB", RUNS)]
 
 
+UNDO = [Row("undo-ratio", "restore --undo: time without writes at scale 100 against scale 10", "×", RUNS,
+            at_most("×", median=1.5)),
+        *(Row(f"undo-ratio-scale{scale}", f"  at scale {scale}", "s", RUNS) for scale in SCALES)]
+
+
 def rows() -> list[Row]:
-    return [row for scale in SCALES for row in rows_of(scale)]
+    return [row for scale in SCALES for row in rows_of(scale)] + UNDO
 
 
 def peak_mb(node: Any, pattern: str) -> float:
@@ -57,7 +62,8 @@ def peak_mb(node: Any, pattern: str) -> float:
     return 0
 
 
-def once(bench: Any, scale: int, _number: int) -> tuple[float, dict[str, float]]:
+def prepare(bench: Any, scale: int) -> tuple[Any, str]:
+    """Returns the primary, and a time before it lost a table."""
     bench.drop()
     cluster = bench.cluster = Cluster(bench.name, bench.lane, shared=True)
     cluster.make()
@@ -72,6 +78,28 @@ def once(bench: Any, scale: int, _number: int) -> tuple[float, dict[str, float]]
     primary.exec(*pgbench, "-n", "-c", "4", "-t", "500", timeout=300)
     target = primary.sql("select clock_timestamp()::text")[0][0]
     primary.sql("drop table pgbench_history")
+    return primary, target
+
+
+def undo_pause(bench: Any, scale: int) -> float:
+    primary, target = prepare(bench, scale)
+    primary.ctl("restore", "--time", target, "--force", timeout=1800)
+    with Writer(bench.cluster, lanes=1, pause=0.05) as writer:
+        writer.wait_writes()
+        primary.ctl("restore", "--undo", "--force", timeout=1800)
+    assert primary.sql("select to_regclass('pgbench_history')") == [(None,)]
+    bench.samples.add(f"undo-ratio-scale{scale}", writer.gap())
+    return float(writer.gap())
+
+
+def undo_once(bench: Any, _number: int) -> tuple[float, dict[str, float]]:
+    small, large = (undo_pause(bench, scale) for scale in SCALES)
+    return large / small, {"small": round(small, 2), "large": round(large, 2)}
+
+
+def once(bench: Any, scale: int, _number: int) -> tuple[float, dict[str, float]]:
+    primary, target = prepare(bench, scale)
+    cluster = bench.cluster
     primary.ctl("restore", "--time", target, "--check")
     bare = int(cluster.witness.exec("sh", "-ec", BARE, target, timeout=900)) / 1e9
     program = 0.0
@@ -93,4 +121,5 @@ def once(bench: Any, scale: int, _number: int) -> tuple[float, dict[str, float]]
 def run(bench: Any) -> None:
     for scale in SCALES:
         bench.repeat(rows_of(scale)[0], functools.partial(once, bench, scale))
+    bench.repeat(UNDO[0], functools.partial(undo_once, bench))
     bench.drop()

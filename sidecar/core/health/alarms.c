@@ -21,6 +21,8 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
     if ((upgrade_holds_primary(view) || upgrade_data_is_superseded(view)) &&
         text_starts_with(alarms->message[ALARM_OPERATION_FAILED], ALARM_NOT_STREAMING))
         alarm_clear(alarms, ALARM_OPERATION_FAILED);
+    if (restore_kept_data_was_moved_back(view))
+        alarm_raise(alarms, ALARM_OPERATION_FAILED, RESTORE_MOVED_BACK);
     promotion_raise_alarm(alarms, view);
     damage_raise_alarm(alarms, view, decision);
     stall_raise_alarm(alarms, view);

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/superseded.h"
 
 static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
 {
@@ -27,6 +28,8 @@ static const char *objection_to_copying_leader(const struct view *view)
 
 const char *reinit_objection(const struct view *view, bool from_remote, bool basebackup)
 {
+    if (restore_kept_data_was_moved_back(view))
+        return RESTORE_MOVED_BACK;
     return from_remote ? objection_to_copying_remote(view, basebackup)
                        : objection_to_copying_leader(view);
 }
@@ -60,6 +63,8 @@ static const char *reason_to_cancel(const struct view *view)
     const struct admin_requests *requests = &view->requests;
     if (requests->reinit_trusted && view_distrusts_dcs(view))
         return "etcd has been replaced or restored";
+    if (restore_kept_data_was_moved_back(view))
+        return "a restore keeps this data directory";
     if (requests->reinit_emptied &&
         (view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_BROKEN))
         return "the data directory has been filled in another way";

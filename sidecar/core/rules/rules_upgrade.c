@@ -40,10 +40,11 @@ static bool decide_unsettled(const struct view *view, struct decision *decision)
     const struct upgrade_files *files = &view->upgrade.files;
     const struct upgrade *record = &view->dcs.upgrade;
     if (view->pg.dir == DATA_DIR_UNKNOWN)
-        return set_decision(decision, ACT_WAIT, "inspecting the directories of the upgrade");
+        return set_decision(decision, ACT_WAIT, "inspecting the directories of the %s",
+                            upgrade_noun(record));
     if (files->stage != STAGE_LINKING)
         return decide_move(decision, files->stage,
-                           "the upgrade has not finished moving its directories");
+                           "the exchange of the data directories has not finished");
     if (files->restore != 0)
         return decide_restored_files(view, decision);
     if (files->system_id != 0 && files->system_id == view->dcs.initialize)
@@ -91,7 +92,11 @@ static bool decide_abandoned(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_WAIT, "%s", why);
     if (view->guard.tree_alive || view->lease.owns_key)
         return set_decision(decision, view->guard.tree_alive ? ACT_FENCE : ACT_RELEASE, "%s", why);
-    if (rule_resume_fencing(view, decision) || rule_reinit(view, decision))
+    if (rule_resume_fencing(view, decision))
+        return true;
+    if (restore_kept_data_was_moved_back(view))
+        return set_decision(decision, ACT_WAIT, RESTORE_MOVED_BACK);
+    if (rule_reinit(view, decision))
         return true;
     if (!view_leader_is_primary(view))
         return wait_for_restored_primary(view, decision);
@@ -173,7 +178,7 @@ bool rule_upgrade(const struct view *view, struct decision *decision)
     bool down = !view->guard.tree_alive;
     if (down && view->memory.upgrade.running)
         return upgrade_is_restore(record)
-                   ? set_decision(decision, ACT_WAIT, "restoring a backup")
+                   ? set_decision(decision, ACT_WAIT, "recovering the data of the restore")
                    : set_decision(decision, ACT_WAIT, "upgrading to PostgreSQL %d", record->to);
     if (down && upgrade_stage_is_unsettled(files->stage))
         return decide_unsettled(view, decision);

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/lease/failsafe.h"
+#include "sidecar/core/view/superseded.h"
 
 static const struct {
     enum upgrade_verdict verdict;
@@ -26,7 +27,7 @@ static const struct {
     [UPGRADE_FOUND_BIN_DIR] = { UPGRADE_REFUSED,
                                 "is tied to one version by postgresql.bin_dir or bin_name; remove that setting, put both versions in PATH or the usual directories, and restart its sidecar" },
     [UPGRADE_FOUND_LAYOUT] = { UPGRADE_REFUSED,
-                               "has a separate config_dir, or a data or WAL directory that cannot be renamed; keep the configuration in the data directory, and make both directories plain subdirectories of writable ones" },
+                               "has a data or WAL directory that cannot be renamed; make both plain subdirectories of writable ones. An upgrade also needs the configuration in the data directory, without a separate config_dir" },
     [UPGRADE_FOUND_TABLESPACES] = { UPGRADE_REFUSED,
                                     "has tablespaces; for an upgrade, move their contents to pg_default and drop them; otherwise use logical replication, or restore into a new cluster" },
     [UPGRADE_FOUND_SHARED_ARCHIVE] = { UPGRADE_REFUSED,
@@ -41,6 +42,11 @@ static const struct {
     [UPGRADE_FOUND_NO_SPACE] = { UPGRADE_REFUSED,
                                  "has no room for a clone beside its old data; enlarge its volume, or accept \"space\" to let it delete the old data first, which leaves an upgrade no way back" },
 };
+
+const char *upgrade_finding_text(enum upgrade_finding finding)
+{
+    return findings[finding].text;
+}
 
 static enum upgrade_verdict judge_member(const struct view *view, const char *name,
                                          struct upgrade_report report, bool needs_space,
@@ -95,6 +101,8 @@ static const char *restore_refusal(const struct view *view, const struct upgrade
         return "the cluster does not archive to the built-in backup repository; restore into a new cluster (docs/backup/restore.md)";
     if (view_distrusts_dcs(view))
         return "etcd may have been replaced or restored; see \"pgvigilctl doctor\"";
+    if (restore_kept_data_was_moved_back(view))
+        return RESTORE_MOVED_BACK;
     if (restore->system_id != 0 && restore->system_id != view->dcs.initialize &&
         !restore->accepts_predecessor)
         return "the repository belongs to another cluster. If that one is permanently lost, accept \"predecessor\" to put its data in the place of this cluster's";
@@ -103,6 +111,24 @@ static const char *restore_refusal(const struct view *view, const struct upgrade
     if (restore->leaderless && view->dcs.initialize != 0 && !restore->accepts_unarchived)
         return "the cluster has no leader, so its last commits may not be archived; bring the primary back, or accept \"unarchived\" to restore without them";
     return NULL;
+}
+
+bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON])
+{
+    const struct last_restore *restored = &view->dcs.upgrade.restored;
+    if (!restore_is_unfinished(&view->dcs.upgrade) || restored->original == 0)
+        (void)text_copy(
+            ret_why, LIMIT_REASON,
+            "no restore is left to undo. That is possible once, until \"restore --finish\", and not after \"--accept predecessor\". To return to an earlier state, restore to its time");
+    else if (restored->keeper[0] != '\0' && !text_equal(restored->keeper, view->self))
+        (void)snprintf(
+            ret_why, LIMIT_REASON,
+            "another member keeps the original data; %s %s\" and repeat the command. If that member is lost, run \"pgvigilctl restore --latest --timeline %u\"",
+            view->dcs.leader_exists ? "run \"pgvigilctl switchover --candidate" : "add \"--member",
+            restored->keeper, restored->original);
+    else
+        return true;
+    return false;
 }
 
 static void add_slots(char why[LIMIT_REASON], const char *member,

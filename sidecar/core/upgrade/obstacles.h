@@ -18,3 +18,7 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
 bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_REASON]);
 /* Why the cluster cannot return to the old version now (U6), or NULL. */
 const char *upgrade_revert_objection(const struct view *view);
+/* There is a restore to undo, and no other member keeps its original data. */
+bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON]);
+/* The obstacle and its remedy, to follow a member's name. */
+const char *upgrade_finding_text(enum upgrade_finding finding);

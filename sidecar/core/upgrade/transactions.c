@@ -33,6 +33,24 @@ static void put_identity(const struct view *view, struct txn *txn, uint64_t syst
     txn_delete(txn, TXN_LEDGER);
 }
 
+/* An undo that fails can leave the original data on its new timeline, so nobody else may take that
+ * number (T4). Without a member's name, the reservation also binds this member's next promotion. */
+static enum err_code begin_undo(const struct view *view, struct txn *txn, struct err *err)
+{
+    const struct restore_request *request = &view->dcs.upgrade.restore;
+    if (request->new_timeline <= restore_used_timeline(view))
+        return err_set(err, ERR_REFUSED,
+                       "a promotion has taken the undo's timeline; repeat the request");
+    if (request->leaderless)
+        txn_expect(txn, TXN_HOLDER, TXN_MOD_REVISION, view->dcs.holder.mod_revision);
+    txn->upgrade.restored.kept = request->source;
+    (void)text_copy(txn->upgrade.restored.keeper, LIMIT_NAME, view->self);
+    txn->self[0] = '\0';
+    txn->timeline = request->new_timeline;
+    txn_put(txn, TXN_RESERVED, 0);
+    return ERR_OK;
+}
+
 static enum err_code begin_upgrade(const struct view *view, struct txn *txn, struct err *err)
 {
     const struct upgrade *record = &view->dcs.upgrade;
@@ -43,7 +61,7 @@ static enum err_code begin_upgrade(const struct view *view, struct txn *txn, str
     put_phase(view, txn, UPGRADE_RUNNING,
               upgrade_is_restore(record) ? "the database is stopped"
                                          : "the primary is stopped for pg_upgrade");
-    return ERR_OK;
+    return restore_is_undo(&record->restore) ? begin_undo(view, txn, err) : ERR_OK;
 }
 
 /* The comparisons of the leader race take the place of the key, and exclude a bootstrap. */
@@ -67,25 +85,33 @@ static enum err_code record_restore(const struct view *view, struct txn *txn, st
 {
     const struct upgrade *record = &view->dcs.upgrade;
     const struct upgrade_files *files = &view->upgrade.files;
-    if (files->restore != record->requested_ms || files->timeline <= restore_used_timeline(view))
+    uint32_t used = restore_used_timeline(view);
+    bool undoes = restore_is_undo(&record->restore);
+    bool is_free = undoes
+                       ? files->timeline == record->restore.new_timeline && files->timeline >= used
+                       : files->timeline > used;
+    if (files->restore != record->requested_ms || !is_free)
         return err_set(err, ERR_REFUSED,
                        "the restored data is incomplete, or its timeline is in use");
     bool own = files->system_id == record->old_system_id;
     struct last_restore last = { .id = 0 };
     if (record->restored.system_id == files->system_id)
         last = record->restored;
-    uint32_t original =
-        restore_is_unfinished(record) && last.original != 0 ? last.original : files->left;
+    bool repeats = restore_is_unfinished(record) && last.original != 0 && !undoes;
+    uint32_t original = repeats ? last.original : files->left;
     txn->timeline = files->timeline;
     txn->upgrade.restored = (struct last_restore){
         .id = record->requested_ms,
         .system_id = files->system_id,
         .timeline = files->timeline,
-        .original = own ? original : 0,
+        .original = own && !undoes ? original : 0,
         .unarchived =
             record->restore.accepts_unarchived || !own ? files->timeline : last.unarchived,
         .finished = record->restored.finished,
+        .kept = repeats ? last.kept : record->requested_ms,
     };
+    (void)text_copy(txn->upgrade.restored.keeper, LIMIT_NAME, repeats ? last.keeper : view->self);
+    (void)text_copy(txn->upgrade.restored.stop, RESTORE_STOP_MAX, files->stop);
     return record->restore.leaderless ? expect_no_leader(view, txn, err) : ERR_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/upgrade/log_names.h"
 #include "sidecar/core/upgrade/obstacles.h"
 
 enum { REQUEST_MS = 900000, RESTART_MS = 10000 };
@@ -147,11 +148,9 @@ static bool restore_is_complete(const struct view *view, char progress[LIMIT_REA
     }
     if (!view->upgrade.analyzed) /* its warnings are not known yet */
         return false;
-    int len = snprintf(progress, LIMIT_REASON, "the restored data serves from timeline %u on",
-                       restored->timeline);
-    if (restored->original != 0)
-        (void)snprintf(progress + len, LIMIT_REASON - (size_t)len,
-                       "; the original data is at the end of timeline %u", restored->original);
+    (void)snprintf(progress, LIMIT_REASON, "the %s data serves from timeline %u on%s%s",
+                   restore_is_undo(&dcs->upgrade.restore) ? "original" : "restored",
+                   restored->timeline, restored->stop[0] != '\0' ? "; " : "", restored->stop);
     return true;
 }
 
@@ -198,8 +197,8 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
     if ((end->action == ACT_PREPARE_UPGRADE || end->action == ACT_UPGRADE ||
          end->action == ACT_RESTORE) &&
         end->plan == OUTCOME_FAILED)
-        (void)snprintf(memory->failure, LIMIT_REASON, "%s: %.280s", step_name(end->kind),
-                       end->failure.text);
+        (void)snprintf(memory->failure, LIMIT_REASON, "%.24s: %.293s",
+                       step_name_in(view, end->kind), end->failure.text);
     if (end->kind == STEP_PG_UPGRADE || end->kind == STEP_RESTORE ||
         (end->kind == STEP_UNDO_UPGRADE && end->plan == OUTCOME_COMPLETED))
         memory->restart_until = mono_add(view->now, RESTART_MS);

@@ -2,11 +2,33 @@
 /* Whether a major upgrade or a restore in place has left this member's data behind. */
 #include "sidecar/core/view/view.h"
 
+/* Somebody has put a directory that an unfinished restore keeps in the data directory's place (T3).
+ * Release 0.6.0 did not mark it, but a member that has restored has no other data on that timeline. */
+static inline bool restore_kept_data_was_moved_back(const struct view *view)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    const struct last_restore *restored = &record->restored;
+    if (!restore_is_unfinished(record) || view->memory.upgrade.running ||
+        upgrade_stage_is_unsettled(view->upgrade.files.stage))
+        return false;
+    if (restored->kept != 0 && view->upgrade.files.abandoned_by >= restored->kept)
+        return true;
+    const char *keeper =
+        restored->kept == 0 && upgrade_is_committed(record) ? record->leader : restored->keeper;
+    return restored->original != 0 && view->pg.timeline.tli == restored->original &&
+           text_equal(keeper, view->self);
+}
+
+#define RESTORE_MOVED_BACK                                                                         \
+    "this member's data directory is one that a restore has kept, so it is neither started nor replaced. Move it back into <data_dir>.abandoned under its former name, then run \"pgvigilctl restore --undo\""
+
 /* The local data is from before a restore in place (T2). */
 static inline bool restore_has_abandoned_data(const struct view *view)
 {
     const struct upgrade *record = &view->dcs.upgrade;
     const struct pg_view *pg = &view->pg;
+    if (restore_kept_data_was_moved_back(view))
+        return true;
     if (pg->system_id != 0 && pg->system_id == upgrade_predecessor(record))
         return upgrade_is_restore(record);
     return pg->timeline.tli != 0 &&

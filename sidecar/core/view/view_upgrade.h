@@ -30,8 +30,10 @@ static inline bool upgrade_stage_is_unsettled(enum upgrade_stage stage)
     FIELD(enum upgrade_stage, stage)                                                               \
     FIELD(uint64_t, system_id) /* of the new data, or of the kept data; 0: not known */            \
     FIELD(int64_t, restore) /* the ID of the restore that they are for; 0: none; -1: unreadable */ \
-    FIELD(uint32_t, timeline) /* of the restored data; 0: it is not complete */                    \
-    FIELD(uint32_t, left)     /* the timeline that it abandons */
+    FIELD(uint32_t, timeline)    /* of the restored data; 0: it is not complete */                 \
+    FIELD(uint32_t, left)        /* the timeline that it abandons */                               \
+    TEXT(stop, RESTORE_STOP_MAX) /* where its recovery stopped */                                  \
+    FIELD(int64_t, abandoned_by) /* the restore that once replaced the data directory; 0: none */
 struct upgrade_files {
     VIEW_MEMBERS(UPGRADE_FILES_FIELDS)
 };
@@ -46,7 +48,8 @@ enum { RESTORE_ANSWER_MAX = 512 };
     TEXT(detail, UPGRADE_DETAIL_MAX)                                                                 \
     /* from pgvigil-restore: a surveyed restore's plan in JSON or its obstacle, then its progress */ \
     TEXT(answer, RESTORE_ANSWER_MAX)                                                                 \
-    FIELD(uint64_t, repository_id) /* the system identifier in that plan */                          \
+    FIELD(uint64_t, repository_id)                /* the system identifier in that plan */           \
+    FIELD(enum upgrade_finding, restore_obstacle) /* in the directories, checked regularly */        \
     FIELD(bool, own_slots)                                                                           \
     FIELD(bool, subscribes) /* a subscription has a running worker */                                \
     FIELD(unsigned, logical_slots)                                                                   \

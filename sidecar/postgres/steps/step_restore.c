@@ -124,6 +124,9 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
     auto_free char *preload = conf_parameter(op->conf, true, "shared_preload_libraries");
     if (preload != NULL && preload[0] != '\0')
         arguments_add(arguments, "--preload=%s", preload);
+    auto_free char *libraries = conf_parameter(op->conf, true, "dynamic_library_path");
+    if (libraries != NULL && libraries[0] != '\0')
+        arguments_add(arguments, "--library-path=%s", libraries);
     arguments_add(arguments, "--datadir=%s", op->server->paths.staging_data);
     arguments_add(arguments, "--user=%s", config->postgresql.superuser.username);
     arguments_add(arguments, "--stanza=%s", config->scope);

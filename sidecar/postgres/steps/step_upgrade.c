@@ -136,6 +136,9 @@ static void run_restore(struct pg_op *op, enum err_code code, const struct err *
     arguments_add(&arguments, "--database=%s", op->server->config->postgresql.database);
     add_parameter(op, &arguments, "preload", "shared_preload_libraries");
     add_parameter(op, &arguments, "prepared", "max_prepared_transactions");
+    add_parameter(op, &arguments, "library-path", "dynamic_library_path");
+    add_parameter(op, &arguments, "slots", "max_replication_slots");
+    add_parameter(op, &arguments, "origins", "max_active_replication_origins");
     if (job->wal[0] != '\0')
         arguments_add(&arguments, "--waldir=%s", upgrade_path(path, job->wal, "new"));
     op_run_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL,
@@ -146,6 +149,7 @@ struct restore_job {
     int64_t id;
     char *waldir;
     struct text sql;
+    int64_t source;
 };
 
 static void free_restore_job(void *arg)
@@ -161,6 +165,8 @@ static enum err_code prepare_restore_files(const struct pg_paths *paths, void *a
     const struct restore_job *job = arg;
     char path[LIMIT_PATH];
     enum err_code code = upgrade_files_prepare_restore(paths, job->id, job->waldir, err);
+    if (code == ERR_OK && job->source != 0)
+        code = upgrade_files_prepare_undo(paths, job->source, err);
     return code == ERR_OK ? file_replace(upgrade_path(path, paths->data, RESTORE_SQL_FILE),
                                          text_str(&job->sql), job->sql.len, 0600, err)
                           : code;
@@ -171,7 +177,7 @@ static void prepare_restore(struct pg_op *op)
     const struct upgrading *state = op_state(op, struct upgrading);
     struct restore_job *job = mem_struct(struct restore_job);
     *job = (struct restore_job){ state->record.requested_ms, pg_configured_waldir(op),
-                                 text_new(LIMIT_FILE) };
+                                 text_new(LIMIT_FILE), state->record.restore.source };
     restore_in_place_add_roles(&op->server->config->postgresql, &job->sql);
     if (state->logical_slots || state->own_slots || state->standby_slots)
         warnings_add_sql(
@@ -230,8 +236,8 @@ void pg_run_upgrade(struct pg_op *op)
     }
     const struct restore_request *restore = &state->record.restore;
     bool restores = op->step.kind == STEP_RESTORE;
-    /* T3: only with these consents can a restore not be undone from the archive. */
-    bool waived = restores && (restore->accepts_unarchived ||
+    /* T3: the archive must have the data that a restore replaces. An undo replaces only a try. */
+    bool waived = restores && (restore->accepts_unarchived || restore_is_undo(restore) ||
                                restore->system_id != state->record.old_system_id);
     bool clean = op->found->control_known && op->found->control.state == CONTROL_SHUT_DOWN;
     if (restores && !upgrade_is_pending(&state->record)) {

@@ -51,10 +51,10 @@ struct archiver {
     struct mono retry_at, progress_at, spool_failing_since;
     uint64_t segment_size;
 
-    uint64_t system_id;            /* of the cluster whose WAL the fields below describe */
-    int64_t restore;               /* the last restore in place that they follow */
-    uint64_t since_before_restore; /* where the ledger began that it has replaced; 0: not known */
-    bool report_withdrawn;         /* etcd may have a report about its predecessor */
+    uint64_t system_id;    /* of the cluster whose WAL the fields below describe */
+    int64_t restore;       /* the last restore in place that they follow */
+    uint64_t began;        /* for the first ledger after that restore; 0: none is due */
+    bool report_withdrawn; /* etcd may have a report about its predecessor */
     struct archive_keys keys;
     bool keys_known;
     /* This member leads a standby cluster, so the remote primary archives its WAL. */
@@ -341,9 +341,9 @@ static void update_leader_progress(struct archiver *archiver, const struct scan_
     ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
     if (ledger->tli == 0) { /* no backup in this archive is on an earlier timeline */
-        uint64_t before = archiver->since_before_restore;
-        ledger->since = before != 0 ? min_u64(before, ledger->next) : ledger->next;
-        archiver->since_before_restore = 0;
+        ledger->since = ledger->next;
+        ledger->began = archiver->began < ledger->since ? archiver->began : 1;
+        archiver->began = 0;
         ledger->histories = job->writing.tli - 1;
     }
     ledger->tli = job->writing.tli;
@@ -471,9 +471,12 @@ static void follow_identity(struct archiver *archiver, const struct view *view)
     const struct upgrade *record = &view->dcs.upgrade;
     bool restored = archiver->restore != record->restored.id;
     archiver->restore = record->restored.id;
-    if (restored && archiver->system_id == view->dcs.initialize && view_self_leads(view) &&
-        record->restored.unarchived != record->restored.timeline)
-        archiver->since_before_restore = archiver->ledger.since;
+    if (restored && record->phase == UPGRADE_COMMITTED && upgrade_is_restore(record) &&
+        text_equal(record->leader, view->self)) {
+        const struct archive_ledger *old = &archiver->ledger;
+        uint64_t began = old->began != 0 ? old->began : old->since;
+        archiver->began = archiver->system_id == view->dcs.initialize && began != 0 ? began : 1;
+    }
     if (archiver->system_id != 0 &&
         (restored || archiver->system_id == upgrade_predecessor(record))) {
         archiver->report_withdrawn |= archiver->report.tli != 0;

@@ -44,19 +44,47 @@ uint64_t upgrade_read_system_id(const char *data)
     return fd >= 0 && read(fd, &id, sizeof(id)) == sizeof(id) ? id : 0;
 }
 
+/* "<directory>.abandoned/<id>", or its parent for 0. */
+static const char *abandoned_path(char buffer[LIMIT_PATH], const char *directory, int64_t id)
+{
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s" ABANDONED_SUFFIX "%s%.0lld", PG_PATHS_MAX_LEN,
+                   directory, id != 0 ? "/" : "", (long long)id);
+    return buffer;
+}
+
+/* Returns 0 if the file is absent, and -1 if it cannot be read. */
+static int64_t read_id(const char *path)
+{
+    auto_text struct text text = text_new(LIMIT_NAME);
+    if (file_is_absent(path))
+        return 0;
+    (void)file_read(path, &text, NULL);
+    int64_t id = strtoll(text_str(&text), NULL, 10);
+    return id > 0 ? id : -1;
+}
+
+static enum err_code write_id(const char *path, int64_t id, struct err *err)
+{
+    auto_text struct text text = text_newf(LIMIT_NAME, "%lld\n", (long long)id);
+    return file_replace(path, text_str(&text), text.len, 0600, err);
+}
+
 static void read_restore(const struct pg_paths *paths, struct upgrade_files *files)
 {
     char path[LIMIT_PATH], *rest;
-    auto_text struct text id = text_new(LIMIT_NAME), timelines = text_new(LIMIT_NAME);
-    if (files->stage == STAGE_NONE || file_is_absent(upgrade_path(path, paths->data, "restore")))
+    auto_text struct text result = text_new(LIMIT_LOG_LINE);
+    files->abandoned_by = read_id(path_join(path, paths->data, ABANDONED_FILE));
+    if (files->stage == STAGE_NONE)
         return;
-    (void)file_read(path, &id, NULL);
-    files->restore = strtoll(text_str(&id), NULL, 10);
-    if (files->restore <= 0)
-        files->restore = -1;
-    (void)file_read(upgrade_path(path, paths->data, RESTORE_RESULT_FILE), &timelines, NULL);
-    files->timeline = (uint32_t)strtoul(text_str(&timelines), &rest, 10);
-    files->left = (uint32_t)strtoul(rest, NULL, 10);
+    files->restore = read_id(upgrade_path(path, paths->data, "restore"));
+    int64_t source = read_id(upgrade_path(path, paths->data, "source"));
+    if (source > 0)
+        files->system_id = upgrade_read_system_id(abandoned_path(path, paths->data, source));
+    (void)file_read(upgrade_path(path, paths->data, RESTORE_RESULT_FILE), &result, NULL);
+    files->timeline = (uint32_t)strtoul(text_str(&result), &rest, 10);
+    files->left = (uint32_t)strtoul(rest, &rest, 10);
+    (void)text_copy(files->stop, sizeof(files->stop), rest + strspn(rest, "\n"));
+    text_make_printable(files->stop);
 }
 
 struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
@@ -76,7 +104,7 @@ enum upgrade_finding upgrade_files_obstacle(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     bool empty = false;
-    if (paths->fixed || strcmp(paths->conf_dir, paths->data) != 0)
+    if (paths->fixed || text_starts_with(paths->conf_dir, path_join(path, paths->data, "")))
         return UPGRADE_FOUND_LAYOUT;
     auto_free char *wal = realpath(path_join(path, paths->data, "pg_wal"), NULL);
     if (wal != NULL && (strlen(wal) > PG_PATHS_MAX_LEN || data_dir_is_unrenamable(wal)))
@@ -215,14 +243,6 @@ enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
 
 /* ---- what a restore in place replaces ---- */
 
-/* "<directory>.abandoned/<id>", or its parent for 0. */
-static const char *abandoned_path(char buffer[LIMIT_PATH], const char *directory, int64_t id)
-{
-    (void)snprintf(buffer, LIMIT_PATH, "%.*s.abandoned%s%.0lld", PG_PATHS_MAX_LEN, directory,
-                   id != 0 ? "/" : "", (long long)id);
-    return buffer;
-}
-
 static enum err_code abandon_directory(const char *directory, int64_t id, struct err *err)
 {
     char old[LIMIT_PATH], to[LIMIT_PATH];
@@ -280,7 +300,6 @@ enum err_code upgrade_files_prepare_restore(const struct pg_paths *paths, int64_
                                             const char *waldir, struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_text struct text text = text_newf(LIMIT_NAME, "%lld\n", (long long)id);
     enum err_code code = make_way_for_restore(paths, id, err);
     if (code == ERR_OK)
         code = upgrade_files_prepare(paths, err);
@@ -293,9 +312,60 @@ enum err_code upgrade_files_prepare_restore(const struct pg_paths *paths, int64_
         if (code == ERR_OK)
             code = record_wal_directory(paths, wal, err);
     }
-    return code == ERR_OK ? file_replace(upgrade_path(path, paths->data, "restore"),
-                                         text_str(&text), text.len, 0600, err)
-                          : code;
+    return code == ERR_OK ? write_id(upgrade_path(path, paths->data, "restore"), id, err) : code;
+}
+
+enum err_code upgrade_files_prepare_undo(const struct pg_paths *paths, int64_t source,
+                                         struct err *err)
+{
+    char wal[LIMIT_PATH], path[LIMIT_PATH], link[LIMIT_PATH];
+    enum err_code code = upgrade_wal_directory(paths, wal, err);
+    if (code != ERR_OK)
+        return code;
+    path_join(link, abandoned_path(path, paths->data, source), "pg_wal");
+    if (wal[0] == '\0' && path_is_link(link))
+        return err_set(
+            err, ERR_REFUSED,
+            "this member has no separate WAL directory any more; replace the link %s by its target",
+            link);
+    if (wal[0] != '\0' &&
+        (!path_is_link(link) || !file_is_same(link, abandoned_path(path, wal, source))))
+        return err_set(err, ERR_REFUSED,
+                       "move the original data's WAL to %s, and make %s a link to it",
+                       abandoned_path(path, wal, source), link);
+    return write_id(upgrade_path(path, paths->data, "source"), source, err);
+}
+
+static enum err_code fetch_directory(const char *directory, int64_t source, struct err *err)
+{
+    char from[LIMIT_PATH], to[LIMIT_PATH];
+    if (directory[0] == '\0' || file_is_absent(abandoned_path(from, directory, source)))
+        return ERR_OK;
+    return dir_rename(from, upgrade_path(to, directory, "new"), err);
+}
+
+/* Gives a committed undo its directories `new`. */
+static enum err_code fetch_source(const struct pg_paths *paths, const char *wal, struct err *err)
+{
+    char path[LIMIT_PATH];
+    int64_t source = read_id(upgrade_path(path, paths->data, "source"));
+    if (source <= 0)
+        return source == 0 ? ERR_OK : err_set(err, ERR_SYSTEM, "could not read %s", path);
+    enum err_code code = fetch_directory(wal, source, err);
+    return code == ERR_OK ? fetch_directory(paths->data, source, err) : code;
+}
+
+static enum err_code mark_old_data(const struct pg_paths *paths, int64_t id, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = file_remove(path_join(path, paths->data, ABANDONED_FILE), err);
+    if (code != ERR_OK || file_is_absent(upgrade_path(path, paths->data, "old")))
+        return code;
+    if (file_exists(paths->rewinding))
+        code = write_id(upgrade_path(path, paths->data, "old/" INCOMPLETE_FILE), id, err);
+    return code == ERR_OK
+               ? write_id(upgrade_path(path, paths->data, "old/" ABANDONED_FILE), id, err)
+               : code;
 }
 
 /* The marker files and the spool describe the old data. */
@@ -305,6 +375,8 @@ static enum err_code complete_restore(const struct pg_paths *paths, struct err *
     if (id == 0)
         return ERR_OK;
     enum err_code code = move_spool_aside(paths, err);
+    if (code == ERR_OK)
+        code = mark_old_data(paths, id, err);
     if (code == ERR_OK && file_exists(paths->rewinding))
         code = file_remove(paths->rewinding, err);
     if (code == ERR_OK && file_exists(paths->post_bootstrap))
@@ -355,6 +427,8 @@ static enum err_code move_directories(const struct pg_paths *paths, move_fn *mov
     enum err_code code = upgrade_wal_directory(paths, wal, err);
     if (code == ERR_OK)
         code = advance(paths, stages[0], stages[1], err);
+    if (code == ERR_OK && move == exchange)
+        code = fetch_source(paths, wal, err);
     if (code == ERR_OK && wal[0] != '\0')
         code = move(wal, err);
     if (code == ERR_OK)

@@ -10,7 +10,7 @@
 #include "sidecar/postgres/upgrade/files.h"
 
 struct restore_in_place restore_in_place_from_view(const struct view *view,
-                                                 const struct restore_request *request)
+                                                   const struct restore_request *request)
 {
     return (struct restore_in_place){
         .request = *request,
@@ -19,13 +19,21 @@ struct restore_in_place restore_in_place_from_view(const struct view *view,
         .used_timeline = restore_used_timeline(view),
         .first_timeline = restore_first_timeline(&view->dcs.upgrade, view->dcs.initialize),
         .has_data = !request->leaderless || view->pg.dir == DATA_DIR_VALID,
+        .kept = view->dcs.upgrade.restored.kept,
+        .original =
+            restore_is_unfinished(&view->dcs.upgrade) ? view->dcs.upgrade.restored.original : 0,
     };
 }
 
 static void add_target(const struct restore_request *request, struct arguments *arguments)
 {
-    arguments_add(arguments, "--%s=%s", request->kind,
-                  text_equal(request->kind, "latest") ? "true" : request->target);
+    if (!text_equal(request->kind, "backup"))
+        arguments_add(arguments, "--%s=%s", request->kind,
+                      request->target[0] != '\0' ? request->target : "true");
+    if (request->accepts_growth)
+        arguments_add(arguments, "--accept-growth=true");
+    if (request->new_timeline != 0)
+        arguments_add(arguments, "--new-timeline=%u", request->new_timeline);
     if (request->exclusive)
         arguments_add(arguments, "--exclusive");
     if (request->timeline != 0)
@@ -35,7 +43,7 @@ static void add_target(const struct restore_request *request, struct arguments *
 }
 
 void restore_in_place_build(const struct restore_in_place *command, const struct pg_server *server,
-                           struct arguments *arguments)
+                            struct arguments *arguments)
 {
     const struct config_backup *backup = &server->config->backup;
     const char *bin_dir = tools_bin_dir(server->tools);
@@ -56,6 +64,11 @@ void restore_in_place_build(const struct restore_in_place *command, const struct
     arguments_add(arguments, "--own-timeline=%u", command->timeline);
     arguments_add(arguments, "--used-timeline=%u", command->used_timeline);
     arguments_add(arguments, "--first-timeline=%u", command->first_timeline);
+    if (command->original == 0)
+        return;
+    arguments_add(arguments, "--original-timeline=%u", command->original);
+    arguments_add(arguments, "--kept=%" PRId64,
+                  command->request.source != 0 ? command->request.source : command->kept);
 }
 
 enum err_code restore_in_place_result(const struct tool_result *result, struct err *err)

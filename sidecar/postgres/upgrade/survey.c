@@ -35,7 +35,8 @@ static void set_detail(char to[UPGRADE_DETAIL_MAX], const char *detail)
 static void answer_with_detail(struct upgrade_survey *survey, enum upgrade_finding finding,
                                const char *detail)
 {
-    log_warn("upgrade: this member is not ready because of: %s", detail);
+    log_warn("%s: this member is not ready because of: %s",
+             survey->restores ? "restore" : "upgrade", detail);
     set_detail(survey->detail, detail);
     answer(survey, finding);
 }
@@ -51,7 +52,8 @@ static void refuse_restore(struct upgrade_survey *survey, const char *why)
 
 static bool needs_all_wal(const struct upgrade_survey *survey)
 {
-    return !survey->restore.request.leaderless && !survey->restore.request.accepts_unarchived;
+    return !survey->restore.request.leaderless && !survey->restore.request.accepts_unarchived &&
+           !restore_is_undo(&survey->restore.request);
 }
 
 static void on_target_checked(void *arg, const struct tool_result *result)
@@ -105,7 +107,7 @@ static void on_wal_switched(void *arg, const struct session_answer *reply)
 /* Recovery reaches a time only at a later commit, so this makes one. */
 static void begin_target_check(struct upgrade_survey *survey)
 {
-    if (survey->restore.request.leaderless) {
+    if (survey->restore.request.leaderless || restore_is_undo(&survey->restore.request)) {
         check_target(survey, NULL);
         return;
     }
@@ -133,6 +135,8 @@ static void inspect(void *arg)
     job->finding = !job->restores && upgrade_files_read(&job->paths).stage != STAGE_NONE
                        ? UPGRADE_FOUND_LEFTOVERS
                        : upgrade_files_obstacle(&job->paths);
+    if (!job->restores && !text_equal(job->paths.conf_dir, job->paths.data))
+        job->finding = UPGRADE_FOUND_LAYOUT;
     if (job->finding == UPGRADE_FOUND_NOTHING && carry_check(job->paths.data, &job->err) != ERR_OK)
         job->finding = UPGRADE_FOUND_UNREADABLE;
     if (job->finding == UPGRADE_FOUND_NOTHING && job->clones &&

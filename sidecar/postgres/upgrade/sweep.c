@@ -5,10 +5,11 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "postgres/carry.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/upgrade/files.h"
 
-enum { INTERVAL_MS = 500, RETRY_MS = 30000 };
+enum { INTERVAL_MS = 500, RETRY_MS = 30000, OBSTACLE_MS = 30000 };
 
 struct job {
     struct upgrade_sweep *sweep;
@@ -16,6 +17,7 @@ struct job {
     struct upgrade_files files;
     bool removes;
     int64_t finished; /* as in struct last_restore */
+    enum upgrade_finding obstacle;
     struct err err;
 };
 
@@ -27,6 +29,9 @@ static void sweep_files(void *arg)
     if (job->finished != 0)
         (void)upgrade_files_remove_abandoned(&job->paths, job->finished, &job->err);
     job->files = upgrade_files_read(&job->paths);
+    job->obstacle = upgrade_files_obstacle(&job->paths);
+    if (job->obstacle == UPGRADE_FOUND_NOTHING && carry_check(job->paths.data, NULL) != ERR_OK)
+        job->obstacle = UPGRADE_FOUND_UNREADABLE;
 }
 
 static void on_swept(void *arg)
@@ -35,13 +40,14 @@ static void on_swept(void *arg)
     struct upkeep *upkeep = &job->sweep->upkeep;
     upkeep->work = source_free(upkeep->work);
     job->sweep->files = job->files;
+    job->sweep->obstacle = job->obstacle;
     if (job->err.code != ERR_OK)
         job->sweep->revision = 0;
     upkeep_schedule_in(upkeep, job->err.code == ERR_OK ? INTERVAL_MS : RETRY_MS);
     if (job->err.code != ERR_OK)
-        log_warn("upgrade: %s; retrying", job->err.text);
+        log_warn("clean-up: %s; retrying", job->err.text);
     else if (job->removes)
-        log_info("upgrade: removed %s.upgrade", job->paths.data);
+        log_info("clean-up: removed %s.upgrade", job->paths.data);
     pg_server_changed(upkeep->server);
 }
 
@@ -52,8 +58,10 @@ void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result 
     if (view->pg.state == PG_DOWN)
         sweep->files = found->dir.upgrade;
     view->upgrade.files = sweep->files;
-    bool needed =
-        sweep->files.stage != STAGE_NONE || sweep->revision != view->dcs.upgrade.mod_revision;
+    view->upgrade.restore_obstacle = sweep->obstacle;
+    bool needed = sweep->files.stage != STAGE_NONE ||
+                  sweep->revision != view->dcs.upgrade.mod_revision ||
+                  (view->pg.repository && !mono_before(view->now, sweep->obstacle_due));
     if (!needed || view->pg.state != PG_UP || view->memory.upgrade.running ||
         tools_busy(upkeep->server->tools) || !upkeep_is_due(upkeep, view->now))
         return;
@@ -61,5 +69,6 @@ void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result 
     *job = (struct job){ sweep, upkeep->server->paths, sweep->files,
                          upgrade_files_are_obsolete(view), view->dcs.upgrade.restored.finished };
     sweep->revision = view->dcs.upgrade.mod_revision;
+    sweep->obstacle_due = mono_add(view->now, OBSTACLE_MS);
     upkeep->work = loop_work(upkeep->server->loop, sweep_files, on_swept, free, job);
 }

@@ -16,7 +16,7 @@ NEEDS = "s3-server"
 SOURCE, OWN = "/source", "/restored"
 CA = "/etc/pgvigil/s3-ca.crt"
 ENCRYPTED = {"repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo-passphrase"}
-WINDOW = re.compile(r"window is from \d{4}-\S+Z \(LSN \w+/\w+\) to .*\d{4}-\d\d-\d\d")
+WINDOW = re.compile(r"window is from \d{4}-\S+ \S+ to \d{4}-\d\d-\d\d")
 
 
 def source_cluster(context, **more):

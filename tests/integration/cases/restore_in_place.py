@@ -5,7 +5,6 @@ import os
 import re
 import signal
 import time
-from typing import NamedTuple
 
 import psycopg2
 import pytest
@@ -17,126 +16,31 @@ from lab.pooler import Clients, accept_poolers, create_app, start_pooler
 from lab.proc import SIDECAR
 from lab.upgrade import PGDATA, WAL, WORK
 from scenarios import roles
-from scenarios.archive import hold_shared_volume, wait_quiet
+from scenarios.archive import wait_quiet
 from scenarios.backups import VOLUME
+from scenarios.in_place import (
+    COPYING,
+    PLAIN,
+    REPLAYING,
+    Moment,
+    check_restored,
+    findings,
+    leftovers,
+    make,
+    other,
+    record,
+    request,
+    request_held,
+    restore,
+    start,
+    step,
+    steps,
+)
 from scenarios.members import wait_alarm
-from scenarios.restore import archive_all, lose_everything, rows_of
+from scenarios.restore import archive_all, lose_everything
 from scenarios.standby_cluster import hosts, put_in_site_b, standby_leader
 
 from . import case
-
-# Comes first in PATH, and hangs once if its arguments contain the text in /tmp/hold.
-WRAPPER = """#!/bin/sh
-if [ -e /tmp/hold ]; then case "$*" in *"$(cat /tmp/hold)"*) rm /tmp/hold; exec sleep 601 ;; esac; fi
-exec /usr/bin/pgbackrest "$@"
-"""
-COPYING, REPLAYING = " restore ", "archive-get --no-log-timestamp"
-PLAIN = f"""exec 2>&1; cd /tmp
-pgbackrest --config-path={backup.CONFIG_PATH} --stanza=demo --pg1-path=/tmp/plain --archive-mode=off restore
-echo "local all all trust" >plain/pg_hba.conf; echo "unix_socket_directories = '/tmp'" >plain/postgresql.conf
-{BIN}/pg_ctl -D plain -l plain.log -o '-c hot_standby=off' start
-until {BIN}/psql -h /tmp -Atc "select string_agg(name, '' order by name) from steps"; do sleep 0.3; done
-{BIN}/pg_ctl -s -D plain stop -m immediate"""
-
-
-class Moment(NamedTuple):
-    before: float
-    text: str
-    after: float
-
-
-def make(context, *edits, **options):
-    def edit(node, config):
-        for function in edits:
-            function(node, config)
-    cluster = context.make(shared=True, edit=edit, **options)
-    hold_shared_volume(cluster)
-    backup.enable(cluster, {**VOLUME, "repo1-retention-full": "1"})
-    return cluster
-
-
-def start(context, nodes=None):
-    cluster = context.cluster
-    cluster.start(nodes)
-    primary = cluster.wait_healthy()
-    backup.start(*cluster.data[:2])
-    for node in cluster.data[:2]:
-        node.exec("sh", "-c", "cat >/tmp/wrapper; chmod +x /tmp/wrapper; mv /tmp/wrapper /usr/local/bin/pgbackrest",
-                  stdin=WRAPPER, user="root")
-    primary.sql("create table steps (name text)")
-    context.load(lanes=1, pause=0.03)
-    backup.wait_backups(primary, ["full"])
-    return primary
-
-
-def other(primary):
-    return next(node for node in primary.cluster.data if node is not primary)
-
-
-def step(context, name):
-    """Adds a step, and returns a moment after it that lies between two of the writer's commits."""
-    primary = context.cluster.wait_leader()
-    primary.sql("insert into steps values (%s)", name, timeout=30)
-    context.writer.wait_writes()
-    moment = Moment(time.monotonic(), primary.sql("select clock_timestamp()::text")[0][0], time.monotonic())
-    context.writer.wait_writes()
-    context.writer.wait_writes()
-    return moment
-
-
-def steps(node):
-    return node.sql("select string_agg(name, '' order by name) from steps")[0][0]
-
-
-def restore(node, *argv, ok=True):
-    said = node.ctl("restore", "--force", *argv, ok=ok, timeout=240)
-    print(said)
-    return said
-
-
-def request(node, **body):
-    def accepted():
-        status, text = node.rest("/pgvigil/restore", "POST", body, timeout=60)
-        if status != 202:
-            raise ValueError(status, text)
-        return True
-    wait_for("the request", accepted, 60, 0.5)
-
-
-def request_held(node, where, **body):
-    node.exec("tee", "/tmp/hold", stdin=where)
-    request(node, **body)
-    wait_for("the held restore", lambda: node.pids("^sleep 601"), 60, 0.2)
-
-
-def record(cluster):
-    return json.loads(cluster.key("pgvigil/upgrade"))
-
-
-def check_restored(context, moment, names, nodes=None, history=None):
-    """The nodes have exactly the rows of `history` (default: the writer's) up to the moment, and no others from before
-    the restore. The writer forgets the rest."""
-    writer, first = context.writer, record(context.cluster)["restored"]["timeline"]
-    writer.wait_writes(90)
-    earlier = [ack for ack in list(writer.acks) if int(ack.timeline[-8:], 16) < first]
-    history = history or earlier
-    kept = [ack for ack in history if ack.at < moment.before]
-    gone = rows_of(earlier + history) - rows_of(ack for ack in history if ack.sent <= moment.after)
-    assert kept and gone
-    for node in nodes or context.cluster.data:
-        rows = set(node.sql("select node, lane, number from load"))
-        assert (steps(node), rows_of(kept) - rows, gone & rows) == (names, set(), set()), node
-    writer.acks[:len(earlier)] = kept
-    return earlier
-
-
-def findings(node):
-    checks = json.loads(node.exec("pgvigilctl", "-c", node.config_path, "doctor", "-f", "json", check=False))["checks"]
-    return {found["code"] for check in checks for found in check["findings"]}
-
-
-def leftovers(node):
-    return node.exec("sh", "-c", f"ls -d {WORK}* {WAL}.* {PGDATA}.abandoned 2>&-; true").split()
 
 
 @case("restore-in-place")
@@ -159,7 +63,7 @@ def dropped_table(context):
         with pytest.raises(psycopg2.Error):
             idle.cursor().execute("select 1")
     report = backup.wait_backups(primary, ["full", "full"])
-    assert report["recoverable_from"] == report["backups"][0]["stop"], report
+    assert report["recoverable_from"] == report["backups"][0]["stop"] + 1, report
     assert "restore-unfinished" in findings(primary) and leftovers(primary)
     restore(primary, "--finish")
     wait_for("the removal of the old data", lambda: not leftovers(primary) + leftovers(first), 30, 0.5)
@@ -169,7 +73,7 @@ def dropped_table(context):
     assert cluster.wait_leader(other_than=primary) is first
     step(context, "b")
     backup.take(cluster)
-    backup.wait_backups(first, ["full", "incr"])
+    backup.wait_backups(first, ["full", "full", "incr"])
     context.settle()
     cluster.witness.exec("pgvigil-restore", "verify", "--scratch=/tmp", "--stanza=demo",
                          f"--config-path={backup.CONFIG_PATH}", timeout=180)
@@ -191,7 +95,7 @@ def again(context):
     backup.take(cluster)
     primary.sql("create unlogged table cache as select 'unlogged row' as note")
 
-    undo = re.findall(r"undo this restore: pgvigilctl restore (.*)", restore(primary, "--time", early.text))[0]
+    undo = re.findall(r"from the archive: pgvigilctl restore (.*)", restore(primary, "--time", early.text))[0]
     history = check_restored(context, early, "a")
     step(context, "x")
     assert "ambiguous" in restore(primary, "--lsn", lsn, ok=False)
@@ -371,7 +275,8 @@ def total_loss(context):
         assert cluster.key("initialize") == identifier
         assert all(steps(node) == names and not lost.missing(node) for node in cluster.data)
         context.load(lanes=1, pause=0.03, table=f"load_{names}")
-        backup.wait_backups(primary, ["full"] * (len(names) + 1))
+        report = backup.wait_backups(primary, ["full"] * (len(names) + 1))
+        assert report["recoverable_from"] == report["backups"][0]["stop"] + 1, report
         wait_quiet(*cluster.data)
     forgotten = record(cluster)
     forgotten["restored"]["id"] -= 2 * 86400 * 1000

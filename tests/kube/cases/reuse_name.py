@@ -104,6 +104,7 @@ def reuse_name(context):
         # As on a claim that release 0.2.0 has left.
         release.kubectl("label", "pvc", "db-backup", "app.kubernetes.io/name=pgvigil", "app.kubernetes.io/instance=db")
         procedure.follow(3)
+        procedure.follow(4)
     release.wait_healthy(300)
     assert_restored(release, rows)
     assert release.sql("select to_regclass('after_target') is null") == ["t"]

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "pgbackrest/window.h"
 #include "restore/catalog.h"
 #include "tests/unit/support/suite.h"
 
@@ -74,10 +75,9 @@ START_TEST(the_window_names_both_ends)
     auto_text struct text text = text_new(LIMIT_REASON);
     struct catalog catalog;
     ck_assert_int_eq(catalog_parse(info, NULL, &catalog, NULL), ERR_OK);
-    catalog.last_archived.ms = 600000;
-    catalog_describe_window(&catalog, NULL, &text);
-    ck_assert_ptr_nonnull(strstr(text_str(&text), "1970-01-01T00:01:41Z (LSN 0/2000100)"));
-    ck_assert_ptr_nonnull(strstr(text_str(&text), "1970-01-01T00:10:00Z"));
+    window_describe(catalog.backups[0].ended.ms / 1000, 600, &text);
+    ck_assert_str_eq(text_str(&text),
+                     WINDOW_WORDS "1970-01-01 00:01:41+00 to 1970-01-01 00:10:00+00");
     catalog_done(&catalog);
 }
 END_TEST

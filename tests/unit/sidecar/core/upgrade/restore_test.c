@@ -4,8 +4,11 @@
 #include "base/clean.h"
 #include "cluster/pooler_json.h"
 #include "cluster/upgrade_json.h"
+#include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/plan/await.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/poolers.h"
+#include "sidecar/core/upgrade/log_names.h"
 #include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upgrade/transactions.h"
 #include "sidecar/core/upgrade/upgrade.h"
@@ -229,6 +232,70 @@ START_TEST(abandoned_data_is_stopped_and_replaced)
 }
 END_TEST
 
+START_TEST(an_undo_runs_where_the_original_is_kept)
+{
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    ck_assert(!restore_may_undo_here(&view, why));
+    restore(UPGRADE_DONE, "a");
+    record->restored.original = 1;
+    ck_assert(restore_may_undo_here(&view, why)); /* a record of release 0.6.0 */
+    record->restored.keeper[0] = 'b';
+    ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--candidate b") != NULL);
+    view.dcs.leader_exists = false;
+    ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--member b") != NULL);
+    record->restored.keeper[0] = 'a';
+    ck_assert(restore_may_undo_here(&view, why));
+    ck_assert_str_eq(action_name_in(&view, ACT_RECORD_UPGRADE), "record restore");
+}
+END_TEST
+
+START_TEST(an_undo_reserves_its_timeline_against_every_member)
+{
+    view_of_leader(&view);
+    restore(UPGRADE_PREPARING, "a");
+    record->restore =
+        (struct restore_request){ "undo", .source = ID - 1, .new_timeline = TIMELINE };
+    view.memory.upgrade.prepared = true;
+    txn_init(&txn, "a");
+    ck_assert_int_eq(upgrade_build_txn(&view, STEP_BEGIN_UPGRADE, &txn, NULL), ERR_OK);
+    const struct upgrade begun = txn.upgrade;
+    view.dcs.reserved_timeline = txn.timeline;
+    text_copy(view.dcs.reserved_by, LIMIT_NAME, txn.self);
+    ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ 0 }), TIMELINE);
+    txn_init(&txn, "a");
+    ck_assert_int_eq(upgrade_build_txn(&view, STEP_BEGIN_UPGRADE, &txn, NULL), ERR_REFUSED);
+    *record = begun;
+    view.upgrade.files =
+        (struct upgrade_files){ STAGE_LINKING, view.dcs.initialize, ID, TIMELINE, 2 };
+    ck_assert(commit() == ERR_OK && txn.upgrade.restored.original == 0 &&
+              restore_is_unfinished(&txn.upgrade));
+    view.dcs.reserved_timeline++;
+    ck_assert_int_eq(commit(), ERR_REFUSED);
+    ck_assert_str_eq(step_name_in(&view, STEP_RESTORE), "recover original data");
+}
+END_TEST
+
+START_TEST(kept_data_that_was_moved_back_stays_until_the_finish)
+{
+    view_of_stopped(&view);
+    restore(UPGRADE_DONE, "b");
+    record->restored.original = view.pg.timeline.tli;
+    (void)decides(ACT_RECLONE, "");
+    record->leader[0] = 'a'; /* release 0.6.0 left no mark */
+    (void)decides(ACT_WAIT, "--undo");
+    record->restored.kept = ID;
+    view.upgrade.files.abandoned_by = ID - 1;
+    (void)decides(ACT_RECLONE, "");
+    view.upgrade.files.abandoned_by = ID;
+    view.requests.reinit = true;
+    (void)decides(ACT_WAIT, "--undo");
+    ck_assert_ptr_nonnull(reinit_objection(&view, false, false));
+    record->restored.finished = ID;
+    (void)decides(ACT_RECLONE, "");
+}
+END_TEST
+
 static bool is_done(void)
 {
     struct upgrade next;
@@ -305,6 +372,9 @@ int main(void)
     tcase_add_test(tests, abandoned_data_is_stopped_and_replaced);
     tcase_add_test(tests, it_ends_when_the_working_members_are_cloned);
     tcase_add_test(tests, a_new_record_inherits_the_last_restore_and_upgrade);
+    tcase_add_test(tests, an_undo_runs_where_the_original_is_kept);
+    tcase_add_test(tests, an_undo_reserves_its_timeline_against_every_member);
+    tcase_add_test(tests, kept_data_that_was_moved_back_stays_until_the_finish);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -12,7 +12,7 @@
 #include "sidecar/postgres/upgrade/files.h"
 #include "tests/unit/support/suite.h"
 
-enum { RENAMES_MAX = 10 };
+enum { RENAMES_MAX = 16 };
 
 static char top[LIMIT_NAME];
 static struct pg_paths paths;
@@ -101,6 +101,42 @@ START_TEST(undo)
 }
 END_TEST
 
+static void restore_and_begin_undo(int at)
+{
+    ck_assert(upgrade_files_prepare_restore(&paths, 7, NULL, NULL) == ERR_OK);
+    make_cluster("data.upgrade/new", "wal.upgrade/new", "new data");
+    ck_assert(upgrade_files_begin(&paths, NULL) == ERR_OK);
+    interrupted(upgrade_files_install, at);
+    ck_assert(upgrade_files_prepare_restore(&paths, 8, NULL, NULL) == ERR_OK);
+    ck_assert(upgrade_files_prepare_undo(&paths, 6, NULL) == ERR_REFUSED);
+    ck_assert(upgrade_files_prepare_undo(&paths, 7, NULL) == ERR_OK);
+    ck_assert(upgrade_files_begin(&paths, NULL) == ERR_OK);
+    struct upgrade_files files = upgrade_files_read(&paths);
+    ck_assert(memcmp(&files.system_id, "old data", 8) == 0);
+}
+
+START_TEST(an_undone_restore_keeps_both_directories)
+{
+    restore_and_begin_undo(_i);
+    interrupted(upgrade_files_install, _i);
+    ck_assert(file_exists("data.abandoned/8/pg_wal/new data"));
+    ck_assert(upgrade_files_remove_abandoned(&paths, 8, NULL) == ERR_OK);
+    ends_with("old data");
+    ck_assert_int_eq(upgrade_files_read(&paths).abandoned_by, 0);
+}
+END_TEST
+
+START_TEST(a_failed_undo_keeps_the_original_which_is_recognized_anywhere)
+{
+    restore_and_begin_undo(_i);
+    interrupted(upgrade_files_undo, _i);
+    ends_with("new data");
+    ck_assert(rename("data", "try") == 0 && rename("data.abandoned/7", "data") == 0);
+    ck_assert(file_exists("data/pg_wal/old data"));
+    ck_assert_int_eq(upgrade_files_read(&paths).abandoned_by, 7);
+}
+END_TEST
+
 START_TEST(keep_and_return)
 {
     interrupted(upgrade_files_keep, _i);
@@ -145,6 +181,8 @@ int main(void)
     tcase_add_loop_test(tests, keep_and_return, 0, RENAMES_MAX);
     tcase_add_loop_test(tests, a_directory_of_the_user_is_left_alone, 0, 2);
     tcase_add_loop_test(tests, a_finished_clone_is_set_aside, 0, RENAMES_MAX);
+    tcase_add_loop_test(tests, an_undone_restore_keeps_both_directories, 0, RENAMES_MAX);
+    tcase_add_loop_test(tests, a_failed_undo_keeps_the_original_which_is_recognized_anywhere, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

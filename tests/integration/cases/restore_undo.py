@@ -1,0 +1,175 @@
+"""pgvigilctl restore --undo. Until --finish, the original data and its backups survive."""
+import contextlib
+import re
+import signal
+import subprocess
+import tempfile
+from pathlib import Path
+
+from lab import backup, upgrade
+from lab.cluster import DATA, wait_for
+from lab.proc import SIDECAR
+from lab.upgrade import PGDATA, WORK
+from scenarios.archive import wait_quiet
+from scenarios.in_place import (
+    PLAIN,
+    Moment,
+    check_restored,
+    leftovers,
+    make,
+    record,
+    request,
+    restore,
+    start,
+    step,
+)
+from scenarios.members import wait_alarm
+from scenarios.restore import archive_all, now_on
+
+from . import case
+
+GUARD = r"^\S*pgvigil-guard .*--socket"
+
+
+def first_try(context, primary):
+    """Restores to between two steps. Returns the acknowledged rows of the original data, and its directory."""
+    moment = step(context, "a")
+    step(context, "b")
+    restore(primary, "--time", moment.text)
+    return check_restored(context, moment, "a"), kept_directory(primary)
+
+
+def kept_directory(node):
+    return f"{PGDATA}.abandoned/{record(node.cluster)['restored']['kept']}"
+
+
+def check_undone(context, history):
+    check_restored(context, Moment(history[-1].at + 1, "", history[-1].at), "ab", history=history)
+
+
+@case("restore-undo")
+def undo(context):
+    """Three tries, the undo, --finish and a backup leave the recoverable window as it was."""
+    cluster = make(context, upgrade.with_wal_directory)
+    primary = start(context)
+    before = backup.report(primary)
+    primary.sql("create unlogged table cache as select 1")
+    assert "no restore is left" in restore(primary, "--undo", ok=False)
+    history, _ = first_try(context, primary)
+    for _ in range(2):
+        restore(primary, "--latest")
+    restore(cluster.witness, "--undo")
+    check_undone(context, history)
+    assert not primary.sql("table cache")
+    assert "no restore is left" in restore(primary, "--undo", ok=False)
+    restore(primary, "--finish")
+    wait_for("the removal of the tries", lambda: not leftovers(primary), 30, 0.5)
+    backup.take(cluster)
+    report = backup.wait_backups(primary, ["full"] * 5 + ["incr"])
+    assert report["recoverable_from"] == before["recoverable_from"]
+    assert [i for i, listed in enumerate(report["backups"]) if listed.get("abandoned")] == [1, 2, 3]
+    context.settle()
+    window, = re.findall(r"window is from (.* to \S+ \S+)", restore(primary, "--time", "2001-01-01 00:00Z", ok=False))
+    listed = primary.ctl("backup", "list")
+    print(listed)
+    assert window in listed
+    restore(primary, "--time", window.split(" to ")[0], "--check")
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full"])
+    wait_quiet(*cluster.data)
+
+
+@case("restore-undo-gap-and-space")
+def gap_and_space(context):
+    """The archive lacks a file after the target, and no member has room for another copy."""
+    cluster = make(context, disk_mb=900)
+    primary = start(context)
+    moment = step(context, "a")
+    archive_all(primary)
+    step(context, "b")
+    lost = primary.sql("select pg_walfile_name(pg_switch_wal())")[0][0]
+    archive_all(primary)
+    primary.exec("find", "/shared", "-name", f"{lost}-*", "-delete")
+    assert lost in restore(primary, "--time", now_on(primary), "--check", ok=False)
+    assert lost in restore(primary, "--time", moment.text)
+    history = check_restored(context, moment, "a")
+    assert lost in restore(primary, "--latest", "--timeline", "1", "--check", ok=False)
+    for node in cluster.data:
+        node.exec("sh", "-c", f"fallocate -l $(($(df -m --output=avail {DATA} | tail -n 1) - 100))M {DATA}/filler")
+    assert "too little space" in restore(primary, "--time", moment.text, ok=False)
+    restore(primary, "--undo")
+    for node in cluster.data:
+        node.exec("rm", f"{DATA}/filler")
+    check_undone(context, history)
+    context.settle()
+
+
+@case("restore-undo-moved-back")
+def moved_back(context):
+    """An administrator moves the kept directory back, and the other member leads. Each message's advice is followed."""
+    cluster = make(context)
+    primary = start(context)
+    history, kept = first_try(context, primary)
+    primary.stop()
+    leader = cluster.wait_leader(other_than=primary)
+    primary.on_volume(f"rm -r {PGDATA}; mv {kept} {PGDATA}")
+    primary.start()
+    backup.start(primary)
+    wait_alarm(primary, "operation-failed", "restore --undo")
+    assert "restore --undo" in leader.ctl("reinit", primary.name, "--force", ok=False)
+    assert f"switchover --candidate {primary.name}" in restore(leader, "--undo", ok=False)
+    primary.exec("mv", PGDATA, f"{DATA}/elsewhere")
+    cluster.wait_sync(standby=primary)
+    leader.ctl("switchover", "--candidate", primary.name, "--force")
+    assert cluster.wait_healthy() is primary
+    assert "--latest --timeline 1" in restore(primary, "--undo", ok=False)
+    primary.exec("mv", f"{DATA}/elsewhere", kept)
+    restore(primary, "--undo")
+    check_undone(context, history)
+    context.settle()
+    wait_quiet(*cluster.data)
+
+
+@contextlib.contextmanager
+def undo_held(node, process, calls, path):
+    """Requests an undo, which stands still where `process`, or a new child of it, makes such a call on `path`."""
+    pid = node.pids(process)[0]
+    with tempfile.NamedTemporaryFile() as log, subprocess.Popen(
+            ["strace", "-fqq", "-p", str(pid), "-P", path, "-e", "signal=none", "-e", f"trace=/^{calls}",
+             "-e", f"inject=/^{calls}:delay_enter=600s"], stderr=log) as tracer:
+        try:
+            wait_for("strace", lambda: f"TracerPid:\t{tracer.pid}\n" in Path(f"/proc/{pid}/status").read_text(), 20)
+            request(node, undo=True)
+            wait_for(f"{calls} of {path}", lambda: path in Path(log.name).read_text(), 60, 0.2)
+            yield
+        finally:
+            tracer.kill()
+
+
+@case("restore-undo-killed")
+def killed(context):
+    """The undo is killed before its recovery, at the change of timeline, on the new timeline, and after its shutdown.
+    Two promotions follow, and a kill after the commit. The archive still leads from the first backup to the end."""
+    cluster = make(context, upgrade.with_wal_directory)
+    primary = start(context)
+    label = backup.report(primary)["last"]["label"]
+    history, kept = first_try(context, primary)
+    for calls, path in (("rename", f"{kept}/postgresql.auto.conf"), ("unlink", "recovery.signal"),
+                        ("open", f"{WORK}/roles.sql"), ("rename", f"{kept}/postgresql.auto.conf.aside")):
+        with undo_held(primary, GUARD, calls, path):
+            assert primary.signal("^pgvigil-restore in-place|^postgres: |bin/postgres -D/tmp", signal.SIGKILL)
+        upgrade.wait_end(cluster, "failed")
+        context.writer.wait_writes(60)
+        assert cluster.wait_healthy() is primary and not context.writer.missing(primary)
+    for _ in range(2):
+        cluster.wait_healthy().ctl("switchover", "--force")
+    assert cluster.wait_healthy() is primary
+    with undo_held(primary, SIDECAR, "rename", kept):
+        assert primary.signal(SIDECAR, signal.SIGKILL)
+    upgrade.wait_end(cluster, "done")
+    check_undone(context, history)
+    step(context, "c")
+    archive_all(context.settle())
+    wait_quiet(*cluster.data)
+    plain = PLAIN.replace("--archive-mode=off", f"--archive-mode=off --set={label}")
+    assert cluster.witness.exec("sh", "-ec", plain, timeout=120).split()[-1] == "abc"
