@@ -61,6 +61,7 @@ nav:
   - Back up:
       - backup/backup.md
       - backup/restore.md
+      - backup/restore-in-place.md
       - backup/verification.md
       - backup/own-archive.md
   - Operate:
