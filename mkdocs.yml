@@ -40,6 +40,7 @@ nav:
       - concepts.md
       - guarantees.md
   - Install:
+      - install/compose.md
       - install/kubernetes.md
       - install/machines.md
       - install/import.md

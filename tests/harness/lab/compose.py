@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from .docker import CommandFailed, run
+from .docker import CommandFailed, docker, run
 
 REPOSITORY = Path(__file__).resolve().parents[3]
 VERSION = "5.5"
@@ -41,9 +41,14 @@ class Compose:
         shutil.copy(next(path for path in prefix.rglob("docker-compose") if path.is_file()), plugins)
         original = yaml.safe_load((REPOSITORY / "compose.yaml").read_text())
         labels = {"labels": {"pgvigil": name}}
+        services: dict[str, dict[str, object]] = {
+            service: {**labels, "image": image} if image else {**labels} for service in original["services"]}
+        # As in scripts/setup/images.sh, the host's etcd is preferred: a container may lack the way to Go's proxy.
+        if compiled := docker("image", "ls", "-q", "pgvigil/etcd-programs:3.5*").split():
+            services["n1"]["build"] = {"args": {"ETCD_FROM": compiled[0]}}
         (self.home / "override.yaml").write_text(yaml.safe_dump({
-            "services": dict.fromkeys(original["services"], {**labels, "image": image} if image else labels),
-            "volumes": dict.fromkeys(original["volumes"], labels), "networks": {"default": labels}}))
+            "services": services, "volumes": dict.fromkeys(original["volumes"], labels),
+            "networks": {"default": labels}}))
         run("chown", "-R", self.user.pw_name, str(self.home))
 
     def __call__(self, *argv: str, stdin: str = "", timeout: float = 240) -> str:

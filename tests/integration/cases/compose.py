@@ -101,5 +101,5 @@ def on_the_test_image(context):
 
 @case("compose-build", soak=True)
 def from_the_dockerfile(context):
-    """The same on the image that Compose builds, which includes compiling etcd."""
+    """The same on the image that Compose builds from the Dockerfile."""
     return follow_the_manual(context, None)
