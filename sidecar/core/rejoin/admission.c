@@ -85,7 +85,8 @@ enum admission admission_of(const struct view *view)
     if (fork == LSN_NONE)
         return ADMISSION_DOUBTFUL;
     bool recovered = pg->down.was_primary && pg->down.clean_stop; /* which has written WAL */
-    if (recovered || !timeline_contains(source.history, &pg->timeline, pg->position))
+    if (recovered ||
+        !timeline_contains(source.history, &pg->timeline, pg->position + pg->down.at_checkpoint))
         return ADMISSION_DIVERGED;
     if (view->guard.tree_alive)
         return judge_running(view, fork);

@@ -38,7 +38,7 @@ static void vary(struct view *view, int bits)
     view->dcs.confirmed_lsn = view->pg.position + 1;
     if (bits & 64) { /* a crashed former primary, and a standby that replays slowly */
         view->lease.owns_key = view->pg.down.clean_stop = false;
-        view->pg.down.was_primary = true;
+        view->pg.down.was_primary = view->pg.held = true;
         view->pg.walsenders[0].replay = 1;
     }
 }
