@@ -153,6 +153,9 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, exclusive)                                                                         \
     FIELD(bool, accepts_unarchived)                                                                \
     FIELD(bool, accepts_predecessor)                                                               \
+    FIELD(bool, accepts_growth)                                                                    \
+    FIELD(int64_t, source)                                                                         \
+    FIELD(uint32_t, new_timeline)                                                                  \
     FIELD(bool, leaderless)                                                                        \
     FIELD(bool, canceled)                                                                          \
     FIELD(uint64_t, system_id)
@@ -162,7 +165,10 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(uint32_t, timeline)                                                                      \
     FIELD(uint32_t, original)                                                                      \
     FIELD(uint32_t, unarchived)                                                                    \
-    FIELD(int64_t, finished)
+    FIELD(int64_t, finished)                                                                       \
+    FIELD(int64_t, kept)                                                                           \
+    TEXT(keeper, LIMIT_NAME)                                                                       \
+    TEXT(stop, RESTORE_STOP_MAX)
 #define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
     FIELD(enum upgrade_phase, phase)                                                               \
     TEXT(id, LIMIT_NAME)                                                                           \

@@ -86,7 +86,7 @@ select count(pg_advisory_xact_lock(n)) from t where n > 0; prepare transaction '
 END
 pg_ctl stop
 pgvigil-restore restore --config-path={backup.CONFIG_PATH} --stanza=demo --datadir=/tmp/copy --latest
-touch copy/postgresql.conf; pg_ctl -D copy -l copy.log -o "$limits" start
+cp copy/postgresql.base.conf copy/postgresql.conf; pg_ctl -D copy -l copy.log -o "$limits" start
 psql -Atc "select (select count(*) from pg_prepared_xacts), (select count(*) from pg_replication_origin_status),
     (select count(*) from pg_locks where locktype = 'advisory'), count(pg_xact_commit_timestamp(xmin)) from t"
 pg_ctl -s -D copy stop -m immediate"""

@@ -11,6 +11,7 @@ from lab.cluster import DATA, wait_for
 from lab.proc import SIDECAR
 from lab.upgrade import PGDATA, WORK
 from scenarios.archive import wait_quiet
+from scenarios.backups import VOLUME
 from scenarios.in_place import (
     PLAIN,
     Moment,
@@ -128,6 +129,27 @@ def moved_back(context):
     check_undone(context, history)
     context.settle()
     wait_quiet(*cluster.data)
+
+
+@case("restore-undo-without-leader")
+def without_leader(context):
+    """The try's directory is lost on the leader, the standby is down, and the repository is unreadable."""
+    cluster = make(context, upgrade.with_wal_directory)
+    primary = start(context)
+    history, _ = first_try(context, primary)
+    other(primary).stop()
+    primary.exec("chmod", "0", VOLUME["repo1-path"])
+    primary.kill()
+    primary.on_volume(f"rm -r {PGDATA}")
+    primary.start()
+    wait_for("the loss of the leader key", lambda: not cluster.key("leader"), 60, 0.5)
+    request(primary, undo=True, accept=["unarchived"])
+    upgrade.wait_end(cluster, "done")
+    primary.exec("chmod", "750", VOLUME["repo1-path"])
+    other(primary).start()
+    assert cluster.wait_healthy() is primary
+    check_undone(context, history)
+    archive_all(context.settle())
 
 
 @contextlib.contextmanager

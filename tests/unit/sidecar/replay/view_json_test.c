@@ -141,6 +141,7 @@ static struct view *full_view(void)
     view->tags = member.tags;
     memset(view->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
     memset(view->upgrade.answer, 0, RESTORE_ANSWER_MAX);
+    memset(view->upgrade.files.stop, 0, RESTORE_STOP_MAX);
     fill_pg(&view->pg);
     fill_dcs(&view->dcs);
     fill_memory(&view->memory);
