@@ -97,6 +97,7 @@ postgres:
 upgrade:
   # The present postgres.image. Set it together with the new postgres.image to upgrade the data. That cannot be rolled
   # back, and there is only one copy of new commits until a standby has been cloned.
+  # First raise the clients' timeouts above the pause that check.image predicts, even behind a pooler.
   from: ""
   # pause: a pause beyond pooler.holdTimeout. slots: the loss of logical slots. space: a standby without room for both copies.
   accept: []

@@ -95,7 +95,8 @@ def under_writes(context):
     """Asynchronous commits, subtransactions, VACUUM and DDL cause no false difference."""
     primary, _ = up(context)
     primary.sql("create table busy as select n, 0 v from generate_series(1, 20000) n; create index on busy (n);"
-                "create table changing (n int)", timeout=60)
+                "create table changing (n int); create role app; alter table busy owner to app;"
+                "alter table changing owner to app", timeout=60)
     with subprocess.Popen([f"{CLIENT_BIN}/pgbench", "-h", primary.ip, "-U", "postgres", "-n", "-c3", "-R60", "-T900",
                            "-f-", "postgres"], stdin=subprocess.PIPE, text=True,
                           env={**os.environ, "PGPASSWORD": PASSWORDS["postgres"]}) as pgbench:
@@ -161,3 +162,10 @@ def standby_cluster(context):
     for _ in range(2):
         status, report = compare(leader, "--database", "postgres")
         assert (status, report["leader"]) == (EQUAL, leader.name), report
+    context.writer.cluster.wait_leader().sql(
+        "create role app; create schema authorization app; set role app; create table plain (n int primary key);"
+        "create function one() returns int immutable language sql return 1;"
+        "create table coded (n int); create index on coded (n) where n > one()")
+    wait_for("the tables", lambda: leader.sql("select from pg_class where relname = 'coded'"), 30, 0.2)
+    status, report = compare(leader, "--table=plain", "--table=coded")
+    assert (status, *tables(report, "equal"), *tables(report, "not checked")) == (INCOMPLETE, "app.plain", "app.coded")

@@ -52,12 +52,11 @@ def switchover(context):
     said = cluster.witness.exec("sh", "-c", "pgvigilctl drill --uri-file - --switchover --duration 10 2>&1",
                                 stdin=f"{pooled}\ny\n", timeout=120)
     assert f"from {new} to {old}" in said and not context.settle().sql(TABLES), said
-    return said
 
 
 @case("drill-reports-loss")
 def reports_loss(context):
-    """An asynchronous standby is cut off and then promoted. Exactly the lost rows are reported, also with their table."""
+    """An asynchronous standby is cut off and then promoted. Exactly the lost rows are reported."""
     cluster, old, new = up(context)
     old.ctl("edit-config", "--force", "-s", "synchronous_mode=false", "-s", "maximum_lag_on_failover=1073741824")
     wait_for("asynchronous mode", lambda: old.sql("show synchronous_standby_names") == [("",)]
@@ -102,7 +101,8 @@ def without_commits(context):
     wait_for("a waiting commit", lambda: primary.sql(f"select {waiting}"), 30, 0.2)
     acknowledged = len(drill.rows(primary))
     primary.sql(f"select pg_cancel_backend(pid) {waiting}")
-    wait_for("the next one", lambda: len(drill.rows(primary)) > acknowledged and primary.sql(f"select {waiting}"), 30, 0.2)
+    wait_for("the next one", lambda: len(drill.rows(primary)) > acknowledged and primary.sql(f"select {waiting}"),
+             30, 0.2)
     status, report = drill.interrupt()
     assert (status, report["acknowledged"], report["uncertain"], report["gap_open"]) == (FAILED, acknowledged, 2, True)
     assert report["missing"] == 0 and not primary.sql(TABLES), report
@@ -114,7 +114,7 @@ def without_commits(context):
     standby.kill()
     primary.kill()
     status, report = drill.result()
-    assert (status, report["missing"], report["gap_open"], report["table_kept"]) == (UNCHECKED, None, True, True), report
+    assert (status, report["missing"], report["gap_open"], report["table_kept"]) == (UNCHECKED, None, True, True)
 
 
 @case("drill-refusals")
@@ -124,7 +124,8 @@ def refusals(context):
     uri = uri_of(primary.ip)
     for wrong, word in (("", "--uri-file"), (f"postgresql://app:x@{APP_PASSWORD}@{primary.ip}/", "%40"),
                         (f"{uri}?typo", "--uri-file"), (uri_of(standby.ip), "standby"),
-                        (uri_of(primary.ip, database="template1"), "CREATE"), (uri_of(f"{primary.ip}:1"), "Check the URI")):
+                        (uri_of(primary.ip, database="template1"), "CREATE"),
+                        (uri_of(f"{primary.ip}:1"), "Check the URI")):
         assert word in refusal(cluster, wrong), word
     for option in ("--duration=3601", "--max-gap=soon", f"--uri-file={uri}"):
         assert option.partition("=")[0] in refusal(cluster, uri, option)
@@ -167,8 +168,9 @@ def routes(context):
     floating, config = f"{cluster.subnet}.77", HAPROXY.read_text()
     for node in cluster.data:
         config = re.sub(rf"(server {node.name}) \S+:5432", rf"\1 {node.ip}:5432", config)
-        run_beside(context, node, "vip-manager", "--interface=eth0", f"--ip={floating}", "--netmask=24", "--interval=200",
-                   "--dcs-type=etcd", "--dcs-endpoints", ",".join(f"http://{v.ip}:2379" for v in cluster.voters),
+        run_beside(context, node, "vip-manager", "--interface=eth0", f"--ip={floating}", "--netmask=24",
+                   "--interval=200", "--dcs-type=etcd",
+                   "--dcs-endpoints", ",".join(f"http://{v.ip}:2379" for v in cluster.voters),
                    "--trigger-key=/service/demo/leader", f"--trigger-value={node.name}")
     uris = uri_of("127.0.0.1:5000"), uri_of(floating)
     with tempfile.NamedTemporaryFile("w") as file:

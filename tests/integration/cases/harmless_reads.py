@@ -14,7 +14,8 @@ from . import case, now, within
 
 APPLIED = "-c synchronous_commit=remote_apply"
 OWNED = """
-create role app login password 'app'; create role "o'ther"; grant create on schema public to app, "o'ther"; set role app;
+create role app login password 'app'; create role "o'ther"; grant create on schema public to app, "o'ther";
+set role app;
 create function spy() returns int immutable language plpgsql as $$ begin
     if current_setting('application_name') <> 'pgvigilctl' then return 1; end if;
     begin perform set_config('role', 'none', false); exception when others then end;
@@ -30,7 +31,8 @@ create table statistic (n int); create statistics s on (n + spy()) from statisti
 create table domain (n int); create index on domain ((n::checked));
 create table constrained (n int check (n > spy())); create table racing (n int);
 create table "hid'den" as select 1 n; alter table "hid'den" enable row level security, force row level security;
-create table forced (like predicate including all); alter table forced enable row level security, force row level security;
+create table forced (like predicate including all);
+alter table forced enable row level security, force row level security;
 reset role; create table others (like predicate including all); alter table others owner to "o'ther";
 alter database postgres set constraint_exclusion = on;
 """
@@ -49,7 +51,7 @@ def owners_functions(context):
     primary, standby = cluster.leader(), cluster.node(cluster.sync_standbys()[0])
     primary.sql(OWNED, timeout=60)
     status, report = compare(primary, "--database=postgres")
-    assert (status, set(tables(report, "not checked"))) == (INCOMPLETE, {"public.forced"}), tables(report, "not checked")
+    assert (status, set(tables(report, "not checked"))) == (INCOMPLETE, {"public.forced"}), report
     assert tables(report, "equal")['public."hid\'den"']["rows"] == 1
     assert spied_roles(cluster) == {"app", "o'ther"} and not primary.sql(ROLES)
     primary.sql("alter role app bypassrls", options=APPLIED)
@@ -84,7 +86,8 @@ def large_values(context):
     primary = cluster.leader()
     primary.sql("create role app; create table one (v text compression lz4); insert into one select repeat('x', 2000000);"
                 "create table large with (autovacuum_enabled = off) as select 'x' v from generate_series(1, 20000);"
-                "insert into large select v from one, generate_series(1, 60); alter table large owner to app", timeout=120)
+                "insert into large select v from one, generate_series(1, 60); alter table large owner to app",
+                timeout=120)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         running = pool.submit(compare, primary, "--database=postgres", "--table=large")
         longest = 0

@@ -31,7 +31,8 @@ def drill(context):
     began = context.load().now()
     assert "--key" in plugin(release, "drill", "--key=typo").stderr
     done = plugin(release, "drill", "--switchover", "--duration=10", stdin="y\n")
-    assert done.returncode == 0 and "db-pooler" in done.stdout and "0 missing, 0 failed, 0 uncertain" in done.stdout, done
+    assert done.returncode == 0 and "db-pooler" in done.stdout, done
+    assert "0 missing, 0 failed, 0 uncertain" in done.stdout, done
     assert release.secret("db-app", "password") not in done.stdout + done.stderr
     second = release.wait_healthy()
     assert second != first
