@@ -69,6 +69,7 @@ nav:
       - operate/monitoring.md
       - operate/failover.md
       - operate/maintenance.md
+      - operate/drill.md
       - operate/major-upgrade.md
       - operate/volumes.md
       - operate/compare.md
