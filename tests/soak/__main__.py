@@ -32,7 +32,7 @@ def positive(text: str) -> int:
 
 
 def release(text: str) -> released.Version:
-    versions = (released.V0_2_0, released.V0_3_0, LATEST_RELEASE)
+    versions = (released.V0_2_0, released.V0_3_0, released.V0_5_0, LATEST_RELEASE)
     for version in versions:
         if text == version.name or (text.startswith(version.tag) and version.commit.startswith(text)):
             return version

@@ -13,6 +13,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "settings/data_dir.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 
@@ -191,6 +192,9 @@ enum err_code move_data_dir_aside(const struct pg_paths *paths, struct err *err)
         code = paths->fixed ? move_entries(real, "", to, err) : dir_rename(paths->data, to, err);
     if (code != ERR_OK)
         return code;
+    /* A former primary then opens as one, and is still held if it is moved back. */
+    if (standby_signal_read(to) == STANDBY_SIGNAL_HELD)
+        (void)standby_signal_move_aside(to, NULL);
     log_warn("moved the old data directory to %s; delete it when you no longer need it", to);
     return file_remove(paths->rewinding, err);
 }

@@ -10,8 +10,12 @@ from scenarios.members import roles, streaming
 from . import case
 
 
-def rename(node, name):
+def set_name(node, name):
     node.configure({**node.cluster.config_of(node), "name": name})
+
+
+def rename(node, name):
+    set_name(node, name)
     node.signal(SIDECAR, signal.SIGKILL)
 
 
@@ -50,17 +54,17 @@ def name_conflict(context):
     primary, standby = roles(cluster)
     standby.stop()
     primary.stop()
-    rename(primary, "other")
+    set_name(primary, "other")
     primary.start()
     wait_for("the alarm", lambda: f"name to {primary}" in primary.alarms().get("name-conflict", ""), 60, 0.3)
     rename(primary, primary.name)
     assert cluster.wait_leader(90) is primary
 
     standby.wipe("pg")
-    rename(standby, primary.name)
+    set_name(standby, primary.name)
     standby.start()
     wait_for("the alarm", lambda: primary.ip in standby.alarms().get("name-conflict", ""), 60, 0.3)
     standby.stop()
-    rename(standby, standby.name)
+    set_name(standby, standby.name)
     standby.start()
     assert context.settle() is primary
