@@ -2,7 +2,8 @@
 import os
 import subprocess
 
-from .engine_api import CommandFailed, NotFound, state
+from .engine_api import CommandFailed as CommandFailed
+from .engine_api import NotFound, state
 
 
 def run(*argv, timeout=60, check=True, stdin=None):
