@@ -14,6 +14,11 @@
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
+static const char archive_is_withheld[] =
+    "this member crashed as the primary, and cannot replay a later timeline from the archive; start "
+    "the last leader, or restore a backup to keep the archived commits. \"pgvigilctl failover "
+    "--candidate MEMBER\" gives up all commits since the crash";
+
 enum { VOTES_TIMEOUT_MS = 2000, READ_FILES_MS = 3000 };
 
 static int compare_u64(uint64_t a, uint64_t b)
@@ -93,6 +98,9 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "etcd may have been replaced or restored, or this member's state file is "
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
+    if ((is_missing_from_sync_key(view) || !view_has_confirmed_wal(view)) && !loss_accepted(view) &&
+        admission_withholds_archive(view))
+        return reject_with_reason(ret_why, archive_is_withheld);
     if (is_missing_from_sync_key(view) && !loss_accepted(view))
         return reject_with_reason(
             ret_why,
@@ -291,9 +299,9 @@ static const char *reason_not_to_acquire_key(const struct view *view)
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
     if (is_on_former_timeline(view) && !is_failover_candidate(view))
         return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
-    if (admission_withholds_archive(view) && !is_failover_candidate(view))
-        return "this member crashed as the primary, and cannot replay a later timeline from the archive; start "
-               "the last leader, restore a backup, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+    if (admission_withholds_archive(view) && !sync_mode_is_active(&view->dcs.sync) &&
+        !is_failover_candidate(view))
+        return archive_is_withheld;
     if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";

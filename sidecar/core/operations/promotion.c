@@ -198,7 +198,13 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
         return;
     const char *obstacle = source_obstacle(view);
     const struct member *ahead = member_ahead(view);
-    if (obstacle != NULL)
+    if (obstacle != NULL && view->pg.held)
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "the standby cluster is not promoted, because %s. This member crashed as a "
+                    "primary, and replays no later timeline. To keep such a timeline's commits, "
+                    "switch over to another member or restore a backup; to give them up, %s",
+                    obstacle, give_up);
+    else if (obstacle != NULL)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "the standby cluster is not promoted, because %s. See the server log, and "
                     "check that replay is not paused; to give up the missing WAL, %s",

@@ -108,6 +108,6 @@ bool admission_withholds_archive(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     return pg->held && (pg->repository || pg->standby.archive) &&
-           cluster_kind(view)->leader_is_primary && !sync_mode_is_active(&view->dcs.sync) &&
+           cluster_kind(view)->leader_is_primary &&
            pg->timeline.tli < history_latest_timeline(&view->dcs);
 }

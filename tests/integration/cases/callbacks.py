@@ -122,6 +122,7 @@ def scripts_hung(context):
     cluster = context.up(ttl=4, edit=with_scripts, dcs={"primary_stop_timeout": 60})
     writer = context.load()
     a, b = roles(cluster)
+    cluster.move_raft_leader(cluster.witness)
     a.exec("touch", *(f"{DATA}/hang-{name}" for name in ("before_stop", "on_stop")))
     cluster.etcd("put", "/service/demo/failover", f'{{"leader":"{a.name}","member":"{b.name}"}}')
     on_a = Calls(a, ["on_start primary"])

@@ -66,7 +66,7 @@ def return_without_leader(context, synchronous):
     b.start()
     wait_for("a standby", lambda: b.sql("select 1"), 90, 0.3)
     reset(b)  # this start finds the control file of a standby
-    wait_for("the alarm", lambda: "pgvigilctl failover" in b.alarms().get("no-primary", ""), 90, 0.3)
+    wait_for("the alarm", lambda: "restore a backup" in b.alarms().get("no-primary", ""), 90, 0.3)
     assert b.sql("select count(*) from t") == [(1000,)] and timeline(b) == 2
     return a, b
 

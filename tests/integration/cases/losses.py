@@ -11,7 +11,7 @@ def witness_lost(context, ttl):
     writer = context.load()
     primary = cluster.leader()
     postmaster = primary.postmaster()
-    cluster.move_raft_leader(cluster.witness)  # where the sidecar keeps it
+    cluster.move_raft_leader(cluster.witness)
     began = now()
     cluster.witness.kill()
     wait_for("some seconds of writes", lambda: writer.last_ack() > began + 2 * ttl, 3 * ttl + 20, 0.2)

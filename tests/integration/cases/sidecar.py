@@ -301,6 +301,7 @@ def node_frozen(context):
     writer = context.load()
     old = cluster.leader()
     new = next(n for n in cluster.data if n is not old)
+    cluster.move_raft_leader(cluster.witness)
     both = SideBySide(context, old, new)
     began = now()
     docker("pause", old.container)
