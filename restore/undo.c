@@ -191,7 +191,7 @@ static enum err_code remove_later_timelines(const struct undo *undo, const char 
 static enum err_code clear_directory(const struct undo *undo, struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_glob glob_t slots = list_files(undo->data, "pg_replslot/*");
+    auto_glob glob_t slots = list_files(undo->data, "pg_replslot/?*");
     enum err_code code = file_remove(path_join(path, undo->data, "postmaster.pid"), err);
     for (size_t i = 0; i < slots.gl_pathc && code == ERR_OK; i++)
         code = dir_remove(slots.gl_pathv[i], err);

@@ -18,6 +18,7 @@ from scenarios.in_place import (
     check_restored,
     leftovers,
     make,
+    other,
     record,
     request,
     restore,
