@@ -40,9 +40,13 @@ static const char *beside_datadir(const struct options *options, const char *nam
     return path;
 }
 
-/* The check misses a drop that is under way at the target, or that it had no time to find. */
-static enum err_code check_dropped_databases(const struct server *server, struct err *err)
+/* The check misses a drop that is under way at the target, or that it had no time to find. This is
+ * only a warning, because the drop may have been interrupted long before. */
+static enum err_code locate_drops(const struct server *server, struct text *warnings,
+                                  struct err *err)
 {
+    const struct recovery *recovery = server->arg;
+    char lsn[LSN_TEXT_MAX];
     static const char sql[] =
         "SELECT pg_relation_filenode('pg_database') || translate(ctid::text, '(,)', '   ')"
         " FROM pg_database WHERE datconnlimit = -2;\n";
@@ -56,9 +60,12 @@ static enum err_code check_dropped_databases(const struct server *server, struct
          code == ERR_OK && rows.len > 0 && (row.file = strtoul(at, &at, 10)) != 0;) {
         row.block = strtoul(at, &at, 10);
         row.offset = strtoul(at, &at, 10);
-        lsn_t drop = wal_search_invalidation(server->arg, row, end);
+        lsn_t drop = wal_search_invalidation(recovery, row, end);
         if (drop != LSN_NONE)
-            code = wal_search_report_drop(server->arg, drop, err);
+            text_addf(warnings,
+                      "the restore has replayed an unfinished DROP DATABASE. " WAL_SEARCH_OFFER
+                      "\n",
+                      lsn_format(drop, lsn), recovery->timeline);
     }
     return code;
 }
@@ -86,7 +93,7 @@ enum err_code in_place_adapt_catalogs(const struct server *server, struct err *e
     if (code == ERR_OK)
         code = restore_check_limits(server, err);
     if (code == ERR_OK)
-        code = check_dropped_databases(server, err);
+        code = locate_drops(server, &warnings, err);
     if (code != ERR_OK)
         return code;
     if (restore_run_sql(server, text_str(&sql), &warnings, err) != ERR_OK)

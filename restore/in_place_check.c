@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "cluster/restored.h"
 #include "program/progress.h"
 #include "restore/options.h"
 #include "restore/space.h"
@@ -183,6 +184,29 @@ static enum err_code check_gap(const struct recovery *recovery, uint64_t gap, ui
             : "");
 }
 
+/* The archive does not show that a timeline's last files are missing, but the kept directory does.
+ * Its last segment has only the shutdown checkpoint. --file is absent if "unarchived" was accepted. */
+static enum err_code check_original_end(const struct recovery *recovery, struct err *err)
+{
+    const struct options *options = recovery->options;
+    auto_text struct text kept = text_newf(LIMIT_PATH, "%s" ABANDONED_SUFFIX "/%" PRIu64,
+                                           options->old_data, options_number(options->kept));
+    struct controldata control;
+    char name[WAL_NAME_MAX];
+    if (options->target.kind != TARGET_LATEST || !awaits_wal(options, &recovery->catalog) ||
+        recovery->timeline != options_number(options->original_timeline) ||
+        server_read_control(&recovery->server, text_str(&kept), &control, NULL) != ERR_OK ||
+        control.checkpoint_tli != recovery->timeline)
+        return ERR_OK;
+    uint64_t next = wal_path_number(recovery, recovery->catalog.last_segment) + 1;
+    if (next >= control.checkpoint / control.segment_size)
+        return ERR_OK;
+    return err_set(
+        err, ERR_REFUSED,
+        "the archive lacks the end of the original data, from WAL file %s on; run \"pgvigilctl restore --undo\", or accept \"unarchived\" to restore without it",
+        wal_path_name(recovery, next, name));
+}
+
 /* Adds its findings to `plan`. */
 static enum err_code check_wal_and_space(const struct recovery *recovery,
                                          const struct wal_path *path, json_t *plan, struct err *err)
@@ -191,10 +215,13 @@ static enum err_code check_wal_and_space(const struct recovery *recovery,
     const struct time_search found = locate_target(recovery, path);
     uint64_t gap = wal_path_gap(path);
     enum err_code code = check_gap(recovery, gap, found.needed, err);
-    if (code != ERR_OK)
+    if (code != ERR_OK || (code = check_original_end(recovery, err)) != ERR_OK)
         return code;
     if (found.drop != LSN_NONE)
-        return wal_search_report_drop(recovery, found.drop, err);
+        return err_set(
+            err, ERR_REFUSED,
+            "recovery to this time replays a DROP DATABASE, which acts before it commits. " WAL_SEARCH_OFFER,
+            lsn_format(found.drop, name), recovery->timeline);
     if (gap != 0)
         json_object_set_new(plan, "gap", json_string(wal_path_name(recovery, gap, name)));
     if (path->partial)

@@ -81,8 +81,9 @@ static enum err_code require_space(const struct options *options, const char *pa
     if (options->original_timeline != NULL)
         text_addf(
             &more,
-            ", or delete tries in <data_dir>.abandoned, but not %s, which is the original data. \"pgvigilctl restore --undo\" needs no further copy",
-            options_number(options->kept) != 0 ? options->kept : "the oldest");
+            ", or delete tries in <data_dir>.abandoned, but neither the oldest nor the original data%s%s. \"pgvigilctl restore --undo\" needs no further copy",
+            options_number(options->kept) != 0 ? ", " : "",
+            options_number(options->kept) != 0 ? options->kept : "");
     if (volume.free >= certain)
         text_addf(
             &more,

@@ -42,6 +42,23 @@ static glob_t list_files(const char *directory, const char *pattern)
 
 /* ---- the kept directory ---- */
 
+static bool is_of_later_timeline(const struct undo *undo, const char *path)
+{
+    char digits[sizeof("00000001")];
+    (void)text_copy(digits, sizeof(digits), strrchr(path, '/') + 1);
+    return strtoul(digits, NULL, 16) > undo->recovery.timeline;
+}
+
+/* A standby can have received a timeline that pg_control does not show yet. An undo removes
+ * standby.signal before it makes a timeline of its own. */
+static bool has_received_later_timeline(const struct undo *undo)
+{
+    char path[LIMIT_PATH];
+    auto_glob glob_t segments = list_files(undo->data, "pg_wal/[0-9]*[0-9A-F]");
+    return file_exists(path_join(path, undo->data, "standby.signal")) && segments.gl_pathc > 0 &&
+           is_of_later_timeline(undo, segments.gl_pathv[segments.gl_pathc - 1]);
+}
+
 static enum err_code inspect(struct undo *undo, uint64_t id, struct err *err)
 {
     struct recovery *recovery = &undo->recovery;
@@ -69,6 +86,11 @@ static enum err_code inspect(struct undo *undo, uint64_t id, struct err *err)
         file_exists(path_join(path, undo->data, INCOMPLETE_FILE)) ||
         !file_exists(path_join(path, path_join(wal, undo->data, "pg_wal"), redo)))
         return err_set(err, ERR_INVALID, "%s is incomplete, or lacks its WAL", undo->data);
+    if (has_received_later_timeline(undo))
+        return err_set(
+            err, ERR_INVALID,
+            "%s is a standby's, with unreplayed WAL of a later timeline that may exist nowhere else; recover a copy of it by hand",
+            undo->data);
     return ERR_OK;
 }
 
@@ -109,7 +131,7 @@ static enum err_code find_original(struct undo *undo, struct err *err)
     if ((id != 0 ? inspect(undo, id, &cause) : find_by_timeline(undo, &cause)) != ERR_OK)
         return err_set(
             err, cause.code,
-            "the original data cannot be used: %s. Put it back, or restore it from the archive with \"pgvigilctl restore --latest --timeline %s\"",
+            "the original data cannot be used: %s. If you cannot correct that, restore it from the archive with \"pgvigilctl restore --latest --timeline %s\"",
             cause.text, options->original_timeline);
     if (has_server(undo->data))
         return err_set(err, ERR_CONFLICT, "a server is running on %s; stop it", undo->data);
@@ -176,11 +198,9 @@ static enum err_code remove_later_timelines(const struct undo *undo, const char 
                                             struct err *err)
 {
     auto_glob glob_t found = list_files(undo->data, pattern);
-    char digits[sizeof("00000001")];
     enum err_code code = ERR_OK;
     for (size_t i = 0; i < found.gl_pathc && code == ERR_OK; i++) {
-        (void)text_copy(digits, sizeof(digits), strrchr(found.gl_pathv[i], '/') + 1);
-        if (strtoul(digits, NULL, 16) > undo->recovery.timeline)
+        if (is_of_later_timeline(undo, found.gl_pathv[i]))
             code = file_remove(found.gl_pathv[i], err);
     }
     return code;

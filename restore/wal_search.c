@@ -136,15 +136,6 @@ lsn_t wal_search_invalidation(const struct recovery *recovery, struct database_r
     return search_backward(recovery, &(struct row_search){ .row = row, .before = before });
 }
 
-enum err_code wal_search_report_drop(const struct recovery *recovery, lsn_t drop, struct err *err)
-{
-    char lsn[LSN_TEXT_MAX];
-    return err_set(
-        err, ERR_REFUSED,
-        "recovery to this time replays a DROP DATABASE, which acts before it commits. To stop just before it, restore with \"--lsn %s --exclusive --timeline %u\"",
-        lsn_format(drop, lsn), recovery->timeline);
-}
-
 /* ---- where recovery to a time stops ---- */
 
 struct commits {

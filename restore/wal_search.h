@@ -22,5 +22,6 @@ struct database_row {
 /* Returns the record that last overwrote the row before `before`, or LSN_NONE. */
 lsn_t wal_search_invalidation(const struct recovery *recovery, struct database_row row,
                               lsn_t before);
-/* Sets the error that offers this record as the target. */
-enum err_code wal_search_report_drop(const struct recovery *recovery, lsn_t drop, struct err *err);
+/* A format for that record and the timeline. */
+#define WAL_SEARCH_OFFER                                                                           \
+    "To stop just before it, restore with \"--lsn %s --exclusive --timeline %u\""

@@ -55,7 +55,7 @@ void check_backup(struct check *check)
             check,
             (struct finding){
                 LEVEL_WARNING, "restore-unfinished", NULL,
-                "When the restored data is right, run \"pgvigilctl restore --finish\". To return to the original data, run \"pgvigilctl restore --undo\"." },
+                "When the restored data is right, run \"pgvigilctl restore --finish\". Otherwise see docs/backup/restore-in-place.md#undo." },
             "no backup expires and the old data directory is kept, so that the last restore can be undone");
     if (backup == NULL)
         check_skip(check, "backups are not enabled");

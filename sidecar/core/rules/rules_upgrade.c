@@ -27,7 +27,8 @@ static bool decide_restored_files(const struct view *view, struct decision *deci
     if (id < 0)
         return set_decision(decision, ACT_WAIT,
                             "<data_dir>.upgrade/restore cannot be read; repair the volume");
-    if (id == view->dcs.upgrade.restored.id)
+    /* The first of several restores still has to put the original data where an undo finds it. */
+    if (id == view->dcs.upgrade.restored.id || id == view->dcs.upgrade.restored.kept)
         return decide_move(decision, STAGE_INSTALLING, "the restore is committed");
     return decide_record(view, decision) ||
            decide_move(decision, STAGE_LINKING,

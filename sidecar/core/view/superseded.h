@@ -11,12 +11,11 @@ static inline bool restore_kept_data_was_moved_back(const struct view *view)
     if (!restore_is_unfinished(record) || view->memory.upgrade.running ||
         upgrade_stage_is_unsettled(view->upgrade.files.stage))
         return false;
-    if (restored->kept != 0 && view->upgrade.files.abandoned_by >= restored->kept)
+    if (view->upgrade.files.abandoned_by > restored->finished)
         return true;
-    const char *keeper =
-        restored->kept == 0 && upgrade_is_committed(record) ? record->leader : restored->keeper;
-    return restored->original != 0 && view->pg.timeline.tli == restored->original &&
-           text_equal(keeper, view->self);
+    bool has_restored = restored->kept != 0 ? text_equal(restored->keeper, view->self)
+                                            : view->upgrade.files.has_abandoned;
+    return has_restored && restored->original != 0 && view->pg.timeline.tli == restored->original;
 }
 
 #define RESTORE_MOVED_BACK                                                                         \

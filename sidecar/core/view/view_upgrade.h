@@ -33,6 +33,7 @@ static inline bool upgrade_stage_is_unsettled(enum upgrade_stage stage)
     FIELD(uint32_t, timeline)    /* of the restored data; 0: it is not complete */                 \
     FIELD(uint32_t, left)        /* the timeline that it abandons */                               \
     TEXT(stop, RESTORE_STOP_MAX) /* where its recovery stopped */                                  \
+    FIELD(bool, has_abandoned)   /* <data_dir>.abandoned exists */                                 \
     FIELD(int64_t, abandoned_by) /* the restore that once replaced the data directory; 0: none */
 struct upgrade_files {
     VIEW_MEMBERS(UPGRADE_FILES_FIELDS)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cluster/restored.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
@@ -15,6 +16,9 @@
 static bool has_marker(const struct pg_paths *paths)
 {
     enum marker marker = marker_read(paths);
+    /* T3: a directory that a restore keeps has been moved here while a command was cloning. */
+    if (marker == MARKER_OUTDATED && file_exists_in(paths->data, ABANDONED_FILE))
+        return false;
     return marker != MARKER_NONE && marker != MARKER_UNREADABLE;
 }
 

@@ -73,6 +73,7 @@ static void read_restore(const struct pg_paths *paths, struct upgrade_files *fil
 {
     char path[LIMIT_PATH], *rest;
     auto_text struct text result = text_new(LIMIT_LOG_LINE);
+    files->has_abandoned = file_exists(abandoned_path(path, paths->data, 0));
     files->abandoned_by = read_id(path_join(path, paths->data, ABANDONED_FILE));
     if (files->stage == STAGE_NONE)
         return;
@@ -333,7 +334,10 @@ enum err_code upgrade_files_prepare_undo(const struct pg_paths *paths, int64_t s
         return err_set(err, ERR_REFUSED,
                        "move the original data's WAL to %s, and make %s a link to it",
                        abandoned_path(path, wal, source), link);
-    return write_id(upgrade_path(path, paths->data, "source"), source, err);
+    /* Release 0.6.0 did not mark it, and after a failed undo its timeline no longer identifies it. */
+    code = write_id(path_join(link, abandoned_path(path, paths->data, source), ABANDONED_FILE),
+                    source, err);
+    return code == ERR_OK ? write_id(upgrade_path(path, paths->data, "source"), source, err) : code;
 }
 
 static enum err_code fetch_directory(const char *directory, int64_t source, struct err *err)
@@ -355,6 +359,16 @@ static enum err_code fetch_source(const struct pg_paths *paths, const char *wal,
     return code == ERR_OK ? fetch_directory(paths->data, source, err) : code;
 }
 
+/* A link needs no free block, for which a committed restore should not wait. */
+static enum err_code add_mark(const struct pg_paths *paths, const char *name, int64_t id,
+                              struct err *err)
+{
+    char from[LIMIT_PATH], to[LIMIT_PATH];
+    if (link(upgrade_path(from, paths->data, "restore"), upgrade_path(to, paths->data, name)) != 0)
+        return write_id(to, id, err);
+    return dir_fsync(upgrade_path(to, paths->data, "old"), err);
+}
+
 static enum err_code mark_old_data(const struct pg_paths *paths, int64_t id, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -362,10 +376,8 @@ static enum err_code mark_old_data(const struct pg_paths *paths, int64_t id, str
     if (code != ERR_OK || file_is_absent(upgrade_path(path, paths->data, "old")))
         return code;
     if (file_exists(paths->rewinding))
-        code = write_id(upgrade_path(path, paths->data, "old/" INCOMPLETE_FILE), id, err);
-    return code == ERR_OK
-               ? write_id(upgrade_path(path, paths->data, "old/" ABANDONED_FILE), id, err)
-               : code;
+        code = add_mark(paths, "old/" INCOMPLETE_FILE, id, err);
+    return code == ERR_OK ? add_mark(paths, "old/" ABANDONED_FILE, id, err) : code;
 }
 
 /* The marker files and the spool describe the old data. */

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "settings/backup.h"
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/upgrade/files.h"
@@ -12,10 +13,12 @@
 struct restore_in_place restore_in_place_from_view(const struct view *view,
                                                    const struct restore_request *request)
 {
+    /* Without a primary, a restore asks the archive, which an undo does not read. */
+    uint32_t recorded = restore_is_undo(request) ? history_latest_timeline(&view->dcs) : 0;
     return (struct restore_in_place){
         .request = *request,
         .system_id = view->dcs.initialize,
-        .timeline = request->leaderless ? 0 : view->pg.timeline.tli,
+        .timeline = request->leaderless ? recorded : view->pg.timeline.tli,
         .used_timeline = restore_used_timeline(view),
         .first_timeline = restore_first_timeline(&view->dcs.upgrade, view->dcs.initialize),
         .has_data = !request->leaderless || view->pg.dir == DATA_DIR_VALID,

@@ -96,6 +96,10 @@ def gap_and_space(context):
     assert lost in restore(primary, "--time", moment.text)
     history = check_restored(context, moment, "a")
     assert lost in restore(primary, "--latest", "--timeline", "1", "--check", ok=False)
+    for path in primary.exec("find", "/shared", "-type", "f", "-name", "00000001*-*").split():
+        if Path(path).name > lost:
+            primary.exec("rm", path)
+    assert lost in restore(primary, "--latest", "--timeline", "1", "--check", ok=False)
     for node in cluster.data:
         node.exec("sh", "-c", f"fallocate -l $(($(df -m --output=avail {DATA} | tail -n 1) - 100))M {DATA}/filler")
     assert "too little space" in restore(primary, "--time", moment.text, ok=False)

@@ -193,6 +193,8 @@ START_TEST(the_record_decides_between_the_directories)
     PLANS(&view, ACT_SETTLE_UPGRADE, "undo pg_upgrade");
     *record = txn.upgrade;
     PLANS(&view, ACT_SETTLE_UPGRADE, "install upgraded data");
+    record->restored.kept = record->restored.id++; /* another member has restored since */
+    PLANS(&view, ACT_SETTLE_UPGRADE, "install upgraded data");
     ck_assert_ptr_nonnull(upgrade_revert_objection(&view));
 }
 END_TEST
@@ -282,10 +284,10 @@ START_TEST(kept_data_that_was_moved_back_stays_until_the_finish)
     restore(UPGRADE_DONE, "b");
     record->restored.original = view.pg.timeline.tli;
     (void)decides(ACT_RECLONE, "");
-    record->leader[0] = 'a'; /* release 0.6.0 left no mark */
+    view.upgrade.files.has_abandoned = true; /* release 0.6.0 left no mark */
     (void)decides(ACT_WAIT, "--undo");
     record->restored.kept = ID;
-    view.upgrade.files.abandoned_by = ID - 1;
+    view.upgrade.files.abandoned_by = record->restored.finished = ID - 1;
     (void)decides(ACT_RECLONE, "");
     view.upgrade.files.abandoned_by = ID;
     view.requests.reinit = true;
