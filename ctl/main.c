@@ -27,7 +27,7 @@ static const struct {
       "Check the cluster and print each problem with its remedy" },
     { "compare", ctl_cmd_compare,
       "[-m MEMBER] [--database NAME]… [--table NAME]… [--rate MB] [--timeout S]\n"
-      "                  [-U USER] [--password] [-f FORMAT] [-q]",
+      "                  [-U USER] [--password] [--accept owners] [-f FORMAT] [-q]",
       "Compare the standbys' rows with the leader's, while clients write" },
     { "drill", ctl_cmd_drill,
       "--uri-file FILE [--switchover] [--duration S] [--max-gap S] [-f FORMAT]",

@@ -136,7 +136,7 @@ static const struct ctl_option {
     { "to", "upgrade", TEXT(to) },
     { "check", "upgrade restore", FLAG(check) },
     { "cluster-only", "upgrade", FLAG(cluster_only) },
-    { "accept", "upgrade restore", TEXT(accept) },
+    { "accept", "upgrade restore compare", TEXT(accept) },
     { "hold", "upgrade", TEXT(hold) },
     { "revert-upgrade", "accept", FLAG(revert_upgrade) },
     { "leader", "switchover", TEXT(leader) },
@@ -328,6 +328,8 @@ static const char *comparison_error(const struct ctl_args *args)
     char *unit = NULL;
     if (args->rate != NULL && (!(strtod(args->rate, &unit) >= 1) || *unit != '\0'))
         return "--rate: expected megabytes per second, at least 1 and without a unit";
+    if (args->accept != NULL && strcmp(args->accept, "owners") != 0)
+        return "--accept: compare knows only \"owners\"";
     if (args->format != CTL_PRETTY && args->format != CTL_JSON)
         return "compare prints the formats pretty and json";
     return NULL;

@@ -41,7 +41,8 @@ struct values {
     json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
     json_t *target;  /* the annotation pgvigil/restore-target, or NULL */
     bool sourceless; /* the values name no restore, import or standby cluster */
-    bool unmark_due; /* see remove_source_mark() */
+    bool unmarked;   /* see remove_source_mark() */
+    struct mono unmark_at;
     struct http_call *unmark;
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, source_reported, omission_reported;
@@ -333,21 +334,24 @@ static void on_source_mark_removed(void *arg, const struct http_result *result)
     struct values *values = arg;
     struct err err;
     enum err_code code = kube_response_to_err_code(values->spec.kube, result, &err);
-    values->unmark_due = code != ERR_OK && code != ERR_NOT_FOUND && code != ERR_REFUSED;
-    if (code != ERR_OK && code != ERR_NOT_FOUND)
-        log_warn("settings: could not empty the Secret %s-source-named: %s", values->spec.release,
-                 err.text);
-    if (values->unmark_due)
-        source_arm_in(values->timer, kube_retry_ms(result, RETRY_MS));
+    values->unmarked = code == ERR_OK || code == ERR_NOT_FOUND;
+    values->unmark_at =
+        mono_add(loop_now(values->spec.loop),
+                 kube_retry_ms(result, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS));
+    if (!values->unmarked)
+        log_warn("settings: could not empty the Secret %s-source-named: %s; will retry",
+                 values->spec.release, err.text);
     values->unmark = http_call_free(values->unmark);
 }
 
 /* Members that see this mark begin without a source only with an administrator's consent, which then
  * holds for later installations too. */
-static void remove_source_mark(struct values *values)
+static void remove_source_mark(struct values *values, const json_t *origin)
 {
-    values->unmark_due &= values->sourceless;
-    if (!values->unmark_due || values->unmark != NULL)
+    bool due = values->sourceless && json_true_at(origin, "unmark");
+    values->unmarked &= due;
+    if (!due || values->unmarked || values->unmark != NULL ||
+        mono_before(loop_now(values->spec.loop), values->unmark_at))
         return;
     auto_text struct text path =
         text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets/%s-source-named", values->spec.ns,
@@ -361,6 +365,8 @@ static void remove_source_mark(struct values *values)
 static json_t *updated_origin(const struct values *values, const json_t *stored)
 {
     json_t *origin = json_deep_copy(stored);
+    if (values->unmarked || !values->sourceless)
+        (void)json_object_del(origin, "unmark");
     if (only_source_changed(values, stored)) {
         json_object_set(origin, "moved", values->restore);
     } else if (is_same_restore(values, stored) && !is_same_installation(values, stored)) {
@@ -380,8 +386,9 @@ static void record_origin(struct values *values)
         recorded ? updated_origin(values, stored)
                  : json_pack("{s:O,s:O*,s:s*}", "restore", values->restore, "target",
                              values->target, "installation", json_string_at(values->owner, "uid"));
-    values->unmark_due |= !recorded;
-    remove_source_mark(values);
+    if (!recorded && values->sourceless)
+        json_object_set_new(origin, "unmark", json_true());
+    remove_source_mark(values, origin);
     warn_once(values, &values->restore_reported, "RestoreIgnored",
               recorded ? values_restore_wait_reason(values) : NULL);
     warn_once(values, &values->source_reported, "RestoreIgnored",

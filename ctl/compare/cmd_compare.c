@@ -264,6 +264,7 @@ int ctl_cmd_compare(struct ctl *ctl)
         first = args->databases.items[0];
     run.readers[SIDE_LEADER] = (struct reader){
         .login = &login,
+        .trusts_owners = args->accept != NULL,
         .member = leader,
         .name = cluster.leader,
         .database = first != NULL ? first : "postgres",

@@ -126,12 +126,13 @@ enum err_code confine_table(struct reader *leader, struct reader *standby, const
     }
     if (code != ERR_OK)
         return code;
-    if (privileges == AS_OWNER && (leader->in_recovery || owner[0] == '\0'))
+    bool confinable = !leader->in_recovery && (privileges != AS_OWNER || owner[0] != '\0');
+    if (privileges != AS_SESSION && !confinable && !leader->trusts_owners)
         return err_set(
             err, ERR_REFUSED,
-            "a scan could run a user's function from its indexes or statistics; compare it "
-            "with -U and a role that is no superuser");
-    *ret_privileges = leader->in_recovery ? AS_SESSION : privileges;
+            "a scan could run a user's function as the superuser; use -U with another role or, "
+            "if you trust the users, --accept owners");
+    *ret_privileges = confinable ? privileges : AS_SESSION;
     return *ret_privileges == AS_SESSION ? ERR_OK : create_functions(leader, standby, owner, err);
 }
 

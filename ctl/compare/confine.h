@@ -7,7 +7,7 @@
  * belongs to a role that can only read, and has no login and no members. If a table is known to
  * have such code, a second function inside the first lowers the privileges to its owner's.
  *
- * A standby cluster can create nothing, so there a table that is known to have such code is refused. */
+ * A standby cluster can create nothing, so there such tables are refused. */
 #include "ctl/compare/reader.h"
 
 enum privileges { AS_SESSION, AS_READER, AS_OWNER };

@@ -45,7 +45,8 @@ static void on_written(void *arg)
         drill->write_error = client->error;
     }
     ledger_record(ledger, client->commit, now);
-    writer->ended = (writer->ending && !ledger->gap_open) || ledger->rows == LEDGER_ROWS;
+    writer->ended = (writer->ending && !ledger->gap_open) || ledger->rows == LEDGER_ROWS ||
+                    drill_table_is_gone(client);
     if (!writer->ended)
         source_arm_at(writer->timer, mono_add(writer->sent_at, DRILL_INTERVAL_MS));
 }
@@ -104,7 +105,7 @@ static bool look_up_once(struct drill *drill)
     drill_client_close(&drill->client);
     drill->last_primary[0] = '\0';
     if (drill->first_primary[0] != '\0' &&
-        drill_identify_primary(drill, drill->last_primary, &drill->check_error) == ERR_CONFLICT)
+        drill_identify_primary(drill, drill->last_primary, &drill->check_error) != ERR_OK)
         return false;
     return drill_table_look_up(drill, &drill->check_error) == ERR_OK;
 }

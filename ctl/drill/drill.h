@@ -25,6 +25,8 @@ enum err_code drill_table_plan(struct drill *drill, struct err *err);
 enum err_code drill_table_create(struct drill *drill, struct err *err);
 /* Inserts the ledger's next row. The result has the server's start time. */
 void drill_table_insert(struct drill *drill, loop_fn *done, void *arg);
+/* True if the last statement did not find the table, which a failover can lose too. */
+bool drill_table_is_gone(const struct drill_client *client);
 /* Marks the rows that the primary has in the ledger. */
 enum err_code drill_table_look_up(struct drill *drill, struct err *err);
 enum err_code drill_table_drop(struct drill *drill, struct err *err);

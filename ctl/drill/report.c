@@ -38,7 +38,9 @@ static void print_text(const struct drill *drill)
     print_primary(drill);
     if (drill->terms.switchover_failed)
         printf("The switchover failed: %s\n", drill->switchover_error.text);
-    if (ledger->gap_open)
+    if (drill->dropped && ledger_missing(ledger) > 0)
+        puts("The table itself was lost or dropped, which ended the drill.");
+    else if (ledger->gap_open)
         printf("Writes did not resume: %s. Run \"pgvigilctl doctor\".\n", drill->write_error.text);
     if (!drill->terms.checked)
         printf("The rows could not be checked: %s\n", drill->check_error.text);

@@ -1,4 +1,4 @@
-/* The drill's SQL. The URI may name a superuser, so no name is left to the search_path. */
+/* The drill's SQL. No name is left to the search_path. */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,7 +17,8 @@ enum {
     SYNCHRONOUS_COMMIT,
     LEFTOVERS,
     N_LEFTOVERS,
-    MAY_CREATE
+    MAY_CREATE,
+    SUPERUSER
 };
 
 static const char plan_sql[] =
@@ -30,7 +31,8 @@ static const char plan_sql[] =
     "  OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = n.oid)),"
     " (SELECT min(slot_name::text) FROM pg_replication_slots WHERE database = current_database()),"
     " current_setting('synchronous_commit'), array_to_string(ARRAY(TABLE others LIMIT 20), ', '),"
-    " (SELECT count(*) FROM others), has_schema_privilege(n.oid, 'CREATE') AND nspname !~ '^pg_'"
+    " (SELECT count(*) FROM others), has_schema_privilege(n.oid, 'CREATE') AND nspname !~ '^pg_',"
+    " (SELECT rolsuper FROM pg_roles WHERE rolname = session_user)"
     " FROM (SELECT) one LEFT JOIN pg_namespace n ON nspname = current_setting('pgvigil.schema')";
 
 /* A pooler makes up the process ID that it reports at the login. */
@@ -59,6 +61,10 @@ enum err_code drill_table_plan(struct drill *drill, struct err *err)
     if (drill_client_value(client, IN_RECOVERY)[0] == 't')
         return err_set(err, ERR_REFUSED,
                        "the URI leads to a standby; use the address of the primary or the pooler");
+    /* The schema's owner could replace the table by one with a trigger. */
+    if (drill_client_value(client, SUPERUSER)[0] == 't')
+        return err_set(err, ERR_REFUSED, "role %s is a superuser; use an application's role",
+                       PQuser(client->conn));
     for (int column = PUBLICATION; column <= SLOT; column++)
         if (drill_client_value(client, column)[0] != '\0')
             return err_set(
@@ -109,6 +115,12 @@ void drill_table_insert(struct drill *drill, loop_fn *done, void *arg)
     drill_client_send(&drill->client, text_str(&sql), done, arg);
 }
 
+bool drill_table_is_gone(const struct drill_client *client)
+{
+    return client->sent && client->commit == COMMIT_FAILED &&
+           text_equal(PQresultErrorField(client->rows, PG_DIAG_SQLSTATE), "42P01");
+}
+
 enum err_code drill_table_look_up(struct drill *drill, struct err *err)
 {
     struct drill_client *client = &drill->client;
@@ -119,9 +131,7 @@ enum err_code drill_table_look_up(struct drill *drill, struct err *err)
         "SELECT lower(run), upper(run) - 1 FROM unnest((SELECT range_agg(int4range(n, n + 1)) FROM %s"
         " WHERE n BETWEEN 1 AND %d)) run",
         text_str(&drill->table), drill->ledger.rows);
-    /* A failover can lose the table itself. */
-    drill->dropped = code == ERR_REFUSED && client->commit == COMMIT_FAILED &&
-                     text_equal(PQresultErrorField(client->rows, PG_DIAG_SQLSTATE), "42P01");
+    drill->dropped = drill_table_is_gone(client);
     for (int i = 0; code == ERR_OK && i < PQntuples(client->rows); i++)
         ledger_mark_found(&drill->ledger, strtoll(PQgetvalue(client->rows, i, 0), NULL, 10),
                           strtoll(PQgetvalue(client->rows, i, 1), NULL, 10));

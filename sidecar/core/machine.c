@@ -458,7 +458,9 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         break;
     case MACHINE_ACCEPT: /* if etcd has no cluster, this member initializes it from its data */
         view->accept_restored = effects.cycle_now = true;
-        view->requests.claim = view->dcs.initialize == 0;
+        view->requests.claim =
+            view->dcs.initialize == 0 &&
+            (view->pg.dir != DATA_DIR_EMPTY || other_member_with_data(&view->dcs) == NULL);
         break;
     case MACHINE_REVERT_UPGRADE:
         view->memory.upgrade.revert_until = mono_add(view->now, UPGRADE_REVERT_MS);

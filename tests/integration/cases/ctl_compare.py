@@ -168,4 +168,5 @@ def standby_cluster(context):
         "create table coded (n int); create index on coded (n) where n > one()")
     wait_for("the tables", lambda: leader.sql("select from pg_class where relname = 'coded'"), 30, 0.2)
     status, report = compare(leader, "--table=plain", "--table=coded")
-    assert (status, *tables(report, "equal"), *tables(report, "not checked")) == (INCOMPLETE, "app.plain", "app.coded")
+    assert (status, set(tables(report, "not checked"))) == (INCOMPLETE, {"app.plain", "app.coded"}), report
+    assert compare(leader, "--table=plain", "--table=coded", "--accept=owners")[0] == EQUAL

@@ -83,7 +83,7 @@ def reports_loss(context):
     lost = acknowledged - drill.rows(new)
     assert lost and (status, report["missing"], report["table_kept"]) == (FAILED, len(lost), True), report
     assert report["missing_rows"] == [[min(lost), max(lost)]], report
-    status, report = late.interrupt()
+    status, report = late.result()
     assert (status, report["missing"]) == (FAILED, len(all_late)), report
     return f"{len(lost)} and {len(all_late)} rows lost"
 
@@ -134,10 +134,12 @@ def refusals(context):
     assert "resume" in refusal(cluster, uri, "--switchover", "--force")
     primary.ctl("resume", "--wait")
 
-    cluster.witness.exec("sh", "-ec", "initdb -N -A trust -U app /tmp/other; "
+    cluster.witness.exec("sh", "-ec", "initdb -N -A trust /tmp/other; "
                          "pg_ctl -D /tmp/other -l /tmp/other.log -o '-k /tmp -F' start", timeout=120)
-    other = uri_of("127.0.0.1")
-    assert "another server" in refusal(cluster, other, "--switchover", "--force")
+    other = "postgresql://postgres@127.0.0.1/postgres"
+    assert "superuser" in refusal(cluster, other)
+    cluster.witness.exec("psql", other, "-c", f"create role {APP} login; create schema authorization {APP}")
+    assert "another server" in refusal(cluster, uri_of("127.0.0.1"), "--switchover", "--force")
     for tables in (f"tables in schema {APP}", "all tables"):
         primary.sql(f"drop publication if exists p; create publication p for {tables}")
         assert "publication" in refusal(cluster, uri)

@@ -84,7 +84,8 @@ def large_values(context):
     cluster = context.up()
     context.load(lanes=1, pause=0.1)
     primary = cluster.leader()
-    primary.sql("create role app; create table one (v text compression lz4); insert into one select repeat('x', 2000000);"
+    primary.sql("create role app; create table one (v text compression lz4);"
+                "insert into one select repeat('x', 2000000);"
                 "create table large with (autovacuum_enabled = off) as select 'x' v from generate_series(1, 20000);"
                 "insert into large select v from one, generate_series(1, 60); alter table large owner to app",
                 timeout=120)
