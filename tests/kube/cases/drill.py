@@ -38,7 +38,7 @@ def drill(context):
     assert second != first
     crash = drill_during(release, second, lambda: release.kill_postmaster(second))
     context.settle(began, moves=2)
-    return f"{done.stderr}{done.stdout}crash: {crash}"
+    return f"crash: {crash}"
 
 
 @case("drill-node-lost", own=True, **POOLER)
