@@ -54,7 +54,9 @@ bool server_log_parse_line(struct server_log *log, const char *line)
         parse_fatal_message(log, message + strlen("FATAL:  "));
     else if (own == NULL && log->external[0] == '\0' && (message = strstr(line, "ERROR: ")) != NULL)
         (void)text_copy(log->external, sizeof(log->external), message + strlen("ERROR: "));
-    return strstr(line, "skipping missing configuration file") == NULL;
+    return strstr(line, "skipping missing configuration file") == NULL &&
+           strstr(line, "archiving is not configured") == NULL &&
+           strstr(line, "archive_command is not set") == NULL;
 }
 
 void server_log_describe_stop(const struct server_log *log, struct text *to)
