@@ -71,7 +71,8 @@ static const char subscription_findings_sql[] = BOUNDED
 /* Version 18 limits them with max_active_replication_origins, which cannot be set beforehand. */
 static const char origin_findings_sql[] = BOUNDED
     "SELECT 'obstacle', format('There are %s subscriptions and other replication origins, and the new"
-    " version starts with room for 10. Drop the others, and create them again after the upgrade.', count(*))"
+    " version starts with room for 10. Drop the others. After the upgrade, raise"
+    " max_active_replication_origins, restart the members, and create them again.', count(*))"
     " FROM pg_replication_origin WHERE roname !~ '^pg_' OR NOT " BEFORE_17 " HAVING count(*) > 10";
 
 /* pg_settings would show this session's own, empty lists. */
