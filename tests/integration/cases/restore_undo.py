@@ -184,7 +184,7 @@ def killed(context):
     for calls, path in (("rename", f"{kept}/postgresql.auto.conf"), ("unlink", "recovery.signal"),
                         ("open", f"{WORK}/roles.sql"), ("rename", f"{kept}/postgresql.auto.conf.aside")):
         with undo_held(primary, GUARD, calls, path):
-            assert primary.signal("^pgvigil-restore in-place|^postgres: |bin/postgres -D/tmp", signal.SIGKILL)
+            assert primary.signal("pgvigil-restore in-place|^postgres: |bin/postgres -D/tmp", signal.SIGKILL)
         upgrade.wait_end(cluster, "failed")
         context.writer.wait_writes(60)
         assert cluster.wait_healthy() is primary and not context.writer.missing(primary)
