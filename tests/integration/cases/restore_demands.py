@@ -50,7 +50,7 @@ def debian(context):
     add_origins(primary, 12, 22)
     moment = step(context, "a")
     step(context, "b")
-    primary.sql("alter system set work_mem = '7MB'")
+    primary.exec("tee", "-a", f"{PGDATA}/postgresql.auto.conf", stdin="work_mem = 7MB\n")
     assert "restore-obstacle" not in findings(primary)
     restore(primary, "--time", moment.text)
     history = check_restored(context, moment, "a")
