@@ -197,8 +197,7 @@ static const char *objection_to_removal(const struct sim *sim, int node, bool de
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
     if (objection != NULL || sim->evidence[node].reinit || restore_has_abandoned(sim, node))
         return objection;
-    if (pg->dir != DATA_DIR_VALID ||
-        !(pg->torn || has_diverged(sim, node)))
+    if (pg->dir != DATA_DIR_VALID || !(pg->torn || has_diverged(sim, node)))
         return "it has not diverged, and no reinit was requested";
     if (deletes && sim->rewind && !sim_deletes_after_failed_rewind(sim))
         return "no setting allows it";

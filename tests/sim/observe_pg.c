@@ -199,7 +199,7 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->down.fork_checked = down && node->end_sought_of_us == pg->since_us;
     view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
     view->down.files_match = view->down.ends_by != LSN_NONE &&
-        !(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
+                             !(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
     view->down.continues_at = view->down.fork_checked ? node->continues_at : LSN_NONE;
 }
 

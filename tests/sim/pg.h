@@ -59,10 +59,10 @@ struct pg {
     lsn_t flush;
     lsn_t control; /* position that the control file tells */
     bool clean_stop, was_primary;
-    bool held; /* standby.signal keeps it on its timeline */
-    lsn_t min_recovery;  /* not consistent before */
-    bool torn;           /* pg_rewind was cut short */
-    bool lost;           /* the volume was lost or set back by a fault since it was last whole */
+    bool held;          /* standby.signal keeps it on its timeline */
+    lsn_t min_recovery; /* not consistent before */
+    bool torn;          /* pg_rewind was cut short */
+    bool lost;          /* the volume was lost or set back by a fault since it was last whole */
     struct sync_names sync_names_disk;
     struct upgrade_disk upgrade;
     enum start_result start;

@@ -2,10 +2,10 @@
  * after the time that it takes. A reply may be lost although it was done. */
 #include <string.h>
 
+#include "postgres/last_run.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
-#include "postgres/last_run.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
 

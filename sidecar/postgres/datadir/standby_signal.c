@@ -2,9 +2,9 @@
 
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "base/clean.h"
 
 static const char name[] = "standby.signal", aside_name[] = "standby.signal.aside";
 static const char held[] = "held\n";

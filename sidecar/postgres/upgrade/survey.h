@@ -28,8 +28,8 @@ struct upgrade_survey {
     struct source *work;
     struct used_files *files;
 
-    bool restores;                  /* the survey is for a restore */
-    bool runs_restore;              /* which this member would run */
+    bool restores;                   /* the survey is for a restore */
+    bool runs_restore;               /* which this member would run */
     struct restore_in_place restore; /* as it was checked */
     struct session *session;
     enum pg_state checked_in; /* the state of the server when that check began */
