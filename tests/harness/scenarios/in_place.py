@@ -75,9 +75,7 @@ def steps(node: Node) -> str:
 
 
 def restore(node: Node, *argv: str, ok: bool = True) -> str:
-    said = node.ctl("restore", "--force", *argv, ok=ok, timeout=240)
-    print(said)
-    return said
+    return node.ctl("restore", "--force", *argv, ok=ok, timeout=240)
 
 
 def request(node: Node, **body: object) -> None:

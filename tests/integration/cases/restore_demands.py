@@ -100,9 +100,9 @@ def settings(context):
     backup.configure(cluster.witness, {"repo1-path": "/tmp/repository"})
     cluster.start()
     cluster.wait_healthy()
+    context.load().stop()
     said = cluster.witness.exec("sh", "-ec", DEMANDING, timeout=280)
-    print(said)
-    assert said.split()[-1] == "111|11|60000|60000"
+    assert said.split()[-1] == "111|11|60000|60000", said
 
 
 @case("restore-in-place-targets")

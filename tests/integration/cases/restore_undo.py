@@ -73,7 +73,6 @@ def undo(context):
     context.settle()
     window, = re.findall(r"window is from (.* to \S+ \S+)", restore(primary, "--time", "2001-01-01 00:00Z", ok=False))
     listed = primary.ctl("backup", "list")
-    print(listed)
     assert window in listed
     restore(primary, "--time", window.split(" to ")[0], "--check")
     backup.take(cluster, "full")
