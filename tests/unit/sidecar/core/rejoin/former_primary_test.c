@@ -277,8 +277,8 @@ static void explore(const struct visit *from)
     reach(next, from, "pause or resume");
     next = state;
     next.known = (struct knowledge){ state.known.searched, .verdict = state.known.verdict };
-    for (next.leader = 0; next.leader <= (setting.standby_cluster ? LEADER_LAGS : OTHER_LEADS);
-         next.leader++)
+    uint8_t last = setting.standby_cluster ? LEADER_LAGS : OTHER_LEADS;
+    for (next.leader = 0; next.leader <= last; next.leader++)
         reach(next, from, "a change of the leader");
     if (!state.pause && (state.leader == OTHER_LEADS || state.leader == SELF_LEADS))
         require_rejoin(from);
@@ -300,7 +300,7 @@ static void reach_lost_primaries(void)
         }
         reach((struct state){ server }, NULL, "the crash");
     }
-    for (uint8_t end = FORK; end <= LATE; end++)
+    for (uint8_t end = FORK; end <= (uint8_t)LATE; end++)
         reach((struct state){ { CONTROL_SHUT_DOWN, (uint8_t)(end - 1), NOWHERE, end, end } }, NULL,
               "a clean shutdown");
 }
