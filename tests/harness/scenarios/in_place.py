@@ -16,7 +16,7 @@ WRAPPER = """#!/bin/sh
 if [ -e /tmp/hold ]; then case "$*" in *"$(cat /tmp/hold)"*) rm /tmp/hold; exec sleep 601 ;; esac; fi
 exec /usr/bin/pgbackrest "$@"
 """
-COPYING, REPLAYING = " restore ", "archive-get --no-log-timestamp"
+COPYING, REPLAYING = " restore ", "--no-archive-async --log-level-console=warn"
 PLAIN = f"""exec 2>&1; cd /tmp
 pgbackrest --config-path={backup.CONFIG_PATH} --stanza=demo --pg1-path=/tmp/plain --archive-mode=off restore
 echo "local all all trust" >plain/pg_hba.conf; echo "unix_socket_directories = '/tmp'" >plain/postgresql.conf
