@@ -79,15 +79,6 @@ static const struct {
 enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };
 _Static_assert((int)N_RULES <= (int)DECIDE_RULES_MAX, "raise DECIDE_RULES_MAX");
 
-#define ACTION_NAME(name, text) [ACT_##name] = (text),
-static const char *const action_names[] = { ACTIONS(ACTION_NAME) };
-_Static_assert(sizeof(action_names) / sizeof(action_names[0]) == ACT_MAX, "a name for each action");
-
-const char *action_name(enum action action)
-{
-    return action_names[action];
-}
-
 const char *decide_rule_name(size_t index)
 {
     return index < N_RULES ? rules[index].name : NULL;
