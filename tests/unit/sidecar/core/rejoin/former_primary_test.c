@@ -238,7 +238,8 @@ static struct decision run_plan(struct state *state, const struct visit *from)
     return decision;
 }
 
-/* Undisturbed, the member follows. Without the means to prove or repair its files, it says so. */
+/* With no further fault, the member becomes a standby. It may raise reinit-required instead only if
+ * pg_waldump fails, or if its files are ahead of the fork and use_pg_rewind is off. */
 static void require_rejoin(const struct visit *from)
 {
     struct state state = from->state;
