@@ -26,7 +26,8 @@
     {{- end }}
 {{- end }}
 
-{{/* A line of pg_hba.conf for TCP connections to a database as JSON: {fields, users}. Both are empty for other lines. */}}
+{{/* A line of pg_hba.conf for TCP connections to a database as JSON: {fields, users}. Both are empty for other lines.
+     Helm compiles the expressions at each call, so callers first look for a word that they need. */}}
 {{- define "pgvigil.hostLine" -}}
 {{- $fields := regexFindAll "(\"[^\"]*\"|[^\\s\"])+" (regexReplaceAll ",\\s+" (regexReplaceAll "#.*" . "") ",") -1 }}
 {{- if and (ge (len $fields) 3) (hasPrefix "host" (first $fields)) (ne (index $fields 1) "replication") }}
@@ -40,29 +41,34 @@
      decide alone about remote superuser access. */}}
 {{- define "pgvigil.ownSuperuserRule" -}}
 {{- range .Values.postgresql.hba }}
-{{- if has "postgres" (include "pgvigil.hostLine" . | fromJson).users }}true{{ end }}
+{{- if and (replace "\"" "" . | contains "postgres") (has "postgres" (include "pgvigil.hostLine" . | fromJson).users) }}true{{ end }}
 {{- end }}
 {{- end }}
 
 {{/* The lines after those of the members, as a JSON list; .type is host or hostssl. The user's lines can restrict the
      superuser, but not waive its password: a trust or ident line that matches it is preceded by one that asks for it. */}}
 {{- define "pgvigil.clientHba" -}}
-{{- $own := include "pgvigil.ownSuperuserRule" .root }}
-{{- $lines := ternary (list (printf "%s all postgres all scram-sha-256" .type)) list (empty $own) }}
-{{- range .root.Values.postgresql.hba | default (list (printf "%s all all all scram-sha-256" .type)) }}
-{{- $line := include "pgvigil.hostLine" . | fromJson }}
-{{- if and $own (or (has "postgres" $line.users) (has "all" $line.users)) }}
+{{- $lines := .root.Values.postgresql.hba | default (list (printf "%s all all all scram-sha-256" .type)) }}
+{{- if include "pgvigil.ownSuperuserRule" .root }}[
+{{- range $number, $text := $lines }}
+{{- if $number }},{{ end }}
+{{- if or (contains "trust" $text) (contains "ident" $text) }}
+{{- $line := include "pgvigil.hostLine" $text | fromJson }}
+{{- if or (has "postgres" $line.users) (has "all" $line.users) }}
 {{- $type := ternary "hostssl" (first $line.fields) (and (eq $.type "hostssl") (eq (first $line.fields) "host")) }}
 {{- /* The address is one field, or two with a mask. */}}
 {{- range $at, $field := $line.fields }}
 {{- if and (has $at (list 4 5)) (has (trimAll "\"" $field) (list "trust" "ident")) }}
-{{- $lines = append $lines (printf "%s %s postgres %s scram-sha-256" $type (index $line.fields 1) (slice $line.fields 3 $at | join " ")) }}
+{{- printf "%s %s postgres %s scram-sha-256" $type (index $line.fields 1) (slice $line.fields 3 $at | join " ") | toJson }},
 {{- end }}
 {{- end }}
 {{- end }}
-{{- $lines = append $lines . }}
 {{- end }}
-{{- toJson $lines }}
+{{- toJson $text }}
+{{- end }}]
+{{- else }}
+{{- printf "%s all postgres all scram-sha-256" .type | prepend $lines | toJson }}
+{{- end }}
 {{- end }}
 
 {{- define "pgvigil.refuseCredentials" -}}
