@@ -13,6 +13,12 @@ enum { FIRST_USER_OID = 16384 };
     "  UNION ALL SELECT tableoid, oid FROM pg_statistic_ext WHERE stxrelid = c.oid) o (class, id),"       \
     " LATERAL (SELECT * FROM pg_depend WHERE classid = class AND objid = id OFFSET 0) d"
 
+/* This built-in function evaluates another table's partition key, and has no row in pg_depend. */
+#define INDIRECT_CODE                                                                              \
+    "SELECT relowner FROM (SELECT concat(indexprs, indpred) FROM pg_index WHERE indrelid = c.oid"  \
+    "  UNION ALL SELECT stxexprs::text FROM pg_statistic_ext WHERE stxrelid = c.oid) e (tree)"     \
+    " WHERE strpos(tree, concat('funcid ', 'pg_catalog.satisfies_hash_partition'::regproc::oid, ' ')) > 0"
+
 /* Whether a scan could come to run a user's code, whether it would now, and the table's owner if
  * that is an ordinary role that sees every row. */
 static const char exposure_sql[] =
@@ -21,7 +27,7 @@ static const char exposure_sql[] =
     " NOT authors <@ supers,"
     " CASE WHEN relowner <> ALL (supers) AND NOT (relrowsecurity AND relforcerowsecurity) THEN relowner END"
     " FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace,"
-    " array_remove(ARRAY(" CODE
+    " array_remove(ARRAY(" CODE " UNION ALL " INDIRECT_CODE
     "), NULL) authors, (SELECT ARRAY(SELECT oid FROM pg_roles WHERE rolsuper) OFFSET 0) s (supers)"
     " WHERE c.oid = $1::oid";
 
@@ -84,7 +90,9 @@ static enum err_code create_functions(struct reader *leader, struct reader *stan
         text_add(&sql, seal_sql);
         enum err_code code = reader_query(leader, text_str(&sql), NULL, &name, err);
         if (code != ERR_OK)
-            return err_wrap(err, "could not give up the superuser's privileges, so it needs -U");
+            return err_wrap(
+                err,
+                "could not give up the superuser's privileges, so it needs -U or --accept owners");
         text_copy(made->function, sizeof(made->function), PQgetvalue(name, 0, 0));
         text_copy(made->owner, sizeof(made->owner), owner);
         made->replayed = false;
@@ -119,20 +127,22 @@ enum err_code confine_table(struct reader *leader, struct reader *standby, const
     enum privileges privileges = AS_SESSION;
     char owner[LIMIT_NAME] = "";
     enum err_code code = ERR_OK;
-    if (leader->is_superuser && strtoll(oid, NULL, 10) >= FIRST_USER_OID) {
+    if (leader->may_be_superuser && !leader->trusts_owners &&
+        strtoll(oid, NULL, 10) >= FIRST_USER_OID) {
         code = choose_privileges(standby, oid, &privileges, owner, err);
         if (code == ERR_OK)
             code = choose_privileges(leader, oid, &privileges, owner, err);
     }
     if (code != ERR_OK)
         return code;
-    bool confinable = !leader->in_recovery && (privileges != AS_OWNER || owner[0] != '\0');
-    if (privileges != AS_SESSION && !confinable && !leader->trusts_owners)
+    bool confinable = leader->is_superuser && !leader->in_recovery &&
+                      (privileges != AS_OWNER || owner[0] != '\0');
+    if (privileges != AS_SESSION && !confinable)
         return err_set(
             err, ERR_REFUSED,
-            "a scan could run a user's function as the superuser; use -U with another role or, "
+            "a scan could run a user's function as the superuser; use -U with the table's owner and --table or, "
             "if you trust the users, --accept owners");
-    *ret_privileges = confinable ? privileges : AS_SESSION;
+    *ret_privileges = privileges;
     return *ret_privileges == AS_SESSION ? ERR_OK : create_functions(leader, standby, owner, err);
 }
 

@@ -22,7 +22,8 @@ static const char own_settings[] =
 static const char begin_sql[] =
     "SELECT pg_is_in_recovery(), (SELECT set_config(name, 'view, foreign-table', false)"
     " FROM pg_settings WHERE name = 'restrict_nonsystem_relation_kind'),"
-    " current_setting('is_superuser')::bool";
+    " current_setting('is_superuser')::bool,"
+    " EXISTS (SELECT FROM pg_roles WHERE rolsuper AND pg_has_role(session_user, oid, 'MEMBER'))";
 
 static enum err_code fail(const struct reader *reader, enum err_code code, const char *message,
                           struct err *err)
@@ -58,6 +59,7 @@ enum err_code reader_open(struct reader *reader, struct err *err)
     if ((PQgetvalue(rows, 0, 0)[0] == 't') != reader->in_recovery)
         return lose_session(reader, "its role has changed", err);
     reader->is_superuser = PQgetvalue(rows, 0, 2)[0] == 't';
+    reader->may_be_superuser = PQgetvalue(rows, 0, 3)[0] == 't';
     return ERR_OK;
 }
 

@@ -18,7 +18,8 @@ struct reader {
     bool lags; /* a wait for it has timed out, so the next one is not repeated at length */
     PGconn *conn;
     bool is_superuser, trusts_owners;
-    struct confinement { /* see confine.h; it ends with the session */
+    bool may_be_superuser; /* also by SET ROLE */
+    struct confinement {   /* see confine.h; it ends with the session */
         char function[2 * LIMIT_NAME], owner[LIMIT_NAME];
         bool replayed;
     } confinement;

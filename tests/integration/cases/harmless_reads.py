@@ -29,6 +29,8 @@ create index on predicate (n) where n > spy();
 create table expression (n int); create index on expression ((n + spy()));
 create table statistic (n int); create statistics s on (n + spy()) from statistic;
 create table domain (n int); create index on domain ((n::checked));
+create table hashed (n int) partition by hash ((n + spy())); create table indirect (n int);
+create index on indirect (n) where satisfies_hash_partition('hashed'::regclass, 1, 0, 1);
 create table constrained (n int check (n > spy())); create table racing (n int);
 create table "hid'den" as select 1 n; alter table "hid'den" enable row level security, force row level security;
 create table forced (like predicate including all);
@@ -57,6 +59,9 @@ def owners_functions(context):
     primary.sql("alter role app bypassrls", options=APPLIED)
     assert "snapshot a standby" in primary.exec(
         "sh", "-c", "PGPASSWORD=app pgvigilctl compare -U app --database postgres --table forced 2>&1")
+    primary.sql("create role admin login password 'admin' in role postgres, pg_read_all_data", options=APPLIED)
+    assert "--accept owners" in primary.exec(
+        "sh", "-c", "PGPASSWORD=admin pgvigilctl compare -U admin --database postgres --table predicate", check=False)
 
     with concurrent.futures.ThreadPoolExecutor() as pool, Session(primary, options="-c role=app") as session:
         running = pool.submit(compare, primary, "--database=postgres", *["--table=racing"] * 30)
