@@ -104,8 +104,9 @@ static bool look_up_once(struct drill *drill)
 {
     drill_client_close(&drill->client);
     drill->last_primary[0] = '\0';
-    if (drill->first_primary[0] != '\0' &&
-        drill_identify_primary(drill, drill->last_primary, &drill->check_error) != ERR_OK)
+    enum err_code code = drill_identify_primary(drill, drill->last_primary, &drill->check_error);
+    if (code != ERR_OK &&
+        (drill->first_primary[0] != '\0' || (code == ERR_CONFLICT && !drill->is_other_cluster)))
         return false;
     return drill_table_look_up(drill, &drill->check_error) == ERR_OK;
 }
@@ -132,9 +133,10 @@ static enum err_code prepare(struct drill *drill, struct err *err)
     if (drill_table_plan(drill, err) != ERR_OK)
         return err->code;
     enum err_code code = drill_identify_primary(drill, drill->first_primary, err);
+    drill->is_other_cluster = code == ERR_CONFLICT;
     if (!drill->ctl->args.switchover) {
         if (code != ERR_OK)
-            fprintf(stderr, "Warning: the report will name no members: %s\n", err->text);
+            fprintf(stderr, "Warning: the server is not confirmed as the leader: %s\n", err->text);
         return ERR_OK;
     }
     if (code != ERR_OK || drill_check_switchover(drill, err) != ERR_OK)

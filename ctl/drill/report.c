@@ -44,6 +44,9 @@ static void print_text(const struct drill *drill)
         printf("Writes did not resume: %s. Run \"pgvigilctl doctor\".\n", drill->write_error.text);
     if (!drill->terms.checked)
         printf("The rows could not be checked: %s\n", drill->check_error.text);
+    else if (drill->last_primary[0] == '\0')
+        puts(
+            "The rows were looked up on a server that is not confirmed as the leader, so a loss may have gone unseen.");
     for (int first, last = 0; drill->terms.checked && ledger_next_missing(ledger, &first, &last);)
         printf(
             "LOST: the acknowledged rows %d to %d. See docs/operate/drill.md#if-rows-are-missing.\n",
