@@ -76,7 +76,8 @@ static void accept_etcd_if_safe(void *arg)
         return;
     }
     bool futile = accept_starts_nothing(state->view, why);
-    if (futile && !view_distrusts_dcs(state->view)) {
+    if (futile && !view_distrusts_dcs(state->view) &&
+        other_member_with_data(&state->view->dcs) == NULL) {
         api_pending_reply(take(accept->pending), 409, why);
         return;
     }

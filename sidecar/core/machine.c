@@ -98,7 +98,9 @@ static void update_requests(struct machine *machine, struct effects *effects)
     struct view *view = machine->view;
     struct admin_requests *requests = &view->requests;
     reinit_update(view, run_current_action(&machine->run), effects);
-    if (view->dcs.initialize != 0)
+    /* O1: an empty member's consent must not outlast the member that has the data. */
+    if (view->dcs.initialize != 0 ||
+        (view->pg.dir == DATA_DIR_EMPTY && other_member_with_data(&view->dcs) != NULL))
         requests->claim = false;
     if (requests->start_timeout_ms != 0)
         view->policy.primary_start_timeout_ms = requests->start_timeout_ms;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/view/cluster_kind.h"
 
 #define LEADING_NAME(name, text) [LEADING_##name] = (text),
 static const char *const names[] = { LEADINGS(LEADING_NAME) };
@@ -117,6 +118,12 @@ const char *other_member_with_data(const struct dcs_view *dcs)
     return NULL;
 }
 
+bool etcd_has_former_cluster(const struct view *view)
+{
+    return view->dcs.sync.exists ||
+           (view->dcs.config_exists && !cluster_kind(view)->config_comes_first);
+}
+
 const char *lost_data_remedy(const struct view *view)
 {
     if (!view->pg.repository || view->policy.standby_cluster)
@@ -125,12 +132,15 @@ const char *lost_data_remedy(const struct view *view)
         return "run \"pgvigilctl accept\" for each member, and then \"pgvigilctl restore --latest --accept unarchived\"";
     if (view->policy.pause)
         return "run \"pgvigilctl resume\", and then \"pgvigilctl restore --latest --accept unarchived\"";
+    if (view->dcs.initialize == 0)
+        return "run \"pgvigilctl restore --latest --accept predecessor\"";
     return "run \"pgvigilctl restore --latest --accept unarchived\"";
 }
 
 bool accept_starts_nothing(const struct view *view, char ret_why[ACCEPT_REASON_MAX])
 {
     const char *other = other_member_with_data(&view->dcs);
+    bool exists = view->dcs.initialize != 0 || etcd_has_former_cluster(view);
     if (view->pg.dir != DATA_DIR_EMPTY || view->dcs.leader_exists)
         return false;
     if (other != NULL)
@@ -138,13 +148,13 @@ bool accept_starts_nothing(const struct view *view, char ret_why[ACCEPT_REASON_M
             ret_why, ACCEPT_REASON_MAX,
             "this member has no data, and waits for %s to lead; \"pgvigilctl doctor\" shows what that one needs",
             other);
-    else if (view->dcs.initialize != 0)
+    else if (exists)
         (void)snprintf(
             ret_why, ACCEPT_REASON_MAX,
             "this member has no data, and etcd still has the cluster, so no new database is created. "
             "Start a member that has the data or, if all are lost, %s",
             lost_data_remedy(view));
-    return other != NULL || view->dcs.initialize != 0;
+    return other != NULL || exists;
 }
 
 bool etcd_accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,

@@ -59,6 +59,8 @@ enum { ACCEPT_REASON_MAX = 512 };
 
 /* Another member that has, or may have, a data directory; NULL if none is known. */
 const char *other_member_with_data(const struct dcs_view *dcs);
+/* Keys other than /initialize show that the cluster has run, so no database is created. */
+bool etcd_has_former_cluster(const struct view *view);
 /* What to do when etcd has a cluster whose data no known member has. */
 const char *lost_data_remedy(const struct view *view);
 /* Returns true if "pgvigilctl accept" would leave this member without data and without a leader.

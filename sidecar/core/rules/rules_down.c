@@ -306,8 +306,7 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return false;
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
-    bool existed =
-        dcs->sync.exists || (dcs->config_exists && !cluster_kind(view)->config_comes_first);
+    bool existed = etcd_has_former_cluster(view);
     if (existed || view->lease.id == 0 || (!dcs->same_cluster && !view->accept_restored))
         return false;
     if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))

@@ -179,6 +179,20 @@ START_TEST(leading_cancels_a_reinit)
 }
 END_TEST
 
+START_TEST(a_claim_ends_when_only_another_member_has_data)
+{
+    view.dcs.initialize = 0;
+    view.dcs.with_data[0] = 'b';
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    SEND(.kind = MACHINE_ACCEPT);
+    observe();
+    ck_assert(view.requests.claim);
+    view.pg.dir = DATA_DIR_EMPTY;
+    observe();
+    ck_assert(!view.requests.claim);
+}
+END_TEST
+
 START_TEST(accepting_an_empty_etcd_claims_it)
 {
     ck_assert(SEND(.kind = MACHINE_ACCEPT).cycle_now);
@@ -404,6 +418,7 @@ int main(void)
     tcase_add_test(tests, the_timeout_of_a_restart_lasts_until_postgres_is_up);
     tcase_add_test(tests, reload_and_reinit_last_until_they_succeed);
     tcase_add_test(tests, leading_cancels_a_reinit);
+    tcase_add_test(tests, a_claim_ends_when_only_another_member_has_data);
     tcase_add_test(tests, accepting_an_empty_etcd_claims_it);
     tcase_add_loop_test(tests, a_clone_is_unproven_until_it_streams, 0, 2);
     tcase_add_test(tests, only_a_failure_of_pg_rewind_or_its_recovery_is_remembered);
