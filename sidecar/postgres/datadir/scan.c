@@ -277,6 +277,8 @@ static void on_directory_inspected(void *arg)
         log_warn("could not put standby.signal back, so do not start PostgreSQL by hand: %s",
                  job->err.text);
     scan->partial = (struct scan_result){ .dir = job->dir };
+    if (job->dir.dir == DATA_DIR_EMPTY) /* the error was about a directory that is gone */
+        scan->state.last_error[0] = '\0';
     free(scan->state.config);
     scan->state.config = take(job->config);
     scan->spec.inspected(scan->spec.arg, job->saved);
