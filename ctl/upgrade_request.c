@@ -57,6 +57,7 @@ static void print_outcome(struct ctl *ctl, const struct operation *operation,
         printf("Warning: %s\n", json_string_value(json_array_get(warnings, i)));
     if (warnings != NULL)
         puts(WARNINGS_REMEDY ".");
+    (void)fflush(stdout); /* a backup may follow */
 }
 
 int ctl_upgrade_wait(struct ctl *ctl, const struct ctl_cluster *cluster, const char *api_url,
