@@ -157,6 +157,9 @@ static void print_plan(const struct ctl_args *args, const json_t *member, const 
             json_string_at(plan, "gap"));
     if (json_true_at(plan, "gaps_unchecked"))
         puts("Warning: the archive is too large or too slow to be checked for gaps in full.");
+    if (json_true_at(plan, "end_unchecked"))
+        puts(
+            "Warning: this member cannot tell whether the archive has the last commits of that timeline. Look for them before --finish. For the original data, --undo needs no archive.");
     if (json_true_at(plan, "tight"))
         puts("Warning: if most of that WAL adds data, the restore fails for lack of space.");
     print_losses(args, plan);

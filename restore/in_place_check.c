@@ -1,5 +1,6 @@
 #include "restore/in_place_check.h"
 
+#include <dirent.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
@@ -61,10 +62,14 @@ static enum err_code check_abandoned_end(const struct recovery *recovery, struct
                    target->time.ms > recovery->catalog.last_archived.ms + FILE_TIME_MS);
     if (!abandoned || !at_end || target->timeline != 0)
         return ERR_OK;
+    bool is_try = options->original_timeline != NULL &&
+                  recovery->timeline > options_number(options->original_timeline);
     return err_set(
         err, ERR_INVALID,
-        "for this target, the archive has only the end of timeline %u, which a restore has abandoned; choose an earlier target, or \"--latest --timeline %u\"",
-        recovery->timeline, recovery->timeline);
+        "for this target, the archive has only the end of timeline %u, which a restore has abandoned; choose an earlier target, or \"--latest --timeline %u\"%s%s",
+        recovery->timeline, recovery->timeline,
+        is_try ? ". That is a try; the original data is on timeline " : "",
+        is_try ? options->original_timeline : "");
 }
 
 enum err_code in_place_prepare(struct recovery *recovery, const struct options *options,
@@ -184,27 +189,52 @@ static enum err_code check_gap(const struct recovery *recovery, uint64_t gap, ui
             : "");
 }
 
-/* The archive does not show that a timeline's last files are missing, but the kept directory does.
- * Its last segment has only the shutdown checkpoint. --file is absent if "unarchived" was accepted. */
-static enum err_code check_original_end(const struct recovery *recovery, struct err *err)
+/* Of the kept directories on the target's timeline, the one that has come furthest; zeroed if none. */
+static struct controldata read_kept_control(const struct recovery *recovery)
+{
+    auto_text struct text top =
+        text_newf(LIMIT_PATH, "%s" ABANDONED_SUFFIX, recovery->options->old_data);
+    struct controldata control, last = { .checkpoint = LSN_NONE };
+    char path[LIMIT_PATH];
+    DIR *dir = opendir(text_str(&top));
+    if (dir == NULL)
+        return last;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+        if (entry->d_name[0] != '.' &&
+            server_read_control(&recovery->server, path_join(path, text_str(&top), entry->d_name),
+                                &control, NULL) == ERR_OK &&
+            control.system_id == recovery->catalog.system_id &&
+            control.checkpoint_tli == recovery->timeline && control.checkpoint > last.checkpoint)
+            last = control;
+    (void)closedir(dir);
+    return last;
+}
+
+/* The archive does not show that a timeline's last files are missing, but a directory that was shut
+ * down on it does. Its last segment has only the shutdown checkpoint. --file is absent if
+ * "unarchived" was accepted. */
+static enum err_code check_kept_end(const struct recovery *recovery, json_t *plan, struct err *err)
 {
     const struct options *options = recovery->options;
-    auto_text struct text kept = text_newf(LIMIT_PATH, "%s" ABANDONED_SUFFIX "/%" PRIu64,
-                                           options->old_data, options_number(options->kept));
-    struct controldata control;
     char name[WAL_NAME_MAX];
     if (options->target.kind != TARGET_LATEST || !awaits_wal(options, &recovery->catalog) ||
-        recovery->timeline != options_number(options->original_timeline) ||
-        server_read_control(&recovery->server, text_str(&kept), &control, NULL) != ERR_OK ||
-        control.checkpoint_tli != recovery->timeline)
+        recovery->timeline >= options_number(options->first_timeline))
         return ERR_OK;
+    const struct controldata control = read_kept_control(recovery);
+    bool compares = control.checkpoint != LSN_NONE &&
+                    segment_timeline(recovery->catalog.last_segment) == recovery->timeline;
+    if (!compares || control.state != CONTROL_SHUT_DOWN)
+        json_object_set_new(plan, "end_unchecked", json_true());
     uint64_t next = wal_path_number(recovery, recovery->catalog.last_segment) + 1;
-    if (next >= control.checkpoint / control.segment_size)
+    if (!compares || next >= control.checkpoint / control.segment_size)
         return ERR_OK;
+    bool original = recovery->timeline == options_number(options->original_timeline);
     return err_set(
         err, ERR_REFUSED,
-        "the archive lacks the end of the original data, from WAL file %s on; run \"pgvigilctl restore --undo\", or accept \"unarchived\" to restore without it",
-        wal_path_name(recovery, next, name));
+        "the archive lacks the end of %s, from WAL file %s on; %s, or accept \"unarchived\" to restore without it",
+        original ? "the original data" : "that try", wal_path_name(recovery, next, name),
+        original ? "run \"pgvigilctl restore --undo\""
+                 : "archive those files from <data_dir>.abandoned");
 }
 
 /* Adds its findings to `plan`. */
@@ -215,7 +245,7 @@ static enum err_code check_wal_and_space(const struct recovery *recovery,
     const struct time_search found = locate_target(recovery, path);
     uint64_t gap = wal_path_gap(path);
     enum err_code code = check_gap(recovery, gap, found.needed, err);
-    if (code != ERR_OK || (code = check_original_end(recovery, err)) != ERR_OK)
+    if (code != ERR_OK || (code = check_kept_end(recovery, plan, err)) != ERR_OK)
         return code;
     if (found.drop != LSN_NONE)
         return err_set(

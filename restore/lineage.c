@@ -58,6 +58,25 @@ static const struct timeline_entry *find_fork_from(const struct branch *branch, 
     return NULL;
 }
 
+enum err_code lineage_check_time(const struct lineage *lineage, uint32_t tli, struct wall time,
+                                 struct err *err)
+{
+    const struct branch *branch = lineage_find_timeline(lineage, tli);
+    if (branch == NULL || time.ms >= branch->restore.at.ms)
+        return ERR_OK;
+    for (size_t i = lineage->n; i-- > 0;) {
+        const struct branch *other = &lineage->branches[i];
+        if (other->history.tli < branch->restore.left && other->restore.timeline != 0 &&
+            other->restore.at.ms <= time.ms &&
+            find_fork_from(branch, other->restore.timeline) == NULL)
+            return err_set(
+                err, ERR_CONFLICT,
+                "the archive has no WAL of timeline %u, so it does not show which data served at that time; set the timeline to %u for an earlier restore's data, or to %u",
+                branch->restore.left, other->history.tli, tli);
+    }
+    return ERR_OK;
+}
+
 /* Returns the end time of the newest backup on this timeline or a descendant, or 0 if none. */
 static struct wall last_backup_time(const struct lineage *lineage, const struct catalog *catalog,
                                     uint32_t tli)

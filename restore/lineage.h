@@ -39,6 +39,10 @@ uint32_t lineage_abandoned_before(const struct branch *branch, const struct cata
 const struct branch *lineage_find_abandoned(const struct lineage *lineage, uint32_t tli);
 /* Returns the timeline that has the cluster's data as it was at `time`: `tli`, or an abandoned one. */
 uint32_t lineage_timeline_at(const struct lineage *lineage, uint32_t tli, struct wall time);
+/* Returns ERR_CONFLICT if that search has ended on `tli` for lack of an abandoned timeline's WAL, while
+ * an earlier restore may have served at `time`. */
+enum err_code lineage_check_time(const struct lineage *lineage, uint32_t tli, struct wall time,
+                                 struct err *err);
 
 /* Returns ERR_CONFLICT if timeline `tli` may belong to a restored copy. */
 enum err_code lineage_check_timeline(const struct lineage *lineage, const struct catalog *catalog,

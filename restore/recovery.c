@@ -238,8 +238,10 @@ static enum err_code find_timeline(struct recovery *recovery, struct err *err)
         list_archive_timelines(&recovery->options->source, &recovery->catalog, lineage, err);
     if (code == ERR_OK)
         code = choose_timeline(recovery, lineage, err);
-    if (code == ERR_OK && target->kind == TARGET_TIME && target->timeline == 0)
+    if (code == ERR_OK && target->kind == TARGET_TIME && target->timeline == 0) {
         recovery->timeline = lineage_timeline_at(lineage, recovery->timeline, target->time);
+        code = lineage_check_time(lineage, recovery->timeline, target->time, err);
+    }
     for (size_t i = 0; target->kind == TARGET_BACKUP && i < recovery->catalog.n; i++)
         if (text_equal(recovery->catalog.backups[i].label, target->backup))
             recovery->timeline = recovery->catalog.backups[i].tli;

@@ -185,10 +185,10 @@ static void add_recovery_needs(const struct server *server, struct text *conf)
 {
     const struct controldata *limits = &server->limits;
     /* In place, this server's WAL will be the cluster's. So it stays for the archiver, which has no
- * command here, and should not make a standby that replays it need higher limits. */
+     * command here, and should not make a standby that replays it need higher limits. */
     bool in_place = server->options->command == COMMAND_IN_PLACE;
-    if (server->options->undo !=
-        NULL) /* with "on", recovery deletes the WAL that awaits archiving */
+    /* With "on", the recovery of an undo would delete the WAL that awaits archiving. */
+    if (server->options->undo != NULL)
         text_add(conf, "archive_mode = always\n");
     else if (in_place)
         text_add(conf, "archive_mode = on\n");

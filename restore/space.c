@@ -39,7 +39,8 @@ uint64_t space_of_relations(const char *data)
     return size;
 }
 
-/* The size of the data at the end of the timeline that recovery follows; 0: not known. */
+/* The size of the data at the end of the timeline that recovery follows; 0: not known. The
+ * present data stands in for an original that another member keeps. */
 static uint64_t size_at_end(const struct recovery *recovery)
 {
     const struct options *options = recovery->options;
@@ -48,7 +49,8 @@ static uint64_t size_at_end(const struct recovery *recovery)
     if (recovery->catalog.system_id != options_number(options->system_id))
         return 0;
     if (recovery->timeline == options_number(options->original_timeline))
-        return space_of_relations(text_str(&kept));
+        return space_of_relations(file_exists(text_str(&kept)) ? text_str(&kept)
+                                                               : options->old_data);
     return recovery->timeline == recovery->own_timeline ? space_of_relations(options->old_data) : 0;
 }
 

@@ -69,7 +69,9 @@ static enum err_code inspect(struct undo *undo, uint64_t id, struct err *err)
     (void)snprintf(undo->data, LIMIT_PATH, "%s" ABANDONED_SUFFIX "/%" PRIu64, options->old_data,
                    id);
     if (file_is_absent(undo->data))
-        return err_set(err, ERR_NOT_FOUND, "%s is missing", undo->data);
+        return err_set(err, ERR_NOT_FOUND,
+                       "%s is missing; if another member has it, switch over to that one",
+                       undo->data);
     enum err_code code = file_read(path_join(path, undo->data, "PG_VERSION"), &version, err);
     if (code == ERR_OK)
         code = server_find_programs(&recovery->server, text_str(&version), err);
@@ -105,7 +107,10 @@ static enum err_code find_by_timeline(struct undo *undo, struct err *err)
             undo->control.state == CONTROL_SHUT_DOWN &&
             undo->recovery.timeline == options_number(options->original_timeline))
             return ERR_OK;
-    return err_set(err, ERR_NOT_FOUND, "it is not in %s on this member", text_str(&parent));
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "%s has no complete directory that was shut down as the primary of that timeline; if another member made the first restore, switch over to that one",
+        text_str(&parent));
 }
 
 /* Every PostgreSQL process has its data directory as its working directory. */

@@ -57,6 +57,7 @@ struct last_restore {
     int64_t kept; /* the ID of that first restore, and of its directory; 0: release 0.6.0 ran it */
     char keeper[LIMIT_NAME];     /* the member that has this directory */
     char stop[RESTORE_STOP_MAX]; /* where recovery stopped, in words */
+    uint32_t undone;             /* if it was an undo: the former `original` */
 };
 
 struct upgrade {
@@ -109,6 +110,7 @@ struct upgrade_report {
     bool superseded;                 /* its data is of the version that the cluster has left */
     bool unfinished;                 /* it has directories of an upgrade */
     bool own_slots;                  /* this standby has slots that its clone would lack */
+    bool moved_back;                 /* its data directory is one that a restore keeps */
     char detail[UPGRADE_DETAIL_MAX]; /* of the finding */
 };
 

@@ -53,6 +53,7 @@ static struct last_restore restored_from_json(const json_t *json)
         .unarchived = (uint32_t)json_int_at(json, "unarchived"),
         .finished = json_int_at(json, "finished"),
         .kept = json_int_at(json, "kept"),
+        .undone = (uint32_t)json_int_at(json, "undone"),
     };
     (void)text_copy(last.keeper, LIMIT_NAME, json_string_or_empty(json, "keeper"));
     (void)text_copy(last.stop, RESTORE_STOP_MAX, json_string_or_empty(json, "stop"));
@@ -61,12 +62,12 @@ static struct last_restore restored_from_json(const json_t *json)
 
 static json_t *restored_to_json(const struct last_restore *last)
 {
-    return json_pack("{s:I,s:o,s:I,s:I,s:I,s:I,s:I,s:s,s:s}", "id", (json_int_t)last->id,
+    return json_pack("{s:I,s:o,s:I,s:I,s:I,s:I,s:I,s:s,s:s,s:I}", "id", (json_int_t)last->id,
                      "system_id", json_sprintf("%" PRIu64, last->system_id), "timeline",
                      (json_int_t)last->timeline, "original", (json_int_t)last->original,
                      "unarchived", (json_int_t)last->unarchived, "finished",
                      (json_int_t)last->finished, "kept", (json_int_t)last->kept, "keeper",
-                     last->keeper, "stop", last->stop);
+                     last->keeper, "stop", last->stop, "undone", (json_int_t)last->undone);
 }
 
 struct upgrade upgrade_from_json(const char *value, int64_t mod_revision)
@@ -134,7 +135,8 @@ struct upgrade_report upgrade_report_from_json(const json_t *member)
     struct upgrade_report report = { .survey = json_int_at(json, "survey"),
                                      .superseded = json_true_at(json, "superseded"),
                                      .unfinished = json_true_at(json, "unfinished"),
-                                     .own_slots = json_true_at(json, "own_slots") };
+                                     .own_slots = json_true_at(json, "own_slots"),
+                                     .moved_back = json_true_at(json, "moved_back") };
     for (size_t i = 0; i < sizeof(finding_names) / sizeof(finding_names[0]); i++)
         if (text_equal(json_string_at(json, "finding"), finding_names[i]))
             report.finding = (enum upgrade_finding)i;
@@ -148,10 +150,10 @@ struct upgrade_report upgrade_report_from_json(const json_t *member)
 void upgrade_report_to_json(const struct upgrade_report *report, json_t *member)
 {
     if (report->survey != 0 || report->superseded || report->unfinished)
-        json_object_set_new(member, "pgvigil_upgrade",
-                            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s}", "survey",
-                                      (json_int_t)report->survey, "finding",
-                                      finding_names[report->finding], "superseded",
-                                      report->superseded, "unfinished", report->unfinished,
-                                      "own_slots", report->own_slots, "detail", report->detail));
+        json_object_set_new(
+            member, "pgvigil_upgrade",
+            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s,s:o*}", "survey", (json_int_t)report->survey,
+                      "finding", finding_names[report->finding], "superseded", report->superseded,
+                      "unfinished", report->unfinished, "own_slots", report->own_slots, "detail",
+                      report->detail, "moved_back", report->moved_back ? json_true() : NULL));
 }

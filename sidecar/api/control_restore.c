@@ -105,12 +105,18 @@ static void cancel_restore(struct dcs_op *op)
 static void finish_restore(struct dcs_op *op)
 {
     struct upgrade record = dcs_op_view(op)->dcs.upgrade;
+    const char *moved_back = restore_find_moved_back(dcs_op_view(op));
     if (upgrade_is_active(&record)) {
         dcs_op_end(
             op, 409,
             "a restore or an upgrade is under way; see \"pgvigilctl operations\". If it waits for a member that cannot be cloned, reinitialize or stop that member");
     } else if (!restore_is_unfinished(&record)) {
         dcs_op_end(op, 200, "no restore is left to finish");
+    } else if (moved_back != NULL) {
+        dcs_op_endf(
+            op, 409,
+            "a kept directory was moved back on %s, but the cluster does not run it. Return it to <data_dir>.abandoned, then run \"pgvigilctl restore --undo\" to use it, or finish to delete it",
+            moved_back);
     } else {
         record.restored.finished = record.restored.id;
         change_record(op, &record);

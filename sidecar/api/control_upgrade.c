@@ -13,6 +13,7 @@
 #include "pgbackrest/window.h"
 #include "sidecar/api/control_dcs_internal.h"
 #include "sidecar/core/upgrade/obstacles.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "json/json.h"
 
 enum { RESTORE_SURVEY_MS = 115000 }; /* for the member that reads the repository */
@@ -134,14 +135,14 @@ static void write_record(struct dcs_op *op, const struct view *view, struct upgr
 
 static void end_with_plan(struct dcs_op *op, const struct view *view)
 {
-    const struct upgrade *last = &view->dcs.upgrade;
-    bool repeated = restore_is_unfinished(last) && last->restored.system_id == view->dcs.initialize;
+    bool own = view->dcs.upgrade.restored.system_id == view->dcs.initialize;
     auto_json json_t *plan = json_loads(view->upgrade.answer, 0, NULL);
+    uint32_t left = (uint32_t)json_int_at(plan, "present_timeline");
     json_object_set_new(plan, "scope", json_string(op->dcs->spec.config->scope));
     json_object_set_new(plan, "predecessor",
                         json_boolean(op->request.restore.system_id != view->dcs.initialize));
     json_object_set_new(plan, "original_timeline",
-                        json_integer(repeated ? last->restored.original : 0));
+                        json_integer(own ? restore_original_timeline(view, left) : 0));
     auto_text struct text body = json_to_text(plan, LIMIT_HTTP_BODY);
     dcs_op_end(op, 200, text_str(&body));
 }

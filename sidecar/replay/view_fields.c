@@ -194,6 +194,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, superseded)                                                                        \
     FIELD(bool, unfinished)                                                                        \
     FIELD(bool, own_slots)                                                                         \
+    FIELD(bool, moved_back)                                                                        \
     TEXT(detail, UPGRADE_DETAIL_MAX)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/lease/failsafe.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/superseded.h"
 
 static const struct {
@@ -113,14 +114,36 @@ static const char *restore_refusal(const struct view *view, const struct upgrade
     return NULL;
 }
 
+/* If no member has the keeper's name, this one may have been renamed. The undo's check finds out. */
+static bool is_kept_elsewhere(const struct view *view)
+{
+    const char *keeper = view->dcs.upgrade.restored.keeper;
+    const struct peer *peer = view_peer(view, keeper);
+    return keeper[0] != '\0' && !text_equal(keeper, view->self) &&
+           (!view->upgrade.files.has_abandoned || (peer != NULL && peer->has_key));
+}
+
+const char *restore_find_moved_back(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key && view->dcs.peers[i].member.upgrade.moved_back)
+            return view->dcs.peers[i].member.name;
+    return restore_kept_data_was_moved_back(view) ? view->self : NULL;
+}
+
 bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct last_restore *restored = &view->dcs.upgrade.restored;
-    if (!restore_is_unfinished(&view->dcs.upgrade) || restored->original == 0)
+    if (restore_original_timeline(view, 0) == 0)
         (void)text_copy(
             ret_why, LIMIT_REASON,
             "no restore is left to undo. That is possible once, until \"restore --finish\", and not after \"--accept predecessor\". To return to an earlier state, restore to its time");
-    else if (restored->keeper[0] != '\0' && !text_equal(restored->keeper, view->self))
+    else if (restored->undone != 0)
+        (void)snprintf(
+            ret_why, LIMIT_REASON,
+            "%s has made the undo already; start a member that has its data. If all are lost, run \"pgvigilctl restore --latest --accept unarchived\", and add \"--timeline %u\" if the archive has only abandoned timelines",
+            restored->keeper, restored->undone);
+    else if (is_kept_elsewhere(view))
         (void)snprintf(
             ret_why, LIMIT_REASON,
             "another member keeps the original data; %s %s\" and repeat the command. If that member is lost, run \"pgvigilctl restore --latest --timeline %u\"",

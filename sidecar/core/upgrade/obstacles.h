@@ -20,5 +20,7 @@ bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_
 const char *upgrade_revert_objection(const struct view *view);
 /* There is a restore to undo, and no other member keeps its original data. */
 bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON]);
+/* A member that has a kept directory in the place of its data directory, or NULL. */
+const char *restore_find_moved_back(const struct view *view);
 /* The obstacle and its remedy, to follow a member's name. */
 const char *upgrade_finding_text(enum upgrade_finding finding);

@@ -97,8 +97,9 @@ static enum err_code record_restore(const struct view *view, struct txn *txn, st
     struct last_restore last = { .id = 0 };
     if (record->restored.system_id == files->system_id)
         last = record->restored;
-    bool repeats = restore_is_unfinished(record) && last.original != 0 && !undoes;
-    uint32_t original = repeats ? last.original : files->left;
+    uint32_t earlier = last.id != 0 ? restore_original_timeline(view, files->left) : 0;
+    bool repeats = earlier != 0;
+    uint32_t original = repeats ? earlier : files->left;
     txn->timeline = files->timeline;
     txn->upgrade.restored = (struct last_restore){
         .id = record->requested_ms,
@@ -109,6 +110,7 @@ static enum err_code record_restore(const struct view *view, struct txn *txn, st
             record->restore.accepts_unarchived || !own ? files->timeline : last.unarchived,
         .finished = record->restored.finished,
         .kept = repeats ? last.kept : record->requested_ms,
+        .undone = undoes ? earlier : 0,
     };
     (void)text_copy(txn->upgrade.restored.keeper, LIMIT_NAME, repeats ? last.keeper : view->self);
     (void)text_copy(txn->upgrade.restored.stop, RESTORE_STOP_MAX, files->stop);

@@ -31,10 +31,21 @@ bool restore_runs_here_without_key(const struct view *view)
     return view->dcs.upgrade.restore.leaderless && text_equal(view->dcs.upgrade.leader, view->self);
 }
 
+uint32_t restore_original_timeline(const struct view *view, uint32_t left)
+{
+    const struct last_restore *last = &view->dcs.upgrade.restored;
+    if (!restore_is_unfinished(&view->dcs.upgrade))
+        return 0;
+    bool lacks_undo = last->undone != 0 && later(left, view->pg.timeline.tli) < last->timeline;
+    return lacks_undo ? last->undone : last->original;
+}
+
+/* On the member that keeps the original data, a clone from an old backup would be taken for it. */
 bool upgrade_clones_from_leader(const struct view *view)
 {
     return view->dcs.upgrade.phase == UPGRADE_COMMITTED ||
-           view->upgrade.files.stage == STAGE_KEPT || view->memory.upgrade.abandoned;
+           view->upgrade.files.stage == STAGE_KEPT || view->memory.upgrade.abandoned ||
+           restore_keeps_original_here(view);
 }
 
 bool upgrade_files_are_obsolete(const struct view *view)
@@ -207,10 +218,12 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
 /* The other version's positions and timelines mean nothing to the cluster. */
 void upgrade_fill_member(const struct view *view, struct member *member)
 {
-    member->upgrade =
-        (struct upgrade_report){ view->upgrade.survey, view->upgrade.finding,
-                                 upgrade_data_is_superseded(view),
-                                 view->upgrade.files.stage != STAGE_NONE, view->upgrade.own_slots };
+    member->upgrade = (struct upgrade_report){ view->upgrade.survey,
+                                               view->upgrade.finding,
+                                               upgrade_data_is_superseded(view),
+                                               view->upgrade.files.stage != STAGE_NONE,
+                                               view->upgrade.own_slots,
+                                               restore_kept_data_was_moved_back(view) };
     (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
     if (upgrade_is_restore(&view->dcs.upgrade) && view->dcs.upgrade.phase == UPGRADE_COMMITTED)
         member->upgrade.unfinished |= view->pg.dir == DATA_DIR_UNKNOWN; /* it may be superseded */

@@ -2,6 +2,15 @@
 /* Whether a major upgrade or a restore in place has left this member's data behind. */
 #include "sidecar/core/view/view.h"
 
+static inline bool restore_keeps_original_here(const struct view *view)
+{
+    const struct last_restore *restored = &view->dcs.upgrade.restored;
+    if (!restore_is_unfinished(&view->dcs.upgrade) || restored->original == 0)
+        return false;
+    return restored->kept != 0 ? text_equal(restored->keeper, view->self)
+                               : view->upgrade.files.has_abandoned;
+}
+
 /* Somebody has put a directory that an unfinished restore keeps in the data directory's place (T3).
  * Release 0.6.0 did not mark it, but a member that has restored has no other data on that timeline. */
 static inline bool restore_kept_data_was_moved_back(const struct view *view)
@@ -13,20 +22,25 @@ static inline bool restore_kept_data_was_moved_back(const struct view *view)
         return false;
     if (view->upgrade.files.abandoned_by > restored->finished)
         return true;
-    bool has_restored = restored->kept != 0 ? text_equal(restored->keeper, view->self)
-                                            : view->upgrade.files.has_abandoned;
-    return has_restored && restored->original != 0 && view->pg.timeline.tli == restored->original;
+    return restore_keeps_original_here(view) && view->pg.timeline.tli == restored->original;
 }
 
 #define RESTORE_MOVED_BACK                                                                         \
     "this member's data directory is one that a restore has kept, so it is neither started nor replaced. Move it back into <data_dir>.abandoned under its former name, then run \"pgvigilctl restore --undo\""
+
+/* The same after the restore is finished. Whoever has moved the directory means to keep it. */
+static inline bool restore_released_data_was_moved_back(const struct view *view)
+{
+    int64_t id = view->upgrade.files.abandoned_by;
+    return id > 0 && id <= view->dcs.upgrade.restored.finished;
+}
 
 /* The local data is from before a restore in place (T2). */
 static inline bool restore_has_abandoned_data(const struct view *view)
 {
     const struct upgrade *record = &view->dcs.upgrade;
     const struct pg_view *pg = &view->pg;
-    if (restore_kept_data_was_moved_back(view))
+    if (restore_kept_data_was_moved_back(view) || restore_released_data_was_moved_back(view))
         return true;
     if (pg->system_id != 0 && pg->system_id == upgrade_predecessor(record))
         return upgrade_is_restore(record);
@@ -46,8 +60,9 @@ static inline bool upgrade_data_is_superseded(const struct view *view)
 static inline bool restore_left_unarchived_data(const struct view *view)
 {
     const struct last_restore *restored = &view->dcs.upgrade.restored;
-    return view->pg.system_id == restored->system_id &&
-           view->pg.timeline.tli < restored->unarchived;
+    return restore_released_data_was_moved_back(view) ||
+           (view->pg.system_id == restored->system_id &&
+            view->pg.timeline.tli < restored->unarchived);
 }
 
 /* Otherwise, data that makes way for a clone stays until an administrator deletes it. */

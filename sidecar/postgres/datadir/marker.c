@@ -9,6 +9,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/log.h"
+#include "cluster/restored.h"
 #include "sidecar/postgres/storage/tree.h"
 
 /* The marker file's first line. Each further line is "<directory>/<prefix of the names to
@@ -55,7 +56,8 @@ enum marker marker_read(const struct pg_paths *paths)
     int64_t marked_at = file_time_ns(path, STATX_MTIME);
     if (code != ERR_OK || marked_at == 0)
         return MARKER_UNREADABLE;
-    if (is_marker_outdated(paths, marked_at))
+    /* File times miss a kept directory that was copied back, or that a file system does not date. */
+    if (is_marker_outdated(paths, marked_at) || file_exists_in(paths->data, ABANDONED_FILE))
         return MARKER_OUTDATED;
     return text_starts_with(text_str(&text), bootstrapped) ? MARKER_BOOTSTRAPPED : MARKER_PARTIAL;
 }

@@ -257,7 +257,10 @@ enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, boo
         return staging_remove_data_dir(paths, err);
     /* Do not record a partial copy's links for removal: they may lead into a backup. */
     const char *owner = marker == MARKER_NONE ? paths->data : NULL;
+    char mark[LIMIT_PATH];
     enum err_code code = marker_write(paths, MARKER_PARTIAL, owner, err);
+    if (code == ERR_OK && file_exists(path_join(mark, paths->data, ABANDONED_FILE)))
+        code = file_remove(mark, err);
     if (code == ERR_OK)
         code = file_remove(paths->rewinding, err);
     return code == ERR_OK && !*ret_kept ? populate_remove_leftovers(paths, err) : code;

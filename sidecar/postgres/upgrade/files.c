@@ -287,6 +287,20 @@ enum err_code upgrade_files_remove_abandoned(const struct pg_paths *paths, int64
     return code == ERR_OK ? remove_abandoned(paths->data, id, err) : code;
 }
 
+enum err_code upgrade_files_mark_abandoned(const struct pg_paths *paths, struct err *err)
+{
+    char kept[LIMIT_PATH], mark[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(abandoned_path(kept, paths->data, 0));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        int64_t id = strtoll(name, NULL, 10);
+        if (id > 0 && file_exists_in(abandoned_path(kept, paths->data, id), "global") &&
+            file_is_absent(path_join(mark, kept, ABANDONED_FILE)))
+            code = write_id(mark, id, err);
+    }
+    return code;
+}
+
 /* A member can be asked to restore while it still keeps its old data for a clone. */
 static enum err_code make_way_for_restore(const struct pg_paths *paths, int64_t id, struct err *err)
 {

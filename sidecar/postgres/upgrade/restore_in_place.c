@@ -23,8 +23,7 @@ struct restore_in_place restore_in_place_from_view(const struct view *view,
         .first_timeline = restore_first_timeline(&view->dcs.upgrade, view->dcs.initialize),
         .has_data = !request->leaderless || view->pg.dir == DATA_DIR_VALID,
         .kept = view->dcs.upgrade.restored.kept,
-        .original =
-            restore_is_unfinished(&view->dcs.upgrade) ? view->dcs.upgrade.restored.original : 0,
+        .original = restore_original_timeline(view, 0),
     };
 }
 

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/restored.h"
 #include "postgres/carry.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/upgrade/files.h"
@@ -17,6 +19,7 @@ struct job {
     struct upgrade_files files;
     bool removes;
     int64_t finished; /* as in struct last_restore */
+    bool never_restored;
     enum upgrade_finding obstacle;
     struct err err;
 };
@@ -24,10 +27,15 @@ struct job {
 static void sweep_files(void *arg)
 {
     struct job *job = arg;
+    char mark[LIMIT_PATH];
     if (job->removes)
         (void)upgrade_files_remove(&job->paths, job->files.stage, &job->err);
     if (job->finished != 0)
         (void)upgrade_files_remove_abandoned(&job->paths, job->finished, &job->err);
+    (void)upgrade_files_mark_abandoned(&job->paths, &job->err);
+    /* A kept directory has become a new cluster's data, whose backups must not have the mark. */
+    if (job->never_restored && file_exists(path_join(mark, job->paths.data, ABANDONED_FILE)))
+        (void)file_remove(mark, &job->err);
     job->files = upgrade_files_read(&job->paths);
     job->obstacle = upgrade_files_obstacle(&job->paths);
     if (job->obstacle == UPGRADE_FOUND_NOTHING && carry_check(job->paths.data, NULL) != ERR_OK)
@@ -59,7 +67,7 @@ void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result 
         sweep->files = found->dir.upgrade;
     view->upgrade.files = sweep->files;
     view->upgrade.restore_obstacle = sweep->obstacle;
-    bool needed = sweep->files.stage != STAGE_NONE ||
+    bool needed = sweep->files.stage != STAGE_NONE || sweep->files.abandoned_by != 0 ||
                   sweep->revision != view->dcs.upgrade.mod_revision ||
                   (view->pg.repository && !mono_before(view->now, sweep->obstacle_due));
     if (!needed || view->pg.state != PG_UP || view->memory.upgrade.running ||
@@ -68,6 +76,7 @@ void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result 
     struct job *job = mem_struct(struct job);
     *job = (struct job){ sweep, upkeep->server->paths, sweep->files,
                          upgrade_files_are_obsolete(view), view->dcs.upgrade.restored.finished };
+    job->never_restored = view->dcs.initialize != 0 && view->dcs.upgrade.restored.id == 0;
     sweep->revision = view->dcs.upgrade.mod_revision;
     sweep->obstacle_due = mono_add(view->now, OBSTACLE_MS);
     upkeep->work = loop_work(upkeep->server->loop, sweep_files, on_swept, free, job);

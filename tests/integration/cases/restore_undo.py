@@ -60,6 +60,7 @@ def undo(context):
     history, _ = first_try(context, primary)
     for _ in range(2):
         restore(primary, "--latest")
+    assert "Warning" not in restore(primary, "--latest", "--timeline", "1", "--check")
     restore(cluster.witness, "--undo")
     check_undone(context, history)
     assert not primary.sql("table cache")
@@ -122,6 +123,8 @@ def moved_back(context):
     backup.start(primary)
     wait_alarm(primary, "operation-failed", "restore --undo")
     assert "restore --undo" in leader.ctl("reinit", primary.name, "--force", ok=False)
+    assert "restore --undo" in restore(leader, "--finish", ok=False)
+    assert "cannot tell whether" in restore(leader, "--latest", "--timeline", "1", "--check")
     assert f"switchover --candidate {primary.name}" in restore(leader, "--undo", ok=False)
     primary.exec("mv", PGDATA, f"{DATA}/elsewhere")
     cluster.wait_sync(standby=primary)
@@ -154,6 +157,38 @@ def without_leader(context):
     assert cluster.wait_healthy() is primary
     check_undone(context, history)
     archive_all(context.settle())
+
+
+def steps_from_backup(cluster, label):
+    plain = PLAIN.replace("--archive-mode=off", f"--archive-mode=off --set={label}")
+    return cluster.witness.exec("sh", "-ec", plain, timeout=120).split()[-1]
+
+
+@case("restore-undo-unarchived")
+def unarchived(context):
+    """The original has unarchived WAL in pg_wal and in its spool. After the undo, the archive has no gap."""
+    cluster = make(context)
+    primary = start(context)
+    label = backup.report(primary)["last"]["label"]
+    moment = step(context, "a")
+    archive_all(primary)
+    directory = f"{VOLUME['repo1-path']}/archive/*/*/0000000100000000"
+    primary.exec("sh", "-c", f"chmod 550 {directory}")
+    spooled = primary.sql("select pg_walfile_name(pg_switch_wal())")[0][0]
+    step(context, "b")
+    primary.sql("select pg_switch_wal()")
+    spool, status = f"{PGDATA}.unarchived", f"{PGDATA}/pg_wal/archive_status/{spooled}"
+    primary.exec("sh", "-ec", f"mkdir -p {spool}; cp {PGDATA}/pg_wal/{spooled} {spool}; mv {status}.ready {status}.done")
+    restore(primary, "--time", moment.text, "--accept", "unarchived")
+    history = check_restored(context, moment, "a")
+    primary.exec("sh", "-c", f"chmod 750 {directory}")
+    restore(primary, "--undo")
+    check_undone(context, history)
+    primary.exec("sh", "-ec", f"mkdir -p {spool}; mv {spool}.old-*/* {spool}")
+    wait_for("the empty spool", lambda: not primary.exec("sh", "-c", f"ls {spool} 2>&-; true"), 60, 0.5)
+    step(context, "c")
+    archive_all(context.settle())
+    assert steps_from_backup(cluster, label) == "abc"
 
 
 @contextlib.contextmanager
@@ -197,5 +232,25 @@ def killed(context):
     step(context, "c")
     archive_all(context.settle())
     wait_quiet(*cluster.data)
-    plain = PLAIN.replace("--archive-mode=off", f"--archive-mode=off --set={label}")
-    assert cluster.witness.exec("sh", "-ec", plain, timeout=120).split()[-1] == "abc"
+    assert steps_from_backup(cluster, label) == "abc"
+
+
+@case("restore-undo-leader-lost")
+def leader_lost(context):
+    """The leader is lost just after the undo's commit. The messages lead to the original data, and not to the try."""
+    cluster = make(context)
+    primary = start(context)
+    history, kept = first_try(context, primary)
+    with undo_held(primary, SIDECAR, "rename", kept):
+        assert primary.signal(f"{SIDECAR}|pgvigil-guard", signal.SIGKILL)
+    standby = other(primary)
+    wait_for("the loss of the leader key", lambda: not cluster.key("leader"), 60, 0.5)
+    assert "--timeline 1" in restore(standby, "--undo", ok=False)
+    assert "original data is on timeline 1" in restore(standby, "--latest", "--accept", "unarchived", ok=False)
+    restore(standby, "--latest", "--accept", "unarchived", "--timeline", "1")
+    assert (record(cluster)["restored"]["original"], kept_directory(standby)) == (1, kept)
+    primary.start()
+    assert cluster.wait_healthy() is standby
+    check_undone(context, history)
+    assert primary.exec("sh", "-c", f"ls -d {PGDATA}.old-*/base")
+    context.settle()

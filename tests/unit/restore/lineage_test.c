@@ -124,6 +124,20 @@ START_TEST(a_new_history_names_the_real_parent)
 }
 END_TEST
 
+START_TEST(a_time_in_a_try_is_refused_if_a_later_try_has_no_wal)
+{
+    struct branch branches[3] = { { .history.tli = 1 },
+                                  { .history.tli = 2, .restore = { 2, 1, { 100 } } },
+                                  { .restore = { 4, 3, { 300 } } } };
+    const struct lineage lineage = { 3, branches };
+    ck_assert_int_eq(timeline_parse(4, LATER_1, &branches[2].history, NULL), ERR_OK);
+    ck_assert_int_eq(lineage_check_time(&lineage, 4, (struct wall){ 99 }, NULL), ERR_OK);
+    ck_assert_int_eq(lineage_check_time(&lineage, 4, (struct wall){ 150 }, NULL), ERR_CONFLICT);
+    ck_assert_int_eq(lineage_check_time(&lineage, 4, (struct wall){ 300 }, NULL), ERR_OK);
+    ck_assert_int_eq(lineage_check_time(&lineage, 2, (struct wall){ 150 }, NULL), ERR_OK);
+}
+END_TEST
+
 START_TEST(a_time_means_the_timeline_that_was_live_then)
 {
     struct branch branches[3] = { { .history.tli = 1 },
@@ -151,6 +165,7 @@ int main(void)
     tcase_add_test(tc, the_segment_size_follows_from_a_backup);
     tcase_add_loop_test(tc, a_new_history_names_the_real_parent, 0,
                         sizeof(histories) / sizeof(histories[0]));
+    tcase_add_test(tc, a_time_in_a_try_is_refused_if_a_later_try_has_no_wal);
     tcase_add_test(tc, a_time_means_the_timeline_that_was_live_then);
     suite_add_tcase(suite, tc);
     return suite_run(suite);

@@ -246,6 +246,10 @@ START_TEST(an_undo_runs_where_the_original_is_kept)
     ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--candidate b") != NULL);
     view.dcs.leader_exists = false;
     ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--member b") != NULL);
+    view.upgrade.files.has_abandoned = true;
+    ck_assert(!restore_may_undo_here(&view, why));
+    record->restored.keeper[0] = 'z'; /* this member's former name */
+    ck_assert(restore_may_undo_here(&view, why));
     record->restored.keeper[0] = 'a';
     ck_assert(restore_may_undo_here(&view, why));
     ck_assert_str_eq(action_name_in(&view, ACT_RECORD_UPGRADE), "record restore");
@@ -278,6 +282,49 @@ START_TEST(an_undo_reserves_its_timeline_against_every_member)
 }
 END_TEST
 
+START_TEST(a_try_does_not_become_the_original_after_a_lost_undo)
+{
+    char why[LIMIT_REASON];
+    auto_text struct text value = text_new(LIMIT_FILE);
+    view_of_lost_postmaster(&view);
+    restore(UPGRADE_RUNNING, "b");
+    record->restore = (struct restore_request){ "undo", .new_timeline = TIMELINE };
+    record->restored =
+        (struct last_restore){ ID - 1, view.dcs.initialize, 2, 1, .kept = ID - 1, .keeper = "b" };
+    view.upgrade.files =
+        (struct upgrade_files){ STAGE_LINKING, view.dcs.initialize, ID, TIMELINE, 2 };
+    ck_assert_int_eq(commit(), ERR_OK);
+    upgrade_write(&value, &txn.upgrade);
+    restore(UPGRADE_RUNNING, "a");
+    record->restored = upgrade_from_json(text_str(&value), 1).restored;
+    ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--timeline 1") != NULL);
+    const struct last_restore *next = &txn.upgrade.restored;
+    view.upgrade.files.timeline++;
+    ck_assert(commit() == ERR_OK && next->original == 1 && next->kept == ID - 1 &&
+              next->keeper[0] == 'b' && next->undone == 0);
+    view.upgrade.files.left = TIMELINE; /* the archive has the undo's data */
+    ck_assert(commit() == ERR_OK && next->original == TIMELINE && next->kept == ID);
+    view.upgrade.files.left = 2;
+    view.pg.timeline.tli = TIMELINE; /* this member has it */
+    ck_assert(commit() == ERR_OK && next->kept == ID && next->keeper[0] == 'a');
+    ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--timeline") == NULL);
+}
+END_TEST
+
+START_TEST(only_the_keeper_avoids_a_clone_from_a_backup)
+{
+    view_of_nothing(&view);
+    restore(UPGRADE_DONE, "a");
+    record->restored =
+        (struct last_restore){ ID, OTHER_SYSTEM, TIMELINE, 1, .kept = ID, .keeper = "b" };
+    ck_assert(!upgrade_clones_from_leader(&view));
+    record->restored.keeper[0] = 'a';
+    ck_assert(upgrade_clones_from_leader(&view));
+    record->restored.finished = ID;
+    ck_assert(!upgrade_clones_from_leader(&view));
+}
+END_TEST
+
 START_TEST(kept_data_that_was_moved_back_stays_until_the_finish)
 {
     view_of_stopped(&view);
@@ -293,8 +340,18 @@ START_TEST(kept_data_that_was_moved_back_stays_until_the_finish)
     view.requests.reinit = true;
     (void)decides(ACT_WAIT, "--undo");
     ck_assert_ptr_nonnull(reinit_objection(&view, false, false));
+    ck_assert_str_eq(restore_find_moved_back(&view), "a");
+    struct member own = { .timeline = 0 };
+    upgrade_fill_member(&view, &own);
+    other()->upgrade = own.upgrade;
+    ck_assert_str_eq(restore_find_moved_back(&view), "b");
+    other()->upgrade.moved_back = false;
     record->restored.finished = ID;
     (void)decides(ACT_RECLONE, "");
+    ck_assert_ptr_null(restore_find_moved_back(&view));
+    view.requests.reinit = false;
+    view.pg.timeline.tli = TIMELINE + 1; /* as after a failed undo */
+    ck_assert(decides(ACT_RECLONE, "").keeps_data && !upgrade_keeps_data_until_cloned(&view));
 }
 END_TEST
 
@@ -376,6 +433,8 @@ int main(void)
     tcase_add_test(tests, a_new_record_inherits_the_last_restore_and_upgrade);
     tcase_add_test(tests, an_undo_runs_where_the_original_is_kept);
     tcase_add_test(tests, an_undo_reserves_its_timeline_against_every_member);
+    tcase_add_test(tests, a_try_does_not_become_the_original_after_a_lost_undo);
+    tcase_add_test(tests, only_the_keeper_avoids_a_clone_from_a_backup);
     tcase_add_test(tests, kept_data_that_was_moved_back_stays_until_the_finish);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

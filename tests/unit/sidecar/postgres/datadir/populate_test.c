@@ -202,6 +202,22 @@ START_TEST(data_that_somebody_has_started_outweigh_the_marker)
 }
 END_TEST
 
+START_TEST(only_a_discard_deletes_a_kept_directory_in_the_place_of_a_clone)
+{
+    bool kept = true;
+    open_place(PLAIN);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
+    make_cluster(place.data);
+    put("data/abandoned.signal", "7");
+    ck_assert_int_eq(populate_remove_leftovers(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_REFUSED);
+    ck_assert_int_ne(populate_finish_clone(&place, NULL), ERR_OK);
+    ck_assert(look() == DATA_DIR_BROKEN && file_exists("data/global/pg_control"));
+    ck_assert_int_eq(populate_discard_data(&place, false, &kept, NULL), ERR_OK);
+    ck_assert(file_is_absent("data"));
+}
+END_TEST
+
 START_TEST(data_that_were_moved_back_outweigh_the_marker)
 {
     struct statx info;
@@ -328,6 +344,7 @@ int main(void)
     tcase_add_loop_test(tests, kept_files_go_when_a_method_needs_an_empty_directory, 0, KINDS);
     tcase_add_loop_test(tests, a_failed_command_takes_no_backup_with_it, 0, KINDS);
     tcase_add_loop_test(tests, data_that_somebody_has_started_outweigh_the_marker, 0, KINDS);
+    tcase_add_test(tests, only_a_discard_deletes_a_kept_directory_in_the_place_of_a_clone);
     tcase_add_test(tests, data_that_were_moved_back_outweigh_the_marker);
     tcase_add_test(tests, discarding_keeps_the_directory_and_recovered_files);
     tcase_add_test(tests, a_half_moved_clone_is_not_started_without_its_marker);

@@ -137,6 +137,17 @@ START_TEST(a_failed_undo_keeps_the_original_which_is_recognized_anywhere)
 }
 END_TEST
 
+START_TEST(a_directory_that_was_kept_without_a_mark_gets_one)
+{
+    make_cluster("data.abandoned/7", "wal.abandoned/7", "original");
+    ck_assert(dir_make("data.abandoned/8 notes", 0700, NULL) == ERR_OK);
+    ck_assert(upgrade_files_mark_abandoned(&paths, NULL) == ERR_OK);
+    ck_assert_int_eq(upgrade_files_read(&paths).abandoned_by, 0);
+    ck_assert(rename("data", "try") == 0 && rename("data.abandoned/7", "data") == 0);
+    ck_assert_int_eq(upgrade_files_read(&paths).abandoned_by, 7);
+}
+END_TEST
+
 START_TEST(keep_and_return)
 {
     interrupted(upgrade_files_keep, _i);
@@ -178,6 +189,7 @@ int main(void)
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, install, 0, RENAMES_MAX);
     tcase_add_loop_test(tests, undo, 0, RENAMES_MAX);
+    tcase_add_test(tests, a_directory_that_was_kept_without_a_mark_gets_one);
     tcase_add_loop_test(tests, keep_and_return, 0, RENAMES_MAX);
     tcase_add_loop_test(tests, a_directory_of_the_user_is_left_alone, 0, 2);
     tcase_add_loop_test(tests, a_finished_clone_is_set_aside, 0, RENAMES_MAX);
