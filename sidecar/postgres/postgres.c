@@ -9,6 +9,7 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/context.h"
+#include "sidecar/postgres/routine.h"
 
 enum {
     FOLLOW_STUCK_MS = 5000
@@ -56,6 +57,7 @@ static void init_server(struct postgres *postgres, const struct postgres_parts *
     tools_set_program_names(server->tools, &parts->config->postgresql);
     server->probe = probe_new(parts->loop, &server->config, &server->paths,
                               &server->database.unavailable, on_probed, postgres);
+    server->routine = routine_session_new(server);
 }
 
 struct postgres *postgres_new(const struct postgres_parts *parts)
@@ -137,6 +139,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     pg_conf_free(postgres->conf);
     datadir_scan_free(postgres->scan);
     wal_pins_cancel_job(&postgres->pins);
+    session_free(postgres->server.routine);
     probe_free(postgres->server.probe);
     tools_free(postgres->server.tools);
     source_free(postgres->server.stale);
@@ -379,6 +382,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     restore_watch_update(postgres->restore, postmaster_start_history(postgres->postmaster)->exits,
                          view);
     stall_watch_update(postgres->stall, view);
+    routine_update(&postgres->server);
     damage_check_update(postgres->damage, view);
     archiver_fill_view(postgres->archiver, view);
     replay_watch_update(postgres->replay, view);

@@ -22,6 +22,7 @@ struct pg_server {
     struct guard_client *guard;
     struct tools *tools;
     struct probe *probe;
+    struct session *routine; /* see routine.h */
     struct alarms *alarms;
     struct source *stale;         /* see pg_server_changed */
     pg_password_fn *password_set; /* may be NULL */

@@ -11,11 +11,12 @@
 #include "postgres/session_settings.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/postgres/access/damage_file.h"
+#include "sidecar/postgres/routine.h"
 
 enum {
     REPAIR_MS = 2000,  /* between searches of the damaged databases */
     REST_FACTOR = 20,  /* that pause is at least this many times such a search's duration */
-    ACCESS_MS = 10000, /* between runs of access_sql, and before the first retry of a search */
+    ACCESS_MS = 10000, /* between runs of inputs_sql, and before the first retry of a search */
     HURRY_MS = 1000,   /* before a retry for which another member waits */
     RETRY_MAX_MS = 86400000,
     ATTEMPTS_MAX = 4,   /* for a database whose errors differ each time */
@@ -26,6 +27,11 @@ enum {
 
 /* CREATE and DROP DATABASE wait 5 s for a session to leave. */
 #define SETTINGS "-c statement_timeout=4000" SESSION_NO_LOADER
+
+/* Changes with a reload and with pg_database, and only then can the result of access_sql. */
+static const char inputs_sql[] =
+    "SELECT hashtext(concat(pg_conf_load_time(), sum(hashtext(concat(datname, datallowconn)))))"
+    " FROM pg_database WHERE NOT datistemplate";
 
 /* Changes with the databases that seem closed to this login. A search then finds out if they are. */
 static const char access_sql[] =
@@ -46,6 +52,7 @@ struct damage_check {
     bool wanted, followed, leader_changed;
     uint32_t occasions;
     int64_t copy_revision, access_hash;
+    int64_t inputs_hash, examined_hash; /* of inputs_sql: the latest, and the one for access_hash */
     int64_t retry_ms; /* after a search that skipped a database by accident; 0: it did not */
     struct mono awaited_until, searched_at, repair_due, access_due;
     char skipped[LIMIT_REASON];
@@ -303,12 +310,23 @@ static void find_next_database(struct damage_check *check)
 static void on_access_read(void *arg, const struct session_answer *answer)
 {
     struct damage_check *check = arg;
-    int64_t before = check->access_hash;
-    if (answer->code == ERR_OK)
-        check->access_hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
-    check->wanted |= check->access_hash != before;
-    close_sessions(check);
-    pg_server_changed(check->server);
+    if (answer->code != ERR_OK)
+        return;
+    int64_t hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
+    if (hash != check->access_hash)
+        damage_check_request(check);
+    check->access_hash = hash;
+    check->examined_hash = check->inputs_hash;
+}
+
+static void on_inputs_read(void *arg, const struct session_answer *answer)
+{
+    struct damage_check *check = arg;
+    if (answer->code != ERR_OK)
+        return;
+    check->inputs_hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
+    if (check->inputs_hash != check->examined_hash)
+        routine_run(check->server, access_sql, on_access_read, check);
 }
 
 static void search_if_due(struct damage_check *check, const struct view *view)
@@ -336,9 +354,10 @@ static void search_if_due(struct damage_check *check, const struct view *view)
             (struct search){ .whole = check->wanted, .began_at = view->now, .done_oid = -1 };
         check->wanted = false;
         find_next_database(check);
-    } else if (!mono_before(view->now, check->access_due)) {
+    } else if (!mono_before(view->now, check->access_due) && routine_is_free(check->server) &&
+               !view_is_taking_over(view)) {
         check->access_due = mono_add(view->now, ACCESS_MS);
-        session_run(check->catalog, access_sql, TIMEOUT_MS, on_access_read, check);
+        routine_run(check->server, inputs_sql, on_inputs_read, check);
     }
 }
 

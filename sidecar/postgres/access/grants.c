@@ -2,6 +2,7 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "sidecar/postgres/routine.h"
 
 enum { QUERY_MS = 5000, SOON_MS = 1000, INTERVAL_MS = 10000, SQL_MAX = 1 << 14 };
 
@@ -72,19 +73,31 @@ static void on_missing_grants(void *arg, const struct session_answer *answer)
         session_close(upkeep->session);
 }
 
+/* The audited session asks again, because it may be in another database. */
+static void on_checked(void *arg, const struct session_answer *answer)
+{
+    struct upkeep *upkeep = arg;
+    auto_text struct text sql = text_new(SQL_MAX);
+    if (answer->code != ERR_OK || PQntuples(answer->result) == 0 || upkeep->role != TASK_ROLE_LEAD)
+        return;
+    add_missing_grants_query(&sql, &upkeep->server->config->postgresql);
+    session_run(upkeep->session, text_str(&sql), QUERY_MS, on_missing_grants, upkeep);
+}
+
 void grants_update(struct upkeep *upkeep, const struct view *view)
 {
-    if (password_task_role(view) != TASK_ROLE_LEAD || view->pg.state != PG_UP) {
+    upkeep->role = password_task_role(view);
+    if (upkeep->role != TASK_ROLE_LEAD || view->pg.state != PG_UP) {
         upkeep_cancel(upkeep);
         upkeep_schedule_in(upkeep, SOON_MS);
         return;
     }
-    if (!upkeep_is_due(upkeep, view->now))
+    if (!upkeep_is_due(upkeep, view->now) || !routine_is_free(upkeep->server))
         return;
     auto_text struct text sql = text_new(SQL_MAX);
     add_missing_grants_query(&sql, &upkeep->server->config->postgresql);
     upkeep_schedule_in(upkeep, INTERVAL_MS);
-    session_run(upkeep->session, text_str(&sql), QUERY_MS, on_missing_grants, upkeep);
+    routine_run(upkeep->server, text_str(&sql), on_checked, upkeep);
 }
 
 void grants_init(struct upkeep *upkeep, const struct pg_server *server)

@@ -6,24 +6,27 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "sidecar/postgres/access/grants.h"
+#include "sidecar/postgres/routine.h"
 
 enum {
-    INTERVAL_MS = 10000, /* between two members */
+    INTERVAL_MS =
+        10000,        /* after a reload or a change of roles, and the least between two members */
+    ROUND_MS = 60000, /* otherwise, for all members */
     RETRY_MS = 3000,
     TIMEOUT_MS = 5000,
-    REFUSED_MS = 12000,     /* longer than the primary needs to restore a privilege */
+    REFUSED_MS = 15000,     /* longer than the primary needs to restore a privilege */
     UNREACHABLE_MS = 60000, /* for a failure that may pass, such as a full server */
 };
 
-enum purpose { FOR_STREAMING, FOR_REWIND };
+enum purpose { FOR_STREAMING, FOR_REWIND, FOR_PRIVILEGES };
 
 /* The members are tested in turn. One that fails is tested until it passes or stops running. */
 struct peer_logins {
     const struct pg_server *server;
     struct tool_call *tool;
-    struct session *local;
     struct mono due;
-    size_t turn;
+    size_t turn, n_peers;
+    unsigned settings_round;
     char peer[LIMIT_NAME]; /* under test; "": none */
     enum purpose purpose;
     bool rewinds;
@@ -33,7 +36,6 @@ struct peer_logins {
 static void finish_peer(struct peer_logins *logins)
 {
     logins->tool = tool_call_free(logins->tool);
-    session_close(logins->local);
     logins->peer[0] = '\0';
     logins->purpose = FOR_STREAMING;
     logins->failing_since = (struct mono){ 0 };
@@ -41,10 +43,17 @@ static void finish_peer(struct peer_logins *logins)
     alarm_clear(logins->server->alarms, ALARM_PEER_LOGIN_FAILING);
 }
 
+static void pass_peer(struct peer_logins *logins)
+{
+    int64_t share_ms = ROUND_MS / (logins->n_peers > 0 ? (int64_t)logins->n_peers : 1);
+    finish_peer(logins);
+    logins->due = mono_max(logins->due, mono_add(loop_now(logins->server->loop), share_ms));
+}
+
 static struct conf_target target_of(const struct peer_logins *logins)
 {
     struct conf_target target = pg_server_file_reader_target(logins->server, "pgvigil_sweep");
-    if (logins->purpose == FOR_REWIND)
+    if (logins->purpose != FOR_STREAMING)
         return target;
     return (struct conf_target){ .login = &logins->server->config->postgresql.replication,
                                  .application_name = target.application_name,
@@ -82,19 +91,23 @@ static void record_failure(struct peer_logins *logins, const char *error)
 static void on_privileges_read(void *arg, const struct session_answer *answer)
 {
     struct peer_logins *logins = arg;
-    session_close(logins->local);
+    if (logins->purpose != FOR_PRIVILEGES) /* the test was abandoned */
+        return;
+    logins->purpose = FOR_REWIND;
     if (answer->code == ERR_OK && PQgetvalue(answer->result, 0, 0)[0] == 'f')
         record_failure(logins, "permission denied for the functions that pg_rewind calls");
     else
-        finish_peer(logins);
+        pass_peer(logins);
 }
 
 /* Every member has the same catalog, and only a superuser can keep a query out of an audit log. */
 static void read_privileges(struct peer_logins *logins)
 {
+    if (!routine_is_free(logins->server))
+        return;
     auto_text struct text sql = text_newf(LIMIT_FILE, "SELECT ");
     grants_add_rewind_condition(&sql, target_of(logins).login->username);
-    session_run(logins->local, text_str(&sql), TIMEOUT_MS, on_privileges_read, logins);
+    routine_run(logins->server, text_str(&sql), on_privileges_read, logins);
 }
 
 static void on_tested(void *arg, const struct tool_result *result)
@@ -106,11 +119,11 @@ static void on_tested(void *arg, const struct tool_result *result)
     if (err.code != ERR_OK)
         record_failure(logins, err.text);
     else if (logins->purpose == FOR_REWIND)
-        read_privileges(logins);
+        logins->purpose = FOR_PRIVILEGES;
     else if (logins->rewinds)
         logins->purpose = FOR_REWIND;
     else
-        finish_peer(logins);
+        pass_peer(logins);
 }
 
 static void test_login(struct peer_logins *logins, const struct peer *peer)
@@ -151,8 +164,12 @@ void peer_logins_update(struct peer_logins *logins, const struct view *view)
     /* A standby that does not stream reports the cause itself (probe/upstream.h). */
     bool steady = view->pg.state == PG_UP && view->dcs.leader_exists && !view->tags.nostream &&
                   (!view->pg.in_recovery || view->pg.standby.streaming);
-    bool due = logins->tool == NULL && !session_busy(logins->local) &&
-               !mono_before(view->now, logins->due);
+    unsigned settings_round = probe_state(logins->server->probe)->settings_round;
+    if (settings_round != logins->settings_round || view->dcs.n_peers != logins->n_peers)
+        logins->due = mono_min(logins->due, mono_add(view->now, INTERVAL_MS));
+    logins->settings_round = settings_round;
+    logins->n_peers = view->dcs.n_peers;
+    bool due = logins->tool == NULL && !mono_before(view->now, logins->due);
     logins->rewinds = view->policy.use_rewind;
     if (due)
         choose_next_peer(logins, &view->dcs);
@@ -161,6 +178,8 @@ void peer_logins_update(struct peer_logins *logins, const struct view *view)
         finish_peer(logins);
     else if (tool_call_delays_others(logins->tool))
         logins->tool = tool_call_free(logins->tool);
+    else if (logins->purpose == FOR_PRIVILEGES)
+        read_privileges(logins);
     else if (due && peer != NULL && !tools_busy(logins->server->tools))
         test_login(logins, peer);
 }
@@ -169,7 +188,6 @@ struct peer_logins *peer_logins_new(const struct pg_server *server)
 {
     struct peer_logins *logins = mem_struct(struct peer_logins);
     logins->server = server;
-    logins->local = pg_server_session(server, NULL);
     return logins;
 }
 
@@ -178,7 +196,6 @@ struct peer_logins *peer_logins_free(struct peer_logins *logins)
     if (logins == NULL)
         return NULL;
     tool_call_free(logins->tool);
-    session_free(logins->local);
     free(logins);
     return NULL;
 }

@@ -6,12 +6,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/probe/checkup_queries.h"
+#include "sidecar/postgres/routine.h"
 #include "sidecar/postgres/upkeep.h"
 
 enum {
     PERIOD_MS = 10000,
     SETTLE_MS = 2000,
-    QUERY_MS = 60000,    /* long, because a login that waits for a lock would outlive it */
     DENIED_MS = 3600000, /* each attempt to read a forbidden file is an error in the server log */
 };
 
@@ -55,9 +55,7 @@ static void run_queries_from(struct checkup *checkup, size_t at)
         at++;
     checkup->at = at;
     if (at < CHECKUP_QUERIES)
-        session_run(checkup->upkeep.session, checkup_queries[at].sql, QUERY_MS, on_answer, checkup);
-    else
-        session_close(checkup->upkeep.session);
+        routine_run(checkup->upkeep.server, checkup_queries[at].sql, on_answer, checkup);
 }
 
 /* A failure keeps the last finding: the limit that it names may be the cause. */
@@ -72,7 +70,7 @@ static void on_answer(void *arg, const struct session_answer *answer)
     if (answer->sent && text_starts_with(answer->sqlstate, "42"))
         checkup->findings[checkup->at].not_before =
             mono_add(loop_now(checkup->upkeep.server->loop), DENIED_MS);
-    bool connected = session_backend_pid(checkup->upkeep.session) != 0;
+    bool connected = session_backend_pid(checkup->upkeep.server->routine) != 0;
     run_queries_from(checkup, connected ? checkup->at + 1 : CHECKUP_QUERIES);
 }
 
@@ -80,11 +78,10 @@ void checkup_update(struct checkup *checkup, const struct view *view)
 {
     struct upkeep *upkeep = &checkup->upkeep;
     if (upkeep->server->state != PG_UP || view_is_taking_over(view)) {
-        upkeep_cancel(upkeep);
         upkeep_schedule_in(upkeep, SETTLE_MS);
         for (size_t i = 0; i < CHECKUP_QUERIES && upkeep->server->state == PG_DOWN; i++)
             record_finding(checkup, i, "");
-    } else if (upkeep_is_due(upkeep, loop_now(upkeep->server->loop))) {
+    } else if (upkeep_is_due(upkeep, view->now) && routine_is_free(upkeep->server)) {
         upkeep_schedule_in(upkeep, PERIOD_MS);
         run_queries_from(checkup, 0);
     }
@@ -99,14 +96,11 @@ struct checkup *checkup_new(const struct pg_server *server)
 {
     struct checkup *checkup = mem_struct(struct checkup);
     checkup->upkeep.server = server;
-    checkup->upkeep.session = pg_server_session(server, "-c statement_timeout=2500");
     return checkup;
 }
 
 struct checkup *checkup_free(struct checkup *checkup)
 {
-    if (checkup != NULL)
-        upkeep_done(&checkup->upkeep);
     free(checkup);
     return NULL;
 }

@@ -45,6 +45,7 @@ struct session {
     bool worked; /* the last query has succeeded, so an open connection is worth keeping */
     bool use_spare_database;    /* by this attempt or connection */
     bool as_walsender;          /* max_connections is exhausted: connect as a WAL sender */
+    bool is_walsender;          /* the last connection was made so */
     bool use_previous_password; /* this attempt logs in with the previous password */
     int version;                /* the server's version at the last connection; 0: not known */
     session_lost_fn *lost;
@@ -144,6 +145,11 @@ void session_switch_database(struct session *session)
 bool session_uses_spare_database(const struct session *session)
 {
     return session->use_spare_database;
+}
+
+bool session_is_walsender(const struct session *session)
+{
+    return session->is_walsender;
 }
 
 static bool works_in_any_database(const struct session *session)
@@ -258,6 +264,7 @@ static enum want finish_connect(struct session *session)
 {
     session->connections++;
     session->connected_at = loop_now(session->loop);
+    session->is_walsender = session->as_walsender;
     session->as_walsender = false; /* the next connection is tried as a normal one first */
     session->state = SESSION_IDLE;
     PQsetErrorVerbosity(session->conn, PQERRORS_DEFAULT);

@@ -99,6 +99,8 @@ void session_close(struct session *session);
 /* Makes the next query connect to the spare database, unless the last one ran there. */
 void session_switch_database(struct session *session);
 bool session_uses_spare_database(const struct session *session);
+/* True if the last connection took a WAL sender's place for lack of a client's. */
+bool session_is_walsender(const struct session *session);
 /* Returns the backend's PID, or 0 while not connected. */
 int session_backend_pid(const struct session *session);
 /* Returns the number of connections made so far, so that a caller can detect a reconnect. */

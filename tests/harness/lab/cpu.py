@@ -9,7 +9,7 @@ from pathlib import Path
 from . import engine_api
 
 
-def _container_seconds(pid: int) -> float:
+def container_seconds(pid: int) -> float:
     cgroup = Path(f"/proc/{pid}/root/sys/fs/cgroup")
     try:
         return int((cgroup / "cpuacct/cpuacct.usage").read_text()) / 1e9
@@ -43,7 +43,7 @@ class CpuMeter:
     def _sample(self, container: str) -> None:
         pid = self.pids.pop(container, 0) or engine_api.state(container)["Pid"]
         with contextlib.suppress(OSError):
-            self.seconds[container, pid] = _container_seconds(pid)
+            self.seconds[container, pid] = container_seconds(pid)
             self.pids[container] = pid
 
     def stop(self) -> None:
