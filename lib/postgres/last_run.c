@@ -16,8 +16,10 @@ struct last_run last_run_of(const struct controldata *control, const struct time
                             enum standby_signal signal, bool backup_label)
 {
     bool absent = signal == STANDBY_SIGNAL_ABSENT;
-    if (backup_label || control->in_backup) /* a clone or a rewind has replaced the files */
-        return (struct last_run){ .clean_stop = controldata_is_shut_down(control) };
+    if (backup_label ||
+        control->in_backup) /* a clone or a rewind has its source's files and hold */
+        return (struct last_run){ .clean_stop = controldata_is_shut_down(control),
+                                  .held = signal == STANDBY_SIGNAL_HELD };
     switch (control->state) {
     case CONTROL_SHUT_DOWN: /* held only after the crash recovery for a rewind */
         return (struct last_run){ true, true, .held = signal == STANDBY_SIGNAL_HELD };

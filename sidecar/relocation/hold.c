@@ -140,7 +140,7 @@ static bool is_at_another_address(struct hold *hold, bool in_pod)
 
 /* True if this instance's guard serves PostgreSQL, which shows that the address check once
  * passed. */
-static bool postgres_runs(const struct config *config)
+bool hold_guard_runs(const struct config *config)
 {
     char path[LIMIT_PATH];
     const struct guard_instance instance = { .data_dir = config->postgresql.data_dir,
@@ -168,7 +168,7 @@ static enum hold_state check_addresses(struct hold *hold)
     bool foreign = !in_pod && !(was_local && resolves_to_this_machine(hold, former->local)) &&
                    config_split_address(own_address_of(&hold->now), 0, host, &port) &&
                    !resolves_to_this_machine(hold, host) && was_local;
-    if ((!changed && !foreign) || postgres_runs(hold->config))
+    if ((!changed && !foreign) || hold_guard_runs(hold->config))
         return HOLD_NONE;
     return changed ? HOLD_CHANGED : HOLD_FOREIGN;
 }

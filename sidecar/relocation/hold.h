@@ -10,3 +10,6 @@
  * api_server_new's. */
 enum err_code hold_until_address_confirmed(struct loop *loop, const struct config *config,
                                            const struct api_settings *rest, struct err *err);
+
+/* True if a guard already serves this data directory, which is then no copy and is not held. */
+bool hold_guard_runs(const struct config *config);

@@ -73,6 +73,18 @@ static bool is_missing_from_sync_key(const struct view *view)
     return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
 }
 
+/* Returns why this member may lack acknowledged commits, or NULL. */
+static const char *explain_missing_commits(const struct view *view)
+{
+    if (is_missing_from_sync_key(view))
+        return "/sync does not name this member, so it may lack acknowledged commits; start a "
+               "member named there, or accept the loss with \"pgvigilctl failover\"";
+    if (!view_has_confirmed_wal(view))
+        return "this member lacks WAL that the cluster has confirmed; start a member that has "
+               "it, or accept the loss with \"pgvigilctl failover\"";
+    return NULL;
+}
+
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -98,19 +110,10 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "etcd may have been replaced or restored, or this member's state file is "
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
-    if ((is_missing_from_sync_key(view) || !view_has_confirmed_wal(view)) && !loss_accepted(view) &&
-        admission_withholds_archive(view))
-        return reject_with_reason(ret_why, archive_is_withheld);
-    if (is_missing_from_sync_key(view) && !loss_accepted(view))
-        return reject_with_reason(
-            ret_why,
-            "/sync does not name this member, so it may lack acknowledged commits; start a "
-            "member named there, or accept the loss with \"pgvigilctl failover\"");
-    if (!view_has_confirmed_wal(view) && !loss_accepted(view))
-        return reject_with_reason(
-            ret_why,
-            "this member lacks WAL that the cluster has confirmed; start a member that has "
-            "it, or accept the loss with \"pgvigilctl failover\"");
+    const char *lack = explain_missing_commits(view);
+    if (lack != NULL && !loss_accepted(view))
+        return reject_with_reason(ret_why,
+                                  admission_withholds_archive(view) ? archive_is_withheld : lack);
     if (view_archive_blocks_promotion(view))
         return reject_with_reason(
             ret_why,

@@ -77,6 +77,8 @@ enum admission admission_of(const struct view *view)
         return ADMISSION_DEFERRED;
     if (pg->down.rewinding)
         return ADMISSION_DIVERGED;
+    if (pg->in_backup) /* the copy of a held server first becomes consistent */
+        return ADMISSION_DEFERRED;
     /* A standby leader proves nothing until it has passed the end of this timeline. */
     if (!source.primary && source.tli <= pg->timeline.tli &&
         history_compare_with_leader(view) != HISTORY_DIVERGED)

@@ -67,12 +67,18 @@ static void doubt(struct pg_op *op, const char *what, const char *detail)
         pg_read_wal_up_to(op, op->step.lsn, on_record, after_wal_read);
 }
 
+/* A remote need not admit this login. A rewind would then fail too, but only after its crash
+ * recovery has made a sound copy diverge. */
 static void after_comparison(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     const char *newline = strrchr(result->output, '\n'); /* a warning may precede the row */
-    if (tool_check_result(result, "psql", &err) != ERR_OK || newline == NULL ||
-        newline == result->output)
+    if (tool_check_result(result, "psql", &err) != ERR_OK && op->remote && err.code != ERR_LIMIT)
+        op_fail(op, ERR_UNREACHABLE,
+                "could not compare this crashed primary's files with the remote's: %.200s. Let the "
+                "rewind role (remote_rewind) log in there, or run \"pgvigilctl reinit %s\"",
+                err.text, op->server->config->name);
+    else if (err.code != ERR_OK || newline == NULL || newline == result->output)
         doubt(op, "could not compare with the leader: ", err.text);
     else if (newline[-1] != 't')
         doubt(op, "relation files, tablespaces or aborted transactions differ on ", op->step.name);

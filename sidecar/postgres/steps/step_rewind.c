@@ -193,6 +193,11 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
         err.code = ERR_INVALID;
     if (err.code == ERR_SYSTEM && !source_reported_error(result->output))
         note_lack_of_space(op, &err, result->output);
+    if (err.code == ERR_OK && op->found->last_run.held &&
+        strstr(result->output, "no rewind required") != NULL)
+        (void)err_set(
+            &err, ERR_SYSTEM,
+            "pg_rewind cannot undo the WAL that crash recovery has written before the fork");
     op_state(op, struct rewind)->err = err;
     bool again = err.code != ERR_OK && err.code != ERR_LIMIT &&
                  (switch_login(op, result->output) ||

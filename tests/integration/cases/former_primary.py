@@ -7,7 +7,7 @@ from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, wait_archived, wait_first_checkpoint, write_segments
 from scenarios.leftovers import CLUSTER, TABLE, assert_equal_copies, crash_in, use_up_reserved_oids, with_table
-from scenarios.members import roles, streaming
+from scenarios.members import roles, streaming, wait_alarm
 from scenarios.rejoin import PGDATA, catch_up, old_directories, timeline
 from scenarios.stall import STREAMING_SENDER
 from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
@@ -229,6 +229,35 @@ def held_in_standby_cluster(context):
 def held_in_standby_cluster_sound(context):
     """Without a leftover, it follows the remote without a rewind."""
     return_to_standby_cluster(context, False)
+
+
+@case("held-in-standby-cluster-refused")
+def held_in_standby_cluster_refused(context):
+    """The remote refuses the comparison. The sound copy is left alone, and follows once the login works."""
+    def refusing(b):
+        wait_for("the promotion", lambda: [n for n in b if n.rest("/primary")[0] == 200], 30)[0].sql(
+            "alter role rewinder connection limit 0", timeout=30)
+        return {"host": hosts(b)}
+    old, _, new, _ = crash_site(context, "select", refusing)
+    wait_alarm(old, "operation-failed", "remote_rewind")
+    new.sql("alter role rewinder connection limit -1", timeout=30)
+    wait_for("the remote's rows", lambda: old.sql("table one") == [(1,)], 120, 0.3)
+    assert not evidence.planned(old, "pg_rewind")
+
+
+@case("held-in-standby-cluster-cloned")
+def held_in_standby_cluster_cloned(context):
+    """The clone of a held standby leader has its leftover and its hold. Both lose them once the remote responds."""
+    old, other, new, path = crash_site(context, CLUSTER, lambda b: {"host": "127.0.0.1", "port": 1})
+    wait_for("the standby leader", lambda: old.rest("/standby-leader")[0] == 200, 90, 0.3)
+    other.wipe("pg")
+    other.start()
+    assert wait_for("the clone", lambda: target(other), 120, 0.3) == "current" and other.exec("ls", path)
+    assert old.rest("/config", "PATCH", {"standby_cluster": {"host": new.ip, "port": 5432}}, timeout=30)[0] == 200
+    for node in (old, other):
+        wait_for("the remote's rows", lambda n=node: n.sql("table one") == [(1,)], 180, 0.3)
+        assert target(node) == "latest" and not node.exec("sh", "-c", f"ls {path} 2>&-; true")
+    copies.insist(lambda: new, [new, old, other], 90)
 
 
 @case("held-in-standby-cluster-archive")

@@ -38,6 +38,14 @@ def rename_leader(context):
         writer.wait_writes(30)
         rename(node, node.name)
         wait_name(node, node.name)
+    refusals = primary.logs().count("cannot be renamed")
+    moved = {**cluster.config_of(primary), "name": "other"}
+    moved["restapi"]["connect_address"] = f"{primary.container}:8008"
+    primary.configure(moved)
+    primary.signal(SIDECAR, signal.SIGKILL)
+    wait_for("the refusal at a new address", lambda: primary.logs().count("cannot be renamed") > refusals, 60, 0.5)
+    rename(primary, primary.name)
+    wait_name(primary, primary.name)
     primary.ctl("resume", "--wait")
     for name in ("other", standby.name):
         rename(standby, name)
