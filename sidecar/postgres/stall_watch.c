@@ -23,6 +23,7 @@
 
 enum {
     TICK_MS = 200,       /* interval between cycles while a stall test is outstanding */
+    LOGIN_MS = 100,      /* how long a test login stands for the test connection */
     SILENT_MS = 1500,    /* a probe that is unanswered for this long suggests a stall */
     TIME_JUMP_MS = 2000, /* a longer gap between cycles means that the sidecar itself stalled */
     VERIFY_MS = 500,     /* between the tests of a standby whose leader is stalled */
@@ -41,7 +42,8 @@ static const char fsync_sql[] =
 
 /* Tests that the postmaster accepts connections, which an already open session does not show. The
  * test connects and sends nothing. The postmaster forks a child, which closes the connection; that
- * takes no connection slot, and is logged only with log_connections. */
+ * takes no connection slot, and is logged only with log_connections. A test login that succeeds
+ * promptly shows the same, and saves that process. */
 
 struct connect_attempt {
     struct connect_check *check;
@@ -327,10 +329,24 @@ static void test_disk(struct stall_watch *watch)
     begin_test_write(watch, VOLUME_WAL);
 }
 
+static void count_passed_login(struct stall_watch *watch)
+{
+    if (login_check_passed(watch->login) &&
+        !mono_before(login_check_began_at(watch->login), watch->connect.since))
+        connect_check_end(&watch->connect);
+}
+
 static void test_connect(struct stall_watch *watch)
 {
-    struct mono now = current_time(watch);
-    /* If the last attempt found the listen queue full, retry without waiting. */
+    struct mono now = current_time(watch), login_at = login_check_began_at(watch->login);
+    if (login_at.ms == now.ms && watch->connect.since.ms == 0) {
+        watch->connect.since = now;
+        watch->run.connect_at = mono_add(now, stall_test_interval_ms(&watch->policy));
+    }
+    count_passed_login(watch);
+    if (watch->connect.since.ms == login_at.ms && mono_diff(now, login_at) < LOGIN_MS)
+        return;
+    /* Do not wait if that login is late, or if the last attempt found the listen queue full. */
     bool queued = watch->connect.attempts[0].source != NULL || watch->connect.since.ms == 0;
     if (queued && mono_before(now, watch->run.connect_at))
         return;
@@ -389,6 +405,7 @@ static bool has_outstanding_test(const struct stall_watch *watch)
 static void on_tick(void *arg)
 {
     struct stall_watch *watch = arg;
+    count_passed_login(watch);
     if (has_outstanding_test(watch))
         pg_server_changed(watch->server);
 }
@@ -400,8 +417,8 @@ void stall_watch_probed(struct stall_watch *watch)
     if (guard->child != GUARD_CHILD_RUNNING || watch->policy.ttl_ms == 0)
         return;
     sample_probe_result(watch);
-    test_connect(watch);
     login_check_update(watch->login, &watch->policy, &watch->run.facts);
+    test_connect(watch);
     test_commit(watch);
     test_disk(watch);
     if (has_outstanding_test(watch) && !source_armed(watch->tick))

@@ -27,6 +27,7 @@ struct login_check {
 
     struct login_run {
         struct mono due, began_at;
+        bool passed; /* the login that began then */
         enum login_fault fault;
         struct mono fault_since;
         char error[ERR_TEXT_MAX];
@@ -155,7 +156,8 @@ static void on_login(void *arg, const struct session_answer *answer)
     struct login_run *run = &check->run;
     session_close(check->as_client);
     session_close(check->in_spare);
-    if (answer->code == ERR_OK) {
+    run->passed = answer->code == ERR_OK;
+    if (run->passed) {
         record_login(check, answer->result);
         return;
     }
@@ -228,7 +230,7 @@ void login_check_update(struct login_check *check, const struct policy *policy,
                 alarm_active(check->server->alarms, ALARM_PROBE_FAILING))) {
         run->began_at = now;
         run->due = mono_add(now, stall_test_interval_ms(policy));
-        run->detoured = false;
+        run->detoured = run->passed = false;
         log_in(check, check->as_client, on_login);
     } else if (session_busy(check->as_client) && !run->detoured &&
                mono_true_for(run->began_at, now, DETOUR_MS)) {
@@ -239,6 +241,16 @@ void login_check_update(struct login_check *check, const struct policy *policy,
     facts->one_database = alarm_active(check->server->alarms, ALARM_DATABASE_UNAVAILABLE);
     facts->login_since = run->fault == LOGIN_FAULT_SERVER ? run->fault_since : (struct mono){ 0 };
     facts->restart_repairs = login_fault_ends_with_restart(run->error);
+}
+
+struct mono login_check_began_at(const struct login_check *check)
+{
+    return check->run.began_at;
+}
+
+bool login_check_passed(const struct login_check *check)
+{
+    return check->run.passed;
 }
 
 void login_check_expedite(struct login_check *check)

@@ -17,3 +17,6 @@ void login_check_expedite(struct login_check *check);
 /* Starts a test if one is due, and sets login_since and restart_repairs in `facts`. */
 void login_check_update(struct login_check *check, const struct policy *policy,
                         struct stall_facts *facts);
+/* When the latest test began, and whether it has succeeded yet. */
+struct mono login_check_began_at(const struct login_check *check);
+bool login_check_passed(const struct login_check *check);

@@ -1,7 +1,10 @@
 /* A round reads, in order: the server's identity (on a new connection), the main
  * query, the parameters (on request), IDENTIFY_SYSTEM (on a standby) and the history file (on a new
  * timeline). It then publishes the results. A failure ends the round, except that
- * IDENTIFY_SYSTEM is optional. */
+ * IDENTIFY_SYSTEM is optional.
+ *
+ * A primary at rest has one round in IDLE_MS. In place of the others, a much cheaper query asks
+ * whether its WAL or its streams have changed, and begins a round if so. */
 #include "sidecar/postgres/probe/probe.h"
 
 #include <stdio.h>
@@ -22,12 +25,16 @@ enum {
      * a standby is back (S5), and on a standby that does not stream. */
     WATCH_MS = 333,
     IDLE_MS = 1000,
+    REST_MS = 2000,      /* after such a change, so that whole rounds time a standby's absence */
     RETRY_MS = 100,      /* interval while the server does not answer queries */
     SLOW_RETRY_MS = 500, /* replaces RETRY_MS after FAST_RETRIES failures */
     FAST_RETRIES = 100,
     SETTINGS_AGAIN_MS = 1000,
     STALE_MS = 5000, /* after rounds have failed for this long, the last result is dropped */
 };
+
+static const char activity_sql[] = "SELECT concat(pg_current_wal_insert_lsn(), ' ', sum(pid))"
+                                   " FROM pg_stat_get_wal_senders() WHERE state = 'streaming'";
 
 struct history_job {
     struct probe *probe;
@@ -53,7 +60,10 @@ struct probe {
     uint64_t child;
     bool busy;
     bool in_round;
-    bool repeat; /* a round was requested while one was running */
+    bool repeat;               /* a round was requested while one was running */
+    bool may_skip;             /* the next round is needed only if `activity` has changed */
+    char activity[LIMIT_NAME]; /* the last result of activity_sql */
+    struct mono active_at, published_at;
     bool settings_due;
     struct mono settings_again;     /* a reload takes time, so read the parameters again then */
     unsigned identified_connection; /* the connection on which probe_server_info_sql ran */
@@ -144,8 +154,18 @@ static int64_t round_interval_ms(const struct probe *probe)
     return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : IDLE_MS;
 }
 
+static bool may_skip_next_round(const struct probe *probe)
+{
+    const struct probe_state *state = &probe->state;
+    struct mono now = loop_now(probe->loop);
+    return !probe->repeat && probe->failures == 0 && !state->view.in_recovery &&
+           round_interval_ms(probe) == WATCH_MS && mono_diff(now, probe->active_at) >= REST_MS &&
+           mono_diff(now, probe->published_at) < IDLE_MS / 2;
+}
+
 static void end_round(struct probe *probe)
 {
+    probe->may_skip = may_skip_next_round(probe);
     probe->in_round = false;
     source_arm_in(probe->timer, probe->repeat ? 0 : round_interval_ms(probe));
     probe->repeat = false;
@@ -156,6 +176,7 @@ void probe_run_now(struct probe *probe)
 {
     if (!probe->running)
         return;
+    probe->may_skip = false;
     if (probe->in_round)
         probe->repeat = true;
     else
@@ -172,6 +193,7 @@ void probe_set_busy(struct probe *probe, bool busy)
 void probe_refresh_settings(struct probe *probe)
 {
     probe->settings_due = true;
+    probe->active_at = loop_now(probe->loop);
     probe->settings_again = mono_add(loop_now(probe->loop), SETTINGS_AGAIN_MS);
     probe_run_now(probe);
 }
@@ -192,7 +214,7 @@ static void stop_probing(struct probe *probe)
     probe->history = source_free(probe->history);
     source_disarm(probe->timer);
     probe->in_round = false;
-    probe->repeat = false;
+    probe->repeat = probe->may_skip = false;
 }
 
 void probe_set_running(struct probe *probe, bool running, uint64_t child)
@@ -295,6 +317,10 @@ static void publish_round(struct probe *probe)
     next->facts.queryable = true;
     next->facts.answered_at = next->answered_at;
     next->facts.timeline = probe->round.timeline;
+    if (next->view.position != probe->state.view.position || next->view.primary.waiters > 0 ||
+        next->stall.wal_waits || next->stall.io_waits)
+        probe->active_at = next->viewed_at;
+    probe->published_at = next->viewed_at;
     probe->state = *next;
     struct probe_lists spare = probe->lists;
     probe->lists = probe->round_lists;
@@ -455,6 +481,22 @@ static void on_server_info(void *arg, const struct session_answer *answer)
     send_main_query(probe);
 }
 
+static void on_activity(void *arg, const struct session_answer *answer)
+{
+    struct probe *probe = arg;
+    if (answer->code != ERR_OK) {
+        fail_round(probe, answer);
+    } else if (!probe->busy && text_equal(probe->activity, PQgetvalue(answer->result, 0, 0))) {
+        /* Without new WAL, no commit has begun to wait. */
+        probe->state.viewed_at = probe->state.answered_at = loop_now(probe->loop);
+        end_round(probe);
+    } else {
+        session_copy_column(answer->result, 0, probe->activity, sizeof(probe->activity));
+        probe->active_at = loop_now(probe->loop);
+        send_main_query(probe);
+    }
+}
+
 static void begin_round(void *arg)
 {
     struct probe *probe = arg;
@@ -466,6 +508,8 @@ static void begin_round(void *arg)
     if (probe->identified_connection == 0 || session_backend_pid(probe->session) == 0)
         send_query(probe, probe->session, probe_server_info_sql, PROBE_SERVER_INFO_COLUMNS,
                    on_server_info);
+    else if (probe->may_skip && !probe->busy)
+        send_query(probe, probe->session, activity_sql, 1, on_activity);
     else
         send_main_query(probe);
 }
