@@ -100,7 +100,8 @@ OPTIMIZE := -O2 -g
 ifeq ($(SANITIZE),)
 HARDEN   += -D_FORTIFY_SOURCE=2
 else
-OPTIMIZE := -O1 -g -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
+# Reports need only line numbers. For a debugger, add CFLAGS=-g2.
+OPTIMIZE := -O1 -g1 -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
 SANITIZE_LIBS := -fsanitize=$(SANITIZE) $(if $(IS_CLANG),,-static-libasan -static-libubsan)
 endif
 
@@ -111,7 +112,10 @@ HARDEN := -fPIE
 SANITIZE_LIBS := --coverage
 endif
 
-COMPILE_FLAGS = $(STANDARD) $(OPTIMIZE) $(HARDEN) $(WARNINGS) $(DEFINES) $(INCLUDES) $(PACKAGE_CFLAGS) $(CFLAGS)
+# tests/lint/purity follows calls from section to section. With the same flags, lint gets its objects from ccache.
+SECTIONS := -ffunction-sections -fdata-sections
+
+COMPILE_FLAGS = $(STANDARD) $(OPTIMIZE) $(HARDEN) $(SECTIONS) $(WARNINGS) $(DEFINES) $(INCLUDES) $(PACKAGE_CFLAGS) $(CFLAGS)
 LINK_FLAGS    = -pie -Wl,-z,relro,-z,now -Wl,--as-needed $(SANITIZE_LIBS) $(LDFLAGS)
 
 # ---- sources ----------------------------------------------------------------------
@@ -178,7 +182,7 @@ $(BUILD)/pgvigilctl: $(call objects,ctl/main.c) $(call library,ctl pgvigil)
 # musl-gcc sees musl's headers only; the kernel's are put in by name, glibc's stay out.
 KERNEL_HEADERS := $(BUILD)/musl/kernel
 MULTIARCH := $(shell $(CC) -print-multiarch 2>/dev/null)
-GUARD_FLAGS = $(STANDARD) -Os -g -fstack-protector-strong -ffunction-sections -fdata-sections \
+GUARD_FLAGS = $(STANDARD) -Os -g -fstack-protector-strong $(SECTIONS) \
 	$(filter-out -Wlogical-op,$(WARNINGS)) $(DEFINES) $(INCLUDES) -isystem $(KERNEL_HEADERS)
 
 $(KERNEL_HEADERS)/.done:

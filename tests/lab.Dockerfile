@@ -22,7 +22,7 @@ RUN apt-get update \
         gcc make musl-tools pkg-config libc6-dev ccache \
         libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
         python3 python3-psycopg2 python3-yaml docker-cli \
-        check git file util-linux busybox-static etcd-server etcd-client \
+        check mold git file util-linux busybox-static etcd-server etcd-client \
         python3-pytest python3-pytest-xdist python3-pytest-timeout \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # The tree is mounted and belongs to whoever checked it out.

@@ -24,20 +24,22 @@ libs: $(call library,pgvigil sidecar guard fake)
 # Every source compiled, nothing linked: what lint looks at.
 objects: $(ALL_OBJ)
 unit-programs: $(TESTS)
-# clang-tidy on every source whose object is newer than its last look.
+# clang-tidy on every source that has changed, or whose headers have.
 tidy: $(patsubst %.c,$(BUILD)/tidy/%.ok,$(ALL_SRC))
 
 $(BUILD)/obj/tests/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS)
 # A unit test compiles in half the time without optimization. Lint keeps it, for the warnings that need it.
-ifeq ($(WERROR),)
-$(BUILD)/obj/tests/unit/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS) -O0 -U_FORTIFY_SOURCE
-endif
+UNIT_CFLAGS := $(if $(WERROR),,-O0 -U_FORTIFY_SOURCE)
+$(BUILD)/obj/tests/unit/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS) $(UNIT_CFLAGS)
+# mold links the hundreds of test programs in less than half the time.
+UNIT_LDFLAGS := $(if $(CROSS),,$(if $(shell command -v ld.mold),-fuse-ld=mold -Wl$(comma)--no-threads))
 
-$(BUILD)/tidy/%.ok: %.c $(BUILD)/obj/%.o .clang-tidy
+# clang-tidy drops -MMD unless it is passed with -Wp, and it writes an absolute path that the host may not have.
+$(BUILD)/tidy/%.ok: %.c $(FLAGS_STAMP) .clang-tidy
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  TIDY    $<')
-	$(Q)clang-tidy --quiet $< -- $(COMPILE_FLAGS) $(CHECK_CFLAGS) 2>/dev/null
-	@touch $@
+	$(Q)clang-tidy --quiet $< -- $(COMPILE_FLAGS) $(CHECK_CFLAGS) -Wp,-MMD,$(@:.ok=.d) -Wp,-MT,$@,-MP 2>/dev/null
+	@sed -i 's| $(CURDIR)/| |' $(@:.ok=.d) && touch $@
 
 $(call library,fake): $(call objects,$(FAKE_SRC))
 $(call library,support): $(call objects,$(SUPPORT_SRC))
@@ -46,7 +48,7 @@ $(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(call library,fake sidecar poo
 	$(call LINK)
 
 $(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(call library,support fake sidecar controller ctl backup pooler guard pgvigil)
-	$(call LINK,$(CHECK_LIBS))
+	$(call LINK,$(UNIT_LDFLAGS) $(CHECK_LIBS))
 
 $(filter $(BUILD)/unit/restore/%,$(TESTS)): $(call library,restore)
 $(filter $(BUILD)/unit/upgrade/%,$(TESTS)): $(call library,upgrade)
@@ -54,9 +56,9 @@ $(filter $(BUILD)/unit/upgrade/%,$(TESTS)): $(call library,upgrade)
 # A harness stands in for parts of the libraries: it comes first.
 FUZZ_LIBS := $(call library,support fake sidecar guard pgvigil)
 $(BUILD)/unit/fuzz/%_fuzz: $(BUILD)/obj/tests/fuzz/%_fuzz.o $(BUILD)/obj/tests/fuzz/replay.o $(FUZZ_LIBS)
-	$(call LINK)
+	$(call LINK,$(UNIT_LDFLAGS))
 
 $(BUILD)/fuzz/%_fuzz: $(BUILD)/obj/tests/fuzz/%_fuzz.o $(FUZZ_LIBS)
 	$(call LINK,-fsanitize=fuzzer)
 
--include $(filter $(BUILD)/obj/tests/%,$(ALL_OBJ:.o=.d))
+-include $(filter $(BUILD)/obj/tests/%,$(ALL_OBJ:.o=.d)) $(wildcard $(ALL_SRC:%.c=$(BUILD)/tidy/%.d))
