@@ -30,6 +30,10 @@ class Faults:
     def cut_begins(self, container: str) -> None:
         self.cuts[container] = Cut(pid_of(container), time.monotonic())
 
+    def expect_no_traffic(self, container: str) -> None:
+        """The present cut proves that a route is no longer used, so it need not drop anything."""
+        del self.cuts[container]
+
     def cut_ends(self, container: str) -> None:
         cut = self.cuts.pop(container, None)
         if cut is None or time.monotonic() - cut.began < BRIEF_S:

@@ -3,6 +3,7 @@ import os
 import signal
 import types
 
+from lab import faults
 from lab.cluster import BIN, DATA, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path
@@ -65,6 +66,7 @@ def srv_and_remove(context):
     wait_for("the new endpoint", lambda: all(f"{ETCD}:2479" in n.logs() for n in cluster.data), 20, 0.3)
     for node in cluster.data:
         node.cut_ports([etcd], [2379])
+        faults.injected.expect_no_traffic(node.container)
     wait_renewals(old, 4)
     assert old.ctl("dsn") == f"host={old.ip} port=5432"
 
