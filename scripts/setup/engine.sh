@@ -67,7 +67,8 @@ start_by_hand() {
 	# A pid file that an engine left behind may name some other process by now.
 	forget_pid dockerd /var/run/docker.pid
 	forget_pid containerd /var/run/docker/containerd/containerd.pid
-	setsid nohup dockerd >>"$log" 2>&1 </dev/null &
+	# It starts several copies of itself for each container, and they would mostly collect garbage.
+	GOGC=400 setsid nohup dockerd >>"$log" 2>&1 </dev/null &
 	wait_for_answer 60 && return
 	say "dockerd did not start. Last lines of $log:"
 	tail -n 20 "$log" | sed 's/^/    /' >&2

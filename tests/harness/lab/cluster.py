@@ -68,7 +68,7 @@ class Node:
         command = ["pgvigil-sidecar"] + (["--witness"] if self.witness else []) + ["/etc/pgvigil/pgvigil.yml"]
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
-        options += [*self.cluster.docker_options, *self.docker_options]
+        options += [*pace.docker_options(), *self.cluster.docker_options, *self.docker_options]
         if self.cluster.shared:
             docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
                    "--opt", "device=tmpfs", "--opt", "o=uid=999,gid=999", f"{self.cluster.name}-shared")
@@ -308,6 +308,7 @@ class Cluster:
                  docker_options=(), shared=False):
         self.name = name
         self.image = image
+        self.initdb_extra = pace.initdb_options() if image == IMAGE and int(PG) >= 16 else []
         self.network = name
         self.subnet = f"10.213.{lane}"
         self.ttl = ttl
@@ -376,6 +377,8 @@ class Cluster:
                                "unix_socket_directories": "/tmp"},
             }
             config["pgvigil"]["state_dir"] = f"{DATA}/pg/pgvigil"
+            if self.initdb_extra:
+                config["bootstrap"]["initdb_extra"] = self.initdb_extra
         return config
 
     # --- life ---

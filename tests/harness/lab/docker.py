@@ -4,6 +4,7 @@ import subprocess
 
 from .engine_api import CommandFailed as CommandFailed
 from .engine_api import NotFound, state
+from .enter import instead_of_exec
 
 
 def run(*argv, timeout=60, check=True, stdin=None):
@@ -19,6 +20,8 @@ def run(*argv, timeout=60, check=True, stdin=None):
 
 
 def docker(*argv, **more):
+    if argv[0] == "exec" and (command := instead_of_exec(argv[1:])):
+        return run(*command, **more | {"stdin": ""})
     return run("docker", *argv, **more)
 
 

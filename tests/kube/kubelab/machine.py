@@ -1,4 +1,5 @@
 """Starts and ends the machines: networks, volumes, containers, the host's settings."""
+import functools
 import json
 import os
 import shutil
@@ -33,6 +34,7 @@ RIGHTS = ("--cap-add", "ALL", "--cap-drop", "SYS_RESOURCE", "--security-opt", "s
           "--device", "/dev/kmsg", "--device-cgroup-rule", "a *:* rwm", "--cgroupns", "private")
 
 
+@functools.cache
 def cached(family):
     """The folder of a family's programs; it is the same path for this container and for the engine."""
     return run(os.path.join(HERE, "build"), "--print", family)

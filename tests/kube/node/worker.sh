@@ -50,7 +50,7 @@ keep() {
 }
 
 # Five machines share two cores here: with more threads these programs mostly wake one another.
-export GOMAXPROCS=1
+export GOMAXPROCS=1 GOGC=200
 keep containerd containerd --config /kube/containerd.toml --root "/images/$(hostname)" &
 until [ -S /run/containerd/containerd.sock ]; do
 	sleep 0.05
