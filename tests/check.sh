@@ -1,6 +1,6 @@
 #!/bin/bash
-# check.sh [check | check-quick | check-long | check-features | check-kube | check-clusters | check-all]: runs the
-# stages of that make target, or only those named in $STAGES.
+# check.sh [check | check-quick | check-long | check-features | check-kube | check-ci | check-clusters | check-all]:
+# runs the stages of that make target, or only those named in $STAGES.
 # Each stage writes to a log, of which the end is shown if it fails. The last line has the totals:
 # N passed, N failed, N skipped. With SHARD=i/n the stages flagged 'cases' run their part of the cases, and the others
 # run in shard 1.
@@ -28,18 +28,19 @@ nodes="$build node-image"
 # "make check" reuses the demo's image, which has Debian's etcd: compiling ours takes minutes.
 demo_nodes="export NODE_IMAGE=${NODE_IMAGE:-pgvigil/node:demo} && $build demo-image"
 short_cases="partition-primary-from-all node-crashed sidecar-restarted postmaster-killed standby-killed switchover"
-[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all" demo_nodes="$build all"
+deb="$build deb"
+[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all" demo_nodes="$build all" deb=true
 sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
 # prints none or has the flag 'one'. The flag 'engine' marks a stage that needs a container engine.
-# A stage flagged 'background' keeps one core busy and has no time bounds. It runs at a lower priority beside the
-# stages that follow, up to the first one flagged 'cases' or 'alone'.
+# A stage flagged 'background' keeps one core busy and has no time bounds. It runs beside the stages that follow,
+# up to the first one flagged 'cases' or 'alone'.
 lint="lint||make $jobs lint"
 check=(
 	"build||$build all"
 	"unit||make $jobs unit"
-	"simulation-short|one background|make $jobs sim SEEDS=500"
+	"simulation-short|one background|nice -n 5 make $jobs sim SEEDS=500"
 	"plugin||tests/plugin/run"
 	"guard|alone|make $jobs guard && tests/integration/guard/run"
 	"failover-short|alone|$demo_nodes && tests/integration/run $short_cases"
@@ -49,22 +50,33 @@ quick=(
 	"lint-quick||tests/lint/run changed format size comments banned includes private headers scripts python docs"
 	"$harness"
 )
-long=(
-	"programs||$build all"
-	"simulation|one background|make $jobs sim SEEDS=10000"
+programs="programs||$build all"
+without_clusters=(
 	"chart|background|tests/chart/run"
 	"$harness"
 	"unit-sanitized||make $jobs unit $sanitized"
+)
+long=(
+	"$programs"
+	"simulation|one background|nice -n 5 make $jobs sim SEEDS=10000"
+	"${without_clusters[@]}"
 	"demo|alone|$nodes && tests/integration/run --record demo-short demo-processes"
 	"failover|cases|$nodes && tests/integration/run --record --main"
 )
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
-package="package|engine|$build deb && tests/integration/run --record debian-package"
+package="package|engine|$deb && tests/integration/run --record debian-package"
 soak="soak|engine|$nodes && tests/soak/run --short"
 features=(
 	"features|engine cases|$nodes && tests/integration/run --record --features"
 	"$package"
+	"$soak"
+)
+# check-long and check-features with their cases in one queue. .ci/run adds the simulation.
+ci=(
+	"$programs"
+	"${without_clusters[@]}"
+	"clusters|cases|$nodes && $deb && tests/integration/run --record --ci"
 	"$soak"
 )
 rest=(
@@ -92,13 +104,14 @@ check)
 check-quick) stages=("${quick[@]}") ;;
 check-long) stages=("${long[@]}") ;;
 check-features) stages=("${features[@]}") ;;
+check-ci) stages=("${ci[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-clusters)
-	stages=("clusters|engine cases|$nodes && $build deb && tests/integration/run --resume --elastic -m 'not soak'")
+	stages=("clusters|engine cases|$nodes && $deb && tests/integration/run --resume --elastic -m 'not soak'")
 	;;
 check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)
-	echo "unknown target $target; use check, check-quick, check-long, check-features, check-kube, check-clusters or check-all" >&2
+	echo "unknown target $target; use check, check-quick, check-long, check-features, check-kube, check-ci, check-clusters or check-all" >&2
 	exit 2
 	;;
 esac
@@ -137,15 +150,14 @@ interrupt() {
 trap interrupt INT TERM HUP
 
 start_stage() {
-	local name=$1 flags=$2 command=$3 niceness=0
+	local name=$1 flags=$2 command=$3
 	if [[ $flags = *engine* && ${PGVIGIL_NATIVE:-} = 1 ]]; then
 		command="echo 'skip stage $name: needs a container engine'; echo '0 passed, 0 failed, 1 skipped'"
 	fi
 	[[ $flags != *cases* || -z $shard ]] || command="export SHARD=$shard; $command"
-	[[ $flags != *background* ]] || niceness=5
 	# With job control the command gets a process group, and does not ignore SIGINT.
 	set -m
-	nice -n "$niceness" bash -c "trap : TERM; ($command); rc=\$?; echo \$SECONDS >'$logs/$name.seconds'; exit \$rc" \
+	bash -c "trap : TERM; ($command); rc=\$?; echo \$SECONDS >'$logs/$name.seconds'; exit \$rc" \
 		>"$logs/$name.log" 2>&1 </dev/null &
 	running[$name]=$!
 	set +m

@@ -36,7 +36,8 @@ def pytest_addoption(parser):
         ("--list", "print the selected cases instead of running them"),
         ("--short", "run the cases marked short"),
         ("--main", "run the cases marked main"),
-        ("--features", "run the cases in tests/features that no other stage of CI runs"),
+        ("--features", "run the cases in tests/features that no other stage runs"),
+        ("--ci", "run the cases marked main and all in tests/features"),
         ("--soak", "run the cases marked soak"),
         ("--sanitized", "run the cases marked sanitized"),
         ("--timed", "enforce the bounds on speed, in one lane; by default run the cases marked timed"),
@@ -71,7 +72,7 @@ def suite_name(config):
 def junit_path(config):
     """Runs with different selections write different files."""
     option = config.option
-    parts = [suite_name(config), *(flag for flag in ("short", "main", "features", "soak") if getattr(option, flag))]
+    parts = [suite_name(config), *(flag for flag in ("short", "main", "features", "ci", "soak") if getattr(option, flag))]
     if option.cases or option.keyword or option.markexpr:
         parts.append(hashlib.sha256(repr((option.cases, option.keyword, option.markexpr)).encode()).hexdigest()[:8])
     if SHARD in config.stash:

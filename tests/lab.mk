@@ -18,7 +18,7 @@
 ## dev-shell: a shell in the dev container
 
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
-PORTABLE += check-quick check-long check-clusters integration demo results
+PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += drivers-image kube-neighbors cloud-emulators cert-manager compose-program
@@ -66,7 +66,7 @@ needs = $(sort $(shell tests/needs $(1) $(foreach word,$(subst ',,$(2)),'$(word)
 ifneq ($(PGVIGIL_NATIVE),1)
 integration: $(call needs,integration,$(CASE))
 check-all check-clusters: $(call needs,integration)
-check-features: upgrade-postgres s3-server compose-program
+check-features check-ci: upgrade-postgres s3-server compose-program
 bench: upgrade-postgres s3-server
 bench-backups: s3-server
 kube-check: $(call needs,kube,$(CASE))
@@ -135,7 +135,7 @@ coverage: $(TESTS) $(BUILD)/pgvigil-sim
 	@tests/coverage.py $(BUILD)
 endif
 
-check check-quick check-long check-all check-kube check-features check-clusters:
+check check-quick check-long check-all check-kube check-features check-ci check-clusters:
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).

@@ -32,7 +32,7 @@ fetch_tools() {
 		;;
 	esac
 	case $target in
-	check | check-long) families=helm ;;
+	check | check-long | check-ci) families=helm ;;
 	check-kube | check-all) families= ;;
 	*) return 0 ;;
 	esac

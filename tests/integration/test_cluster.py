@@ -32,6 +32,9 @@ SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-l
 CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "diverged-old-primary",
          "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted",
          "postmaster-killed", "standby-killed", "switchover")
+# In CI, which has no recorded times: the demo beside the main cases, then the longest, so that the lanes end together.
+START_EARLY = ("demo-short", "demo-processes", "debian-package", "upgrade-from-0.6.0", "major-upgrade-16-to-17",
+               "restore-before-promotion", "check-patroni")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
@@ -71,6 +74,9 @@ def select(option):
         return named(option.cases)
     if option.main:
         return named(CHECK)
+    if option.ci:
+        listed = sorted(features.cases_of("integration", CASES), key=lambda name: name not in START_EARLY)
+        return named(dict.fromkeys([*CHECK, *listed]))
     if option.features:
         return [case for case in named(features.cases_of("integration", CASES))
                 if case.name not in CHECK + OWN_STAGE and not case.demo]

@@ -32,6 +32,7 @@ def test_ci_runs_each_case():
     by_name = re.findall(r"tests/integration/run --record ([a-z][a-z -]*)", (ROOT / "tests/check.sh").read_text())
     run = {"integration": listed("integration", "--main") | listed("integration", "--features")
            | set(" ".join(by_name).split()), "kube": listed("kube", "--short")}
+    assert listed("integration", "--ci") == run["integration"]
     assert not [case for row in features.rows() for case in row.cases if case not in run[row.suite]]
 
 
