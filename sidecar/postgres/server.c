@@ -24,6 +24,7 @@ struct session *pg_server_session_with_options(const struct pg_server *server,
     options.port = &server->paths.port;
     options.config = &server->config;
     options.database_fails = &server->database.unavailable;
+    options.known_version = &probe_state(server->probe)->facts.server_version;
     if (options.application_name == NULL)
         options.application_name = "pgvigil_sweep";
     return session_new(server->loop, &options, NULL, NULL);

@@ -161,11 +161,17 @@ class Loaded:
         def beats_patroni(values):
             theirs = self.samples.values(f"patroni-{name}")
             return bool(theirs) and median(values) * share <= median(theirs)
+
+        def nears_the_limit(values):
+            by_hand = self.samples.values(f"bare-{name}")
+            return bool(by_hand) and median(values) <= 1.25 * median(by_hand)
         goals = [(f"median ≤ 1/{share} of Patroni's", beats_patroni)] if share else []
         if (who, fault, measure) == ("", "crash", "gap"):
             goals += [("no rewind or clone", lambda _: all(run["repair"] == "none" for run in self.good(name))),
                       ("fetching WAL ≤ 1/10 of the rest", lambda values: bool(values) and median(sorted(
                           run["fetch"] / (run["value"] - run["fetch"]) for run in self.good(name))) <= 0.1)]
+            if scale == FULL_SCALE:
+                goals.append(("median ≤ 1.25 times a promotion by hand", nears_the_limit))
         return Row(who + name, f"{MANAGERS[who]}, scale {scale}, {fault}: {MEASURES[measure]}", "s", RUNS, goals)
 
     def rows(self):

@@ -109,6 +109,7 @@ struct probe *probe_new(struct loop *loop, const struct config *const *config,
     probe->session = session_new(loop, &options, on_session_lost, probe);
     options.application_name = "pgvigil_timeline";
     options.replication = true;
+    options.known_version = &probe->state.facts.server_version;
     probe->replication = session_new(loop, &options, NULL, NULL);
     probe->timer = loop_timer(loop, begin_round, probe);
     probe->settings_again = MONO_NEVER;

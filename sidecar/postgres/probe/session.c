@@ -36,7 +36,7 @@ enum { SPARE_LIFETIME_MS = 2000, SPARE_IDLE_MS = 20 };
 struct session {
     struct loop *loop;
     const char *host, *database;
-    const int *port;
+    const int *port, *known_version;
     char *application_name, *settings;
     const struct config *const *config;
     bool replication, creates_objects, preloads, audited;
@@ -82,6 +82,7 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     session->application_name = mem_strdup(options->application_name);
     session->settings = mem_strdup(options->settings);
     session->port = options->port;
+    session->known_version = options->known_version;
     session->config = options->config;
     session->replication = options->replication;
     session->creates_objects = options->creates_objects;
@@ -224,6 +225,8 @@ static enum want connect_start(struct session *session)
     bool local = session->host[0] == '/';
     char port[12];
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
+    if (session->version == 0 && session->known_version != NULL)
+        session->version = *session->known_version;
     session_settings(session->preloads ? SESSION_LOGIN_TEST : SESSION_SUPERUSER, session->version,
                      &options);
     text_addf(&options, " %s", session->settings != NULL ? session->settings : "");

@@ -40,6 +40,8 @@ struct session_options {
     bool preloads;        /* loads session_preload_libraries, as a client does */
     bool audited;         /* it makes changes, so pgaudit's settings apply */
     const bool *database_fails; /* borrowed, or NULL: use the spare database while it is true */
+    /* Borrowed, or NULL: the running server's version, or 0. Without it, the first login is made twice. */
+    const int *known_version;
 };
 
 struct session_answer {
