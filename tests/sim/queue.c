@@ -12,13 +12,14 @@ void queue_init(struct queue *queue)
         queue->free_slots[i] = QUEUE_MAX - 1 - i;
 }
 
-static bool before(const struct due *a, const struct due *b)
+/* Without branches, which the processor could not predict. */
+static inline bool before(const struct due *a, const struct due *b)
 {
-    return a->at_us != b->at_us ? a->at_us < b->at_us : a->seq < b->seq;
+    return a->at_us - (a->seq < b->seq) < b->at_us;
 }
 
 /* Puts what is due at `at` or above it: later ones move down. */
-static void rise(struct queue *queue, size_t at, struct due due)
+static inline void rise(struct queue *queue, size_t at, struct due due)
 {
     for (; at > 0 && before(&due, &queue->heap[(at - 1) / 2]); at = (at - 1) / 2)
         queue->heap[at] = queue->heap[(at - 1) / 2];
@@ -30,8 +31,8 @@ static void sink(struct queue *queue, struct due due)
 {
     size_t at = 0;
     for (size_t child = 1; child < queue->n; child = 2 * at + 1) {
-        if (child + 1 < queue->n && before(&queue->heap[child + 1], &queue->heap[child]))
-            child++;
+        if (child + 1 < queue->n)
+            child += before(&queue->heap[child + 1], &queue->heap[child]);
         if (!before(&queue->heap[child], &due))
             break;
         queue->heap[at] = queue->heap[child];
