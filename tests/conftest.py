@@ -72,7 +72,8 @@ def suite_name(config):
 def junit_path(config):
     """Runs with different selections write different files."""
     option = config.option
-    parts = [suite_name(config), *(flag for flag in ("short", "main", "features", "ci", "soak") if getattr(option, flag))]
+    flags = ("short", "main", "features", "ci", "soak")
+    parts = [suite_name(config), *(flag for flag in flags if getattr(option, flag))]
     if option.cases or option.keyword or option.markexpr:
         parts.append(hashlib.sha256(repr((option.cases, option.keyword, option.markexpr)).encode()).hexdigest()[:8])
     if SHARD in config.stash:

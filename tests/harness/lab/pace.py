@@ -1,4 +1,4 @@
-"""Cases share the CPU. Where no time is measured, the harness polls less often and the members are set up to use less."""
+"""Cases share the CPU. Where no time is measured, the harness polls less often and the members use less of it."""
 
 relaxed = False
 
