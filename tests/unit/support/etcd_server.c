@@ -165,7 +165,7 @@ static void on_tool(void *arg, const struct process_result *result)
     ((struct tool *)arg)->done = true;
 }
 
-void tool_run(struct etcd_cluster *cluster, const char *const *argv)
+void run_wait(struct etcd_cluster *cluster, const char *const *argv)
 {
     struct tool tool = { 0 };
     struct process_spec spec = { .argv = argv,
@@ -203,9 +203,9 @@ void etcd_cluster_start_tls(struct etcd_cluster *cluster, struct loop *loop)
                            "-out",
                            "cert.pem",
                            NULL };
-    tool_run(cluster, argv);
+    run_wait(cluster, argv);
     const char *copy[] = { "cp", "cert.pem", "ca.pem", NULL };
-    tool_run(cluster, copy);
+    run_wait(cluster, copy);
     start_all(cluster);
 }
 
@@ -225,7 +225,7 @@ void etcd_cluster_stop(struct etcd_cluster *cluster)
     for (int i = 0; i < cluster->n; i++)
         etcd_server_kill(cluster, i);
     const char *argv[] = { "rm", "-rf", cluster->dir, NULL };
-    tool_run(cluster, argv);
+    run_wait(cluster, argv);
 }
 
 /* Is this process the one with that argument? */

@@ -45,7 +45,7 @@ void etcd_cluster_stop(struct etcd_cluster *cluster);
 int etcd_cluster_leader(struct etcd_cluster *cluster, struct etcd *etcd);
 
 /* Runs a program in the cluster's directory to its end; fails the test unless it ends with 0. */
-void tool_run(struct etcd_cluster *cluster, const char *const *argv);
+void run_wait(struct etcd_cluster *cluster, const char *const *argv);
 
 /* Runs the loop until *done is set; fails the test after ms. */
 void run_until(struct loop *loop, bool *done, int64_t ms);

@@ -263,7 +263,7 @@ static void post(const char *path, const char *body)
     char url[200];
     (void)snprintf(url, sizeof(url), "%s%s", cluster.urls[0], path);
     const char *argv[] = { "curl", "-sf", "-XPOST", url, "-d", body, NULL };
-    tool_run(&cluster, argv);
+    run_wait(&cluster, argv);
 }
 
 /* User and password: one login for all, again when the token has run out, a wrong password is told. */

@@ -12,7 +12,7 @@
 static bool etcd_stores_updates(struct etcd_cluster *cluster)
 {
     char path[LIMIT_PATH];
-    tool_run(cluster,
+    run_wait(cluster,
              (const char *const[]){ "/bin/sh", "-c",
                                     "! etcd --version | grep -Fq 3.5.16 || touch debian", NULL });
     return file_is_absent(path_join(path, cluster->dir, "debian"));
@@ -42,7 +42,7 @@ START_TEST(follows_the_peer_url_of_a_real_etcd)
                    "export ETCDCTL_ENDPOINTS=%s; etcdctl member update"
                    " $(etcdctl member list | cut -d, -f1) --peer-urls=%s >/dev/null",
                    cluster.urls[0], secure);
-    tool_run(&cluster, (const char *const[]){ "/bin/sh", "-c", script, NULL });
+    run_wait(&cluster, (const char *const[]){ "/bin/sh", "-c", script, NULL });
     bool stays = !etcd_stores_updates(&cluster);
     for (int i = 0; i < 100 && plain != stays; i++) {
         run_for(loop, 50);

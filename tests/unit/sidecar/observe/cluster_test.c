@@ -234,7 +234,7 @@ START_TEST(a_dcs_made_anew_is_noticed)
     char command[200];
     (void)snprintf(command, sizeof(command), "%s/m0", servers.dir);
     const char *argv[] = { "rm", "-rf", command, NULL };
-    tool_run(&servers, argv);
+    run_wait(&servers, argv);
     etcd_server_start(&servers, 0);
     dcs_node_wait(&a, is_another, 10000);
     view = dcs_node_view(&a);
