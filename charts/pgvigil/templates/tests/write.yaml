@@ -50,8 +50,9 @@ spec:
           done
           exit 0
           {{- end }}
-          # This follows a commit, because a table could be another role's, with triggers.
-          until mark=$(psql -X -A -t -h {{ include "pgvigil.fullname" . }}-primary -c "SELECT txid_current()"); do sleep 1; done
+          # This follows a commit, because a table could be another role's, with triggers. The large object makes
+          # it a real write, which fails on a read-only primary and waits for the synchronous standby.
+          until mark=$(psql -X -A -t -h {{ include "pgvigil.fullname" . }}-primary -c "SELECT txid_current() FROM lo_unlink(lo_create(0))"); do sleep 1; done
           until psql -X -A -t -h {{ include "pgvigil.fullname" . }}-replicas -c "SELECT txid_status($mark)" | grep -qx committed; do sleep 1; done
           echo "written to the primary and read from a replica: $mark"
       volumeMounts:
