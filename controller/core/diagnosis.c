@@ -187,7 +187,8 @@ static void add_skipped_restore(struct diagnosis *diagnosis)
     struct problem *problem = draft(diagnosis, PROBLEM_RESTORE_SKIPPED);
     problem_write(
         problem->message,
-        "the release was reinstalled on its claims, so it kept their data and did not restore again");
+        "the release was reinstalled on its claims, so it kept their data and did not restore "
+        "again. If restore.source was edited after the restore, the data is the former source's");
     problem_write(
         problem->remedy,
         "If that is what you want, run helm upgrade with --reuse-values --set restore.enabled=false. "

@@ -345,7 +345,8 @@ static void on_source_mark_removed(void *arg, const struct http_result *result)
 }
 
 /* Members that see this mark begin without a source only with an administrator's consent, which then
- * holds for later installations too. */
+ * holds for later installations too. A cluster that arrives in a new etcd with its data looks the
+ * same, and also loses the mark. */
 static void remove_source_mark(struct values *values, const json_t *origin)
 {
     bool due = values->sourceless && json_true_at(origin, "unmark");
