@@ -13,7 +13,7 @@ void check_controller(struct check *check)
             check,
             (struct finding){ LEVEL_CRITICAL, "controller-silent", NULL,
                               "Check the Kubernetes API, the nodes' clocks, and \"kubectl describe "
-                              "deployment -l app.kubernetes.io/instance=RELEASE\"." },
+                              "deployment RELEASE-controller\"." },
             "no controller has reported for %d s, so the Services may not follow a failover",
             PROBLEMS_VALID_S);
     size_t i;

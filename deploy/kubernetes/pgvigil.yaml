@@ -572,12 +572,13 @@ apiVersion: v1
 kind: Service
 metadata:
   name: db
-  labels: 
+  labels:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/version: "0.7.0"
     helm.sh/chart: pgvigil-0.7.0
+    pgvigil/members-of: "db"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

@@ -3,7 +3,7 @@
 import json
 import re
 
-from rendering import chart_copy, mock_lookup, one, pods, refused, render
+from rendering import INSTANCE, chart_copy, mock_lookup, one, pods, refused, render, settings
 
 
 def test_a_chart_version_alone_replaces_no_pod(release):
@@ -53,3 +53,22 @@ def test_another_workload_identity_replaces_the_data_pods(release):
         return pods(render(release, {"backup": backup}))["data"]
 
     assert data_pod("wrong") != data_pod("right")
+
+
+def test_a_second_source_is_refused_only_for_a_cluster_that_is_known_to_be_new(release):
+    other = {"kind": "StatefulSet", "metadata": {"name": "other"}}
+    claim = {"kind": "PersistentVolumeClaim", "metadata": {"name": "data-shop-0"}}
+    for source in ({"import": {"secret": "old"}}, {"restore": {"enabled": True, "source": {"s3": {"bucket": "b"}}}}):
+        values = {**source, "standbyCluster": {"enabled": True, "host": "remote"}}
+        assert "standby_cluster" in settings(render(release, values))
+        with chart_copy() as chart:
+            mock_lookup(chart, [other])
+            refused(release, values, "standbyCluster.enabled", chart)
+            mock_lookup(chart, [other, claim])
+            assert "standby_cluster" in settings(render(release, values, chart))
+
+
+def test_the_service_monitor_survives_label_tracking(release):
+    objects = render(release, {"monitoring": {"serviceMonitor": True}})
+    labels = one(objects, "Service", "shop")["metadata"]["labels"] | {INSTANCE: "application"}
+    assert one(objects, "ServiceMonitor", "shop")["spec"]["selector"]["matchLabels"].items() <= labels.items()

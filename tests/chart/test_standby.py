@@ -84,6 +84,5 @@ def test_standby_refusals(release):
         (standby(auth={"secret": "s", "username": 'a" all trust'}), "username"),
         (standby(tls={"sslmode": "verify-ca"}), "caSecret"),
         ({**standby(), "settings": {"standby_cluster": {"host": "x"}}}, "settings.standby_cluster"),
-        ({**standby(), "restore": {"enabled": True, "source": {"s3": {"bucket": "b"}}}}, "restore.enabled"),
     ):
         refused(release, values, word)

@@ -14,6 +14,7 @@ PROGRAMS = {
     "pg_controldata": "",
     "postgres": "echo 'postgres (PostgreSQL) 18.6'",
     "sleep": "",
+    "ls": 'echo "${CONFIG-data.yml}"',
 }
 
 
@@ -23,6 +24,8 @@ PROGRAMS = {
     (":0.5.0", {}, 0, "0.5.0 check --to=18"),
     ("@sha256:" + "5" * 64, {"ANSWER": "the cluster is paused"}, 1, "Obstacle: the cluster is paused"),
     (":mine", {"SYSTEM": "debian 12"}, 1, "Another C library"),
+    (":mine", {"CONFIG": ""}, 0, "not installed yet"),
+    (":mine", {"CONFIG": "", "SYSTEM": "debian 12"}, 1, "Another C library"),
 ])
 def test_the_hook_goes_by_the_version_of_the_programs(release, tmp_path, image, state, status, said):
     objects = render(release, {"sidecar": {"image": f"registry.test/sidecar{image}"},

@@ -37,14 +37,14 @@ import:
 
 {{- define "pgvigil.refuseImport" -}}
 {{- if include "pgvigil.import" . }}
-{{- if or (include "pgvigil.restore" .) (and .Release.IsInstall (.Values.standbyCluster).enabled) }}
+{{- if or (include "pgvigil.restore" .) (and (.Values.standbyCluster).enabled (include "pgvigil.isNew" .)) }}
 {{- fail "import.secret: with restore.enabled or standbyCluster.enabled the data has another source; set import.secret=\"\"" }}
 {{- end }}
 {{- if not (or .Values.import.databases .Values.postgresql.database) }}
 {{- fail "import.secret: there is no database to import into; set postgresql.database or import.databases" }}
 {{- end }}
 {{- else if and .Release.IsInstall (.Values.import).databases (not (include "pgvigil.restore" .)) }}
-{{- fail "import.databases: set import.secret to a Secret with the source's URI, or remove the list to start with an empty database" }}
+{{- fail "import.databases: set import.secret to a Secret with the source's URI, or remove the list if the import is done or you want to start with an empty database" }}
 {{- end }}
 {{- end }}
 

@@ -8,6 +8,14 @@
 {{ if or (include "pgvigil.restore" .) (include "pgvigil.import" .) (include "pgvigil.standby" .) .Values.settings.standby_cluster }}true{{ end }}
 {{- end }}
 
+{{/* Whether the cluster is known to have no data yet. For `helm template` and Argo CD every rendering is an installation,
+     and `lookup` returns not even an empty list. */}}
+{{- define "pgvigil.isNew" -}}
+{{- if and .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}
+{{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" (include "pgvigil.fullname" .))) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.sourceNotes" -}}
 {{- $name := include "pgvigil.fullname" . }}
 {{- $mark := dig "data" "source-named" "" (lookup "v1" "Secret" .Release.Namespace (print $name "-source-named")) }}
@@ -137,8 +145,8 @@ restore:
 
 NOTE: restore never replaces data. If the volumes of {{ $name }} already hold a database, the restore values have no
 effect on it. To restore, install a release under another name, or run "kubectl pgvigil restore"; see
-docs/backup/restore.md. A restore that has not succeeded yet uses these values. If the database comes from other
-restore values, the release becomes ready only with restore.enabled=false.
+docs/backup/restore.md. A restore that has not succeeded yet uses these values. If the database was restored to
+another target, the release becomes ready only with restore.enabled=false. Another source alone may give only a warning.
 {{- end }}
 
 To follow the restore, or to see why it failed:

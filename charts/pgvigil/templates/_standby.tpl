@@ -127,7 +127,7 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- if .Values.settings.standby_cluster }}
 {{- fail "standbyCluster.enabled: remove settings.standby_cluster, which sets the same" }}
 {{- end }}
-{{- if and .Release.IsInstall (include "pgvigil.restore" .) }}
+{{- if and (include "pgvigil.restore" .) (include "pgvigil.isNew" .) }}
 {{- fail "standbyCluster.enabled: a standby cluster copies its data from the remote; set restore.enabled=false" }}
 {{- end }}
 {{- end }}

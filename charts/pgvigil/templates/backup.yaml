@@ -35,6 +35,7 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
 spec:
   accessModes: [{{ if include "pgvigil.laptop" . }}ReadWriteOnce{{ else }}ReadWriteMany{{ end }}]
   {{- with .Values.backup.volume.storageClass }}

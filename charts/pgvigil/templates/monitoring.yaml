@@ -63,7 +63,8 @@ metadata:
 spec:
   jobLabel: app.kubernetes.io/name
   selector:
-    matchLabels: {{ include "pgvigil.selector" . | nindent 6 }}
+    matchLabels:
+      pgvigil/members-of: {{ include "pgvigil.fullname" . | quote }}
   endpoints:
     - port: rest
       scheme: {{ $scheme }}

@@ -4,7 +4,10 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "pgvigil.fullname" . }}
-  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  labels:
+    {{- include "pgvigil.labels" . | nindent 4 }}
+    {{- /* For the ServiceMonitor, because Argo CD's label tracking overwrites app.kubernetes.io/instance. */}}
+    pgvigil/members-of: {{ include "pgvigil.fullname" . | quote }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

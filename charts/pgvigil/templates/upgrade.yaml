@@ -49,11 +49,17 @@ spec:
             - /bin/sh
             - -ec
             - |
+              {{- /* Argo CD also runs the hook before an installation, when the ConfigMap's volume is empty. The Secrets
+                     may remain from an earlier one. Images of different systems are still refused. */}}
+              read -r _ old_system </previous/version
+              read -r new new_system </previous/new-version
+              if files=$(ls /etc/pgvigil/config) && [ -z "$files" ] && [ "$old_system" = "$new_system" ]; then
+                exec touch /previous/not-installed
+              fi
               case $(pgvigilctl --version) in *" 0.5."*)
                 {{- .Files.Get "files/ask-leader-0.5.sh" | replace "$" "$$" | trim | nindent 16 }}
                 exit
               esac
-              read -r new _ </previous/new-version
               for _ in 1 2; do
                 pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only -f json "$@" \
                   >/previous/cluster.json && break
@@ -85,6 +91,10 @@ spec:
             - /bin/sh
             - -ec
             - |
+              if [ -e /usr/pgsql-previous/not-installed ]; then
+                echo "Nothing was rehearsed, because the cluster is not installed yet."
+                exit
+              fi
               case $(/run/pgvigil/pgvigil-upgrade --version) in *" 0.5."*)
                 {{- print (include "pgvigil.findPrograms" .) "\n" (.Files.Get "files/rehearse-0.5.sh") | replace "$" "$$" | trim | nindent 16 }}
               esac
