@@ -42,6 +42,8 @@ static void on_written(void *arg)
     } else {
         if (!ledger->gap_open)
             fprintf(stderr, "Writes stopped: %s\n", client->error.text);
+        else if (!text_equal(drill->write_error.text, client->error.text))
+            fprintf(stderr, "After %.2f s: %s\n", (double)gap_ms / 1000, client->error.text);
         drill->write_error = client->error;
     }
     ledger_record(ledger, client->commit, now);
