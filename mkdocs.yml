@@ -42,6 +42,7 @@ nav:
   - Install:
       - install/compose.md
       - install/kubernetes.md
+      - install/argo-cd.md
       - install/machines.md
       - install/import.md
       - install/migration.md

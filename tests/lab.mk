@@ -21,7 +21,7 @@ PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mu
 PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
-OUTER += drivers-image kube-neighbors cloud-emulators cert-manager compose-program
+OUTER += drivers-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
@@ -82,6 +82,11 @@ cloud-emulators:
 	@tests/kube/build fake-gcs || true
 cert-manager:
 	@tests/kube/build cert-manager || true
+argo-cd:
+	@tests/kube/build argo-cd || true
+	@for package in redis-server=8.8 kubernetes-helm=3.18; do scripts/setup/conda.sh $$package >/dev/null || true; done
+zsh-program:
+	@scripts/setup/conda.sh zsh=5.9 >/dev/null || true
 kube-neighbors:
 	@tests/kube/build kube-router flux || true
 release-tools:

@@ -1,12 +1,13 @@
 """What a case on Kubernetes is, and what all of them check."""
 import os
 
+from kubelab.checkout import ROOT
 from kubelab.client import Writer
 from kubelab.cluster import wait_for
 from kubelab.etcd import etcdctl_in
 from kubelab.watch import Watch
 from lab import leader_key
-from lab.docker import CommandFailed
+from lab.docker import CommandFailed, run
 from suite import speed
 
 CASES = {}
@@ -14,6 +15,14 @@ CASES = {}
 
 class Skip(Exception):
     """Said with the reason."""
+
+
+def conda_program(package, name):
+    """The path of a program from conda-forge. Without it, the case is skipped."""
+    try:
+        return os.path.join(run(str(ROOT / "scripts/setup/conda.sh"), package, timeout=600), "bin", name)
+    except CommandFailed as error:
+        raise Skip(error.said) from None
 
 
 class Case:

@@ -7,7 +7,6 @@ from kubelab.rollouts import expect_refusal
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
-from lab.docker import docker
 
 from . import DEFAULTS, case
 

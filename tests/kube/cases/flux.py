@@ -1,6 +1,5 @@
 """Flux's source-controller and helm-controller, run as processes beside the tests."""
 import contextlib
-import socket
 import subprocess
 import sys
 import tempfile
@@ -8,16 +7,12 @@ from pathlib import Path
 
 from kubelab import machine
 from kubelab.cluster import wait_for
+from kubelab.ports import free_port
 from kubelab.release import CHART
 
 from . import Skip, case
 
 NEEDS = "kube-neighbors"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return server.getsockname()[1]
 
 
 @contextlib.contextmanager

@@ -9,7 +9,9 @@ from kubelab import machine
 from kubelab.checkout import ROOT
 from lab.docker import run
 
-from . import case
+from . import case, conda_program
+
+NEEDS = "zsh-program"
 
 
 def blocks():
@@ -33,10 +35,12 @@ def shape(line):
 
 
 class Shell:
-    """A directory with the chart and the page's files, and the test's namespace in place of "default"."""
+    """An interactive zsh, as on macOS, in a directory with the chart and the page's files. The test's namespace takes
+    the place of "default"."""
 
     def __init__(self, release, folder):
         self.folder = Path(folder)
+        self.zsh = conda_program("zsh=5.9", "zsh")
         (self.folder / "charts").symlink_to(ROOT / "charts")
         for _, block in blocks():
             if name := re.match(r"# (\w+\.yaml)\n", block):
@@ -53,7 +57,8 @@ class Shell:
         path = os.pathsep.join([machine.cached("kubernetes"), machine.cached("helm"), str(ROOT / "deploy/kubectl"),
                                 os.environ["PATH"]])
         return run("env", "-C", str(self.folder), f"PATH={path}", f"KUBECONFIG={self.folder}/kubeconfig",
-                   "bash", "-o", "pipefail", "-c", f"exec 2>&1; {command}", stdin="", timeout=330)
+                   "PS1=", "PS2=", self.zsh, "-fi", "+o", "promptsp", "+o", "promptcr", "-o", "pipefail",
+                   stdin=f"exec 2>&1\n{{\n{command}\n}} </dev/null; exit\n", timeout=330)
 
 
 @case("getting-started", own=True)

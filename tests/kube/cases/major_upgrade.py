@@ -4,37 +4,21 @@ import contextlib
 
 import pytest
 
-from kubelab import images
 from kubelab import s3 as s3_server
 from kubelab.backups import listed, verify
-from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
 from kubelab.credentials import secret
 from kubelab.findings import wait_finding
+from kubelab.major_images import NEW, OLD, provide_images
 from kubelab.poolers import POOLER, PooledWriter, applications, postgres_image
 from kubelab.release import CHART
 from kubelab.rollouts import MAJOR, alarms, check_failover, wait_event, wait_rolled_out
-from lab.docker import CommandFailed, docker, run
+from lab.docker import CommandFailed
 
 from . import case
 
 NEEDS = "upgrade-postgres s3-server drivers-image"
-OLD, NEW = "pgvigil/postgres:17.10-conda", "pgvigil/postgres:18.6-conda-debian"
 UPGRADE = f"--set=postgres.image={NEW},upgrade.from={OLD}"
-
-
-def provide_images():
-    """Like an official image, the new one has Debian's libraries and no other version. conda-forge's programs,
-    unlike Debian's, also need their files at the original prefix."""
-    setup, both = ROOT / "scripts/setup", "pgvigil/postgres:17-and-18"
-    run(str(setup / "postgres_image.sh"), "17.10", OLD, timeout=600)
-    run(str(setup / "postgres_image.sh"), "18.6", both, "pgvigil/postgres", timeout=600)
-    prefix = run(str(setup / "conda.sh"), "postgresql=17.10")
-    docker("build", "-t", NEW, "-", timeout=300, stdin=f"""FROM {both}
-        USER root
-        ENV PGHOST=/var/run/postgresql
-        RUN rm -r /usr/*/postgresql/17 && ln -s /usr/pgsql-previous/root/usr/lib/postgresql/17 '{prefix}'""")
-    images.load([OLD, NEW])
 
 
 def upgrade(release, *options):

@@ -1,27 +1,15 @@
 """Ordinary operations that overlap or go wrong. The controller decides when a member is replaced or stops."""
-import contextlib
 
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import is_ready
 from kubelab.rollouts import TOO_LARGE, install
+from kubelab.standbys import not_streaming
 from lab import released
 
 from . import case
 
 VOTE_NEEDED = "etcd needs its vote"
-
-
-@contextlib.contextmanager
-def not_streaming(release, pods):
-    """Suspends the startup process of these standbys, so that their WAL receivers stay down."""
-    query = "select pid from pg_stat_activity where backend_type in ('startup', 'walreceiver') order by backend_type"
-    pids = {pod: release.sql(query, pod) for pod in pods}
-    for pod, (startup, receiver) in pids.items():
-        release.in_container(pod, "postgres", "sh", "-c", f"kill -STOP {startup}; kill {receiver}")
-    yield
-    for pod, (startup, _) in pids.items():
-        release.in_container(pod, "postgres", "sh", "-c", f"kill -CONT {startup}")
 
 
 def make_synchronous(operations, pod):

@@ -1,3 +1,4 @@
+// Argo CD 3.2.12 does not compile.
 // Argo CD's replace directives are repeated here, because they apply only in the main module.
 module pgvigil/tests/kube/argo-cd
 
@@ -5,7 +6,7 @@ go 1.26.0
 
 tool github.com/argoproj/argo-cd/v3/cmd/argocd-repo-server/commands
 
-require github.com/argoproj/argo-cd/v3 v3.2.12
+require github.com/argoproj/argo-cd/v3 v3.2.11
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -1,0 +1,7 @@
+"""Ports for programs that run beside the tests."""
+import socket
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return server.getsockname()[1]
