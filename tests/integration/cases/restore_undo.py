@@ -178,7 +178,8 @@ def unarchived(context):
     step(context, "b")
     primary.sql("select pg_switch_wal()")
     spool, status = f"{PGDATA}.unarchived", f"{PGDATA}/pg_wal/archive_status/{spooled}"
-    primary.exec("sh", "-ec", f"mkdir -p {spool}; cp {PGDATA}/pg_wal/{spooled} {spool}; mv {status}.ready {status}.done")
+    primary.exec("sh", "-ec",
+                 f"mkdir -p {spool}; cp {PGDATA}/pg_wal/{spooled} {spool}; mv {status}.ready {status}.done")
     restore(primary, "--time", moment.text, "--accept", "unarchived")
     history = check_restored(context, moment, "a")
     primary.exec("sh", "-c", f"chmod 750 {directory}")
