@@ -83,3 +83,14 @@ struct conf_target pg_server_file_reader_target(const struct pg_server *server,
         .version = pg_server_version(server)
     };
 }
+
+struct config_login pg_server_remote_superuser(const struct pg_server *server)
+{
+    const struct config_postgresql *pg = &server->config->postgresql;
+    struct config_login login = pg->superuser;
+    if (pg->rewind.username != NULL && login.sslmode == NULL && login.sslrootcert == NULL) {
+        login.sslmode = pg->rewind.sslmode;
+        login.sslrootcert = pg->rewind.sslrootcert;
+    }
+    return login;
+}

@@ -70,3 +70,6 @@ struct tool_call *pg_server_run_program(const struct pg_server *server, const ch
 struct tool_call *pg_server_psql(const struct pg_server *server, const char *conninfo,
                                  const char *sql, int64_t timeout_ms, tool_done_fn *done,
                                  void *arg);
+/* Returns the superuser's login for another server, with the rewind role's TLS verification if it has
+ * none: its options are often meant for the local server alone. The result borrows its strings. */
+struct config_login pg_server_remote_superuser(const struct pg_server *server);

@@ -19,6 +19,7 @@ struct leftovers_job {
 struct comparison {
     uint32_t oid_limit; /* the end of the OIDs that flushed WAL is known to have reserved */
     bool wal_read;
+    struct err refusal; /* of the first login to a remote */
     struct err doubt;
 };
 
@@ -67,23 +68,49 @@ static void doubt(struct pg_op *op, const char *what, const char *detail)
         pg_read_wal_up_to(op, op->step.lsn, on_record, after_wal_read);
 }
 
-/* A remote need not admit this login. A rewind would then fail too, but only after its crash
- * recovery has made a sound copy diverge. */
+/* Like pg_rewind, tries again as the superuser. If that is refused too, a rewind would fail, but only
+ * after its crash recovery has made a sound copy diverge. */
+static void handle_remote_refusal(struct pg_op *op, const struct err *err)
+{
+    struct comparison *comparison = op_state(op, struct comparison);
+    if (comparison->refusal.code == ERR_OK) {
+        comparison->refusal = *err;
+        start_reading(op);
+        return;
+    }
+    op_fail(op, ERR_UNREACHABLE,
+            "could not compare this crashed primary's files with the remote's: %.240s. Give that "
+            "role the access that pg_rewind needs, or run \"pgvigilctl reinit %s\"",
+            comparison->refusal.text, op->server->config->name);
+}
+
 static void after_comparison(struct pg_op *op, const struct tool_result *result)
 {
+    enum { PSQL_NO_CONNECTION = 2 };
     struct err err = { .code = ERR_OK };
     const char *newline = strrchr(result->output, '\n'); /* a warning may precede the row */
-    if (tool_check_result(result, "psql", &err) != ERR_OK && op->remote && err.code != ERR_LIMIT)
-        op_fail(op, ERR_UNREACHABLE,
-                "could not compare this crashed primary's files with the remote's: %.200s. Let the "
-                "rewind role (remote_rewind) log in there, or run \"pgvigilctl reinit %s\"",
-                err.text, op->server->config->name);
+    bool refused = tool_check_result(result, "psql", &err) == ERR_SYSTEM &&
+                   (result->exit_code == PSQL_NO_CONNECTION ||
+                    strstr(result->output, "permission denied") != NULL);
+    if (refused && op->remote)
+        handle_remote_refusal(op, &err);
     else if (err.code != ERR_OK || newline == NULL || newline == result->output)
         doubt(op, "could not compare with the leader: ", err.text);
     else if (newline[-1] != 't')
         doubt(op, "relation files, tablespaces or aborted transactions differ on ", op->step.name);
     else
         conclude(op, (struct fork_check){ .files_match = true });
+}
+
+static void ask_source(struct pg_op *op, const char *sql)
+{
+    const struct config_login superuser = pg_server_remote_superuser(op->server);
+    struct conf_target target = pg_server_file_reader_target(op->server, "pgvigil_rewind");
+    if (op_state(op, struct comparison)->refusal.code != ERR_OK) {
+        target.login = &superuser;
+        target.superuser = true;
+    }
+    op_psql(op, target, sql, after_comparison);
 }
 
 static void after_files_read(struct pg_op *op, enum err_code code, const struct err *err)
@@ -98,8 +125,7 @@ static void after_files_read(struct pg_op *op, enum err_code code, const struct 
     else if (op->host[0] == '\0')
         doubt(op, "no address is known for ", op->step.name);
     else
-        op_psql(op, pg_server_file_reader_target(op->server, "pgvigil_rewind"),
-                text_str(&found->sql), after_comparison);
+        ask_source(op, text_str(&found->sql));
 }
 
 static enum err_code read_files(const struct pg_paths *paths, void *arg, struct err *err)

@@ -194,7 +194,8 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     if (err.code == ERR_SYSTEM && !source_reported_error(result->output))
         note_lack_of_space(op, &err, result->output);
     if (err.code == ERR_OK && op->found->last_run.held &&
-        strstr(result->output, "no rewind required") != NULL)
+        strstr(result->output, "no rewind required") != NULL &&
+        op_state(op, struct rewind)->fork != LSN_NONE)
         (void)err_set(
             &err, ERR_SYSTEM,
             "pg_rewind cannot undo the WAL that crash recovery has written before the fork");
@@ -232,25 +233,14 @@ static void on_rewind_line(struct pg_op *op, const char *line)
         on_output_line(op, line);
 }
 
-/* Returns the superuser's login for the source, with the rewind role's TLS verification if it has
- * none: its options are often meant for the local server alone. The result borrows its strings. */
-static struct config_login remote_superuser(const struct config_postgresql *pg)
-{
-    struct config_login login = pg->superuser;
-    if (pg->rewind.username != NULL && login.sslmode == NULL && login.sslrootcert == NULL) {
-        login.sslmode = pg->rewind.sslmode;
-        login.sslrootcert = pg->rewind.sslrootcert;
-    }
-    return login;
-}
-
 static void run_rewind(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->server->config->postgresql;
     bool superuser = pg->rewind.username == NULL || op_state(op, struct rewind)->as_superuser;
     auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    const struct config_login login = superuser ? remote_superuser(pg) : pg->rewind;
+    const struct config_login login =
+        superuser ? pg_server_remote_superuser(op->server) : pg->rewind;
     const struct conf_target source = {
         .login = &login,
         .superuser = superuser,

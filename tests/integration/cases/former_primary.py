@@ -233,14 +233,22 @@ def held_in_standby_cluster_sound(context):
 
 @case("held-in-standby-cluster-refused")
 def held_in_standby_cluster_refused(context):
-    """The remote refuses the comparison. The sound copy is left alone, and follows once the login works."""
+    """The remote refuses the comparison. The sound copy is left alone, and follows once the superuser may log in."""
+    def set_first_rules(node, rules):
+        config = node.cluster.config_of(node)
+        config["postgresql"]["pg_hba"][:0] = rules
+        node.configure(config)
+        node.ctl("reload", "--force", node.name)
+        rejections = "select count(*) from pg_hba_file_rules where auth_method = 'reject'"
+        wait_for("the rules", lambda: node.sql(rejections) == [(len(rules),)], 30)
+
     def refusing(b):
-        wait_for("the promotion", lambda: [n for n in b if n.rest("/primary")[0] == 200], 30)[0].sql(
-            "alter role rewinder connection limit 0", timeout=30)
+        for node in b:
+            set_first_rules(node, [f"host all all {n.ip}/32 reject" for n in node.cluster.nodes if n not in b])
         return {"host": hosts(b)}
     old, _, new, _ = crash_site(context, "select", refusing)
-    wait_alarm(old, "operation-failed", "remote_rewind")
-    new.sql("alter role rewinder connection limit -1", timeout=30)
+    wait_alarm(old, "operation-failed", "could not compare")
+    set_first_rules(new, [f"host all rewinder {old.ip}/32 reject"])
     wait_for("the remote's rows", lambda: old.sql("table one") == [(1,)], 120, 0.3)
     assert not evidence.planned(old, "pg_rewind")
 
