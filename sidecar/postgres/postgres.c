@@ -159,6 +159,7 @@ void postgres_settings_changed(struct postgres *postgres, const struct settings 
 void postgres_config_changed(struct postgres *postgres, const struct config *config)
 {
     postgres->server.config = config;
+    session_close(postgres->server.routine); /* the database may have changed */
     declared_reload(postgres->declared);
     postgres->pending.round = 0;
     conf_config_changed(postgres->conf);
@@ -382,7 +383,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     restore_watch_update(postgres->restore, postmaster_start_history(postgres->postmaster)->exits,
                          view);
     stall_watch_update(postgres->stall, view);
-    routine_update(&postgres->server);
+    routine_update(&postgres->server, checkup_lacks_connections(postgres->checkup));
     damage_check_update(postgres->damage, view);
     archiver_fill_view(postgres->archiver, view);
     replay_watch_update(postgres->replay, view);

@@ -8,9 +8,9 @@ struct session *routine_session_new(const struct pg_server *server)
 }
 
 /* The checks must see the database that new sessions get, and a standby may need the WAL sender. */
-void routine_update(const struct pg_server *server)
+void routine_update(const struct pg_server *server, bool crowded)
 {
-    bool unfit = server->database.unavailable || session_is_walsender(server->routine);
+    bool unfit = crowded || server->database.unavailable || session_is_walsender(server->routine);
     if (server->state != PG_UP || (unfit && !session_busy(server->routine)))
         session_close(server->routine);
 }

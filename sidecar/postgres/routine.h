@@ -6,8 +6,9 @@
 
 /* Creates pg_server.routine. */
 struct session *routine_session_new(const struct pg_server *server);
-/* Call in every cycle, before the checks. */
-void routine_update(const struct pg_server *server);
+/* Call in every cycle, before the checks. While the server is `crowded`, the session is closed after
+ * use, so that an administrator finds one of the reserved connections. */
+void routine_update(const struct pg_server *server, bool crowded);
 
 /* True if a check may begin. It keeps its turn as long as each result starts its next query. */
 bool routine_is_free(const struct pg_server *server);

@@ -120,6 +120,8 @@ static void connect_check_begin(struct connect_check *check, struct loop *loop,
     socklen_t size = find_address(paths, &address);
     end_attempt(attempt);
     int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 && check->attempts[0].source == NULL) /* the sidecar's own limit is no evidence */
+        connect_check_end(check);
     if (fd < 0)
         return;
     int error = connect(fd, (struct sockaddr *)&address, size) == 0 ? 0 : errno;
@@ -341,6 +343,7 @@ static void test_connect(struct stall_watch *watch)
     struct mono now = current_time(watch), login_at = login_check_began_at(watch->login);
     if (login_at.ms == now.ms && watch->connect.since.ms == 0) {
         watch->connect.since = now;
+        source_arm_in(watch->tick, LOGIN_MS);
         watch->run.connect_at = mono_add(now, stall_test_interval_ms(&watch->policy));
     }
     count_passed_login(watch);

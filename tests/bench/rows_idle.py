@@ -32,7 +32,7 @@ def use_peer_authentication(node, config):
 
 
 def meter(node, manager):
-    """Returns a function that gives CPU seconds: of the container without etcd, of the manager, and of short-lived processes."""
+    """The result gives the CPU seconds of the container without etcd, of the manager, and of short-lived processes."""
     etcd = node.pids(r"^\S*etcd ")
     lasting = set(node.pids("."))
     time.sleep(2)
@@ -53,7 +53,8 @@ def measure(bench, meters):
     began, before = now(), {name: read() for name, read in meters.items()}
     time.sleep(SPAN_S)
     for name, read in meters.items():
-        total, manager, brief = (100 * (end - start) / (now() - began) for start, end in zip(before[name], read(), strict=True))
+        total, manager, brief = (100 * (end - start) / (now() - began)
+                                 for start, end in zip(before[name], read(), strict=True))
         bench.samples.add(name, total, manager=manager, short_lived=brief)
         bench.say(f"  {name}: {total:.2f} %; the manager has {manager:.2f} %, and short-lived processes {brief:.2f} %")
 
@@ -72,7 +73,8 @@ def run(bench):
         for cluster in clusters.values():
             wait_ready(cluster)
         time.sleep(SETTLE_S)
-        meters = {name: read for prefix, cluster in clusters.items() for name, read in meters_of(cluster, prefix).items()}
+        meters = {name: read for prefix, cluster in clusters.items()
+                  for name, read in meters_of(cluster, prefix).items()}
         for _ in range(count):
             measure(bench, meters)
     finally:

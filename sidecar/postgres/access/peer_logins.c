@@ -11,7 +11,7 @@
 enum {
     INTERVAL_MS =
         10000,        /* after a reload or a change of roles, and the least between two members */
-    ROUND_MS = 60000, /* otherwise, for all members */
+    ROUND_MS = 40000, /* otherwise, for all members */
     RETRY_MS = 3000,
     TIMEOUT_MS = 5000,
     REFUSED_MS = 15000,     /* longer than the primary needs to restore a privilege */
@@ -26,6 +26,7 @@ struct peer_logins {
     struct tool_call *tool;
     struct mono due;
     size_t turn, n_peers;
+    size_t passed; /* tests since the last reload or change */
     unsigned settings_round;
     char peer[LIMIT_NAME]; /* under test; "": none */
     enum purpose purpose;
@@ -47,7 +48,8 @@ static void pass_peer(struct peer_logins *logins)
 {
     int64_t share_ms = ROUND_MS / (logins->n_peers > 0 ? (int64_t)logins->n_peers : 1);
     finish_peer(logins);
-    logins->due = mono_max(logins->due, mono_add(loop_now(logins->server->loop), share_ms));
+    if (++logins->passed >= logins->n_peers)
+        logins->due = mono_max(logins->due, mono_add(loop_now(logins->server->loop), share_ms));
 }
 
 static struct conf_target target_of(const struct peer_logins *logins)
@@ -165,8 +167,11 @@ void peer_logins_update(struct peer_logins *logins, const struct view *view)
     bool steady = view->pg.state == PG_UP && view->dcs.leader_exists && !view->tags.nostream &&
                   (!view->pg.in_recovery || view->pg.standby.streaming);
     unsigned settings_round = probe_state(logins->server->probe)->settings_round;
-    if (settings_round != logins->settings_round || view->dcs.n_peers != logins->n_peers)
+    if (settings_round != logins->settings_round || view->dcs.n_peers != logins->n_peers ||
+        !steady) {
         logins->due = mono_min(logins->due, mono_add(view->now, INTERVAL_MS));
+        logins->passed = 0;
+    }
     logins->settings_round = settings_round;
     logins->n_peers = view->dcs.n_peers;
     bool due = logins->tool == NULL && !mono_before(view->now, logins->due);

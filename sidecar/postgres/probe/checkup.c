@@ -92,6 +92,11 @@ const char *checkup_collations(const struct checkup *checkup)
     return checkup->findings[CHECKUP_COLLATIONS].text;
 }
 
+bool checkup_lacks_connections(const struct checkup *checkup)
+{
+    return checkup->findings[CHECKUP_CONNECTIONS].rounds > 0;
+}
+
 struct checkup *checkup_new(const struct pg_server *server)
 {
     struct checkup *checkup = mem_struct(struct checkup);

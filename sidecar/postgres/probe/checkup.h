@@ -12,3 +12,5 @@ struct checkup *checkup_free(struct checkup *checkup);
 void checkup_update(struct checkup *checkup, const struct view *view);
 /* The databases whose collation version differs from this server's, or "". */
 const char *checkup_collations(const struct checkup *checkup);
+/* True if nearly all connections were in use in the last round. */
+bool checkup_lacks_connections(const struct checkup *checkup);

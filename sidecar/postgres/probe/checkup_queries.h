@@ -12,5 +12,5 @@ struct checkup_query {
     unsigned rounds;            /* in a row that must have a finding */
 };
 
-enum { CHECKUP_COLLATIONS = 0, CHECKUP_QUERIES = 9 };
+enum { CHECKUP_COLLATIONS = 0, CHECKUP_CONNECTIONS = 6, CHECKUP_QUERIES = 9 };
 extern const struct checkup_query checkup_queries[CHECKUP_QUERIES];
