@@ -19,7 +19,8 @@ struct leftovers_job {
 struct comparison {
     uint32_t oid_limit; /* the end of the OIDs that flushed WAL is known to have reserved */
     bool wal_read;
-    struct err refusal; /* of the first login to a remote */
+    enum { AS_REWIND_ROLE, AS_SUPERUSER, IN_SPARE_DATABASE } login;
+    struct err refusal; /* of the first login */
     struct err doubt;
 };
 
@@ -68,13 +69,15 @@ static void doubt(struct pg_op *op, const char *what, const char *detail)
         pg_read_wal_up_to(op, op->step.lsn, on_record, after_wal_read);
 }
 
-/* Like pg_rewind, tries again as the superuser. If that is refused too, a rewind would fail, but only
+/* Like pg_rewind, tries other logins. If those are refused too, a rewind would fail, but only
  * after its crash recovery has made a sound copy diverge. */
 static void handle_remote_refusal(struct pg_op *op, const struct err *err)
 {
     struct comparison *comparison = op_state(op, struct comparison);
-    if (comparison->refusal.code == ERR_OK) {
+    if (comparison->login == AS_REWIND_ROLE)
         comparison->refusal = *err;
+    if (comparison->login != IN_SPARE_DATABASE) {
+        comparison->login++;
         start_reading(op);
         return;
     }
@@ -106,10 +109,12 @@ static void ask_source(struct pg_op *op, const char *sql)
 {
     const struct config_login superuser = pg_server_remote_superuser(op->server);
     struct conf_target target = pg_server_file_reader_target(op->server, "pgvigil_rewind");
-    if (op_state(op, struct comparison)->refusal.code != ERR_OK) {
+    if (op_state(op, struct comparison)->login != AS_REWIND_ROLE) {
         target.login = &superuser;
         target.superuser = true;
     }
+    if (op_state(op, struct comparison)->login == IN_SPARE_DATABASE)
+        target.database = SESSION_SPARE_DATABASE;
     op_psql(op, target, sql, after_comparison);
 }
 
