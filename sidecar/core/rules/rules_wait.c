@@ -168,7 +168,9 @@ static bool report_primary_status(const struct view *view, struct decision *deci
     if (view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER)
         return set_decision(decision, ACT_WAIT,
                             "leading; no commit is acknowledged until a standby is "
-                            "synchronous%s", view->policy.sync_strict ? " (synchronous_mode_strict)" : ", or the attempt to add one ends");
+                            "synchronous%s",
+                            view->policy.sync_strict ? " (synchronous_mode_strict)"
+                                                     : ", or the attempt to add one ends");
     const struct sync_backoff *backoff = sync_find_backoff(view);
     if (view->pg.primary.sync_names != SYNC_NAMES_LIST && backoff != NULL)
         return set_decision(

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/postgres/conf/conf_internal.h"
+#include "sidecar/postgres/routine.h"
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000, RECHECK_MS = 30000 };
 
@@ -125,6 +126,14 @@ static bool files_are_loaded(const struct pg_conf *conf)
            !conf->writing && conf->compare == NULL && !conf->files_differ && !conf->reload_due;
 }
 
+static void on_hba_rechecked(void *arg, const struct session_answer *answer)
+{
+    struct pg_conf *conf = arg;
+    if (conf->hba.verified && files_are_loaded(conf)) /* else the files have changed meanwhile */
+        on_hba_validated(conf, answer);
+}
+
+/* Only new files need a new session, which shows that they admit pgvigil. */
 void hba_on_probe_result(struct pg_conf *conf)
 {
     struct hba_check *hba = &conf->hba;
@@ -137,7 +146,10 @@ void hba_on_probe_result(struct pg_conf *conf)
     if (hba->rejected || !(probe->queryable || probe->stale) || !files_are_loaded(conf) ||
         session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
-    session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
+    if (!hba->verified || conf->server->state != PG_UP)
+        session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
+    else if (routine_is_free(conf->server))
+        routine_run(conf->server, check_sql, on_hba_rechecked, conf);
 }
 
 void hba_check_init(struct pg_conf *conf)

@@ -10,7 +10,7 @@ from scenarios.stall import STREAMING_SENDER, holds
 
 from . import case, now, within
 
-OURS = "select 1 from pg_stat_activity where backend_type = 'client backend' and application_name ^@ 'pgvigil'"
+OURS = "select 1 from pg_stat_activity where usename = 'postgres' and application_name ^@ 'pgvigil'"
 
 
 def log_connections(node, config):
@@ -26,12 +26,14 @@ def logins(node):
 def at_rest_logins(context):
     """Only the test login needs new sessions. On a full server, a reserved connection stays free."""
     cluster = context.up(edit=log_connections)
+    context.load().stop()
     primary, _ = roles(cluster)
     wait_for("the lasting sessions", lambda: len(primary.sql(f"{OURS} and now() - backend_start > '20 s'")) == 3, 90, 1)
     began, before = now(), logins(primary)
-    holds("no alarm", 24, lambda: not primary.alarms())
+    holds("no alarm", 31, lambda: not primary.alarms())
     count = logins(primary) - before
-    assert 0 < count <= (now() - began) / (0.3 * cluster.ttl) + 1, count
+    # A WAL sender that ends, such as the other member's test, brings a test login forward.
+    assert 0 < count <= (now() - began) / (0.3 * cluster.ttl) + 2, count
 
     admin = primary.connect()
     admin.autocommit = True
@@ -53,13 +55,14 @@ def at_rest_logins(context):
     wait_for("the administrator's login", lambda: primary.sql("select 1"), 10)
     for client in clients:
         client.close()
-    return f"{count} logins in 24 s"
+    return f"{count} logins in 31 s"
 
 
 @case("at-rest-standby-gone")
 def at_rest_standby_gone(context):
     """A standby whose connection closes leaves /sync, although no commit waits and its member key says nothing (S5)."""
     cluster = context.up()
+    context.load().stop()
     primary, standby = roles(cluster)
     wait_for("the probe at rest", lambda: primary.sql(f"{OURS} and query ^@ 'SELECT concat(pg_current_wal'"), 60)
     standby.cut_new_connections(primary, primary.pg_port)
