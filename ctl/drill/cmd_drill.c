@@ -102,13 +102,13 @@ static void write_rows(struct drill *drill)
 }
 
 /* A former primary would show rows that the cluster has lost. */
-static bool look_up_once(struct drill *drill)
+static bool look_up_once(struct drill *drill, bool is_last)
 {
     drill_client_close(&drill->client);
     drill->last_primary[0] = '\0';
     enum err_code code = drill_identify_primary(drill, drill->last_primary, &drill->check_error);
-    if (code != ERR_OK &&
-        (drill->first_primary[0] != '\0' || (code == ERR_CONFLICT && !drill->is_other_cluster)))
+    bool never_answered = is_last && drill->first_primary[0] == '\0' && code != ERR_CONFLICT;
+    if (code != ERR_OK && !drill->is_other_cluster && !never_answered)
         return false;
     return drill_table_look_up(drill, &drill->check_error) == ERR_OK;
 }
@@ -117,10 +117,11 @@ static void check_rows(struct drill *drill)
 {
     struct mono deadline = mono_add(clock_mono(), LOOK_UP_MS);
     struct err err;
-    while (!look_up_once(drill)) {
-        if (!mono_before(clock_mono(), deadline))
+    for (bool is_last = false; !look_up_once(drill, is_last);) {
+        if (is_last)
             return;
         loop_run_for(drill->ctl->loop, RETRY_MS);
+        is_last = !mono_before(clock_mono(), deadline);
     }
     drill->terms.checked = true;
     if (ledger_missing(&drill->ledger) > 0)
