@@ -217,7 +217,8 @@ static enum err_code check_kept_end(const struct recovery *recovery, json_t *pla
 {
     const struct options *options = recovery->options;
     char name[WAL_NAME_MAX];
-    if (options->target.kind != TARGET_LATEST || !awaits_wal(options, &recovery->catalog) ||
+    if (options->target.kind != TARGET_LATEST ||
+        recovery->catalog.system_id != options_number(options->system_id) ||
         recovery->timeline >= options_number(options->first_timeline))
         return ERR_OK;
     const struct controldata control = read_kept_control(recovery);
@@ -228,6 +229,10 @@ static enum err_code check_kept_end(const struct recovery *recovery, json_t *pla
     uint64_t next = wal_path_number(recovery, recovery->catalog.last_segment) + 1;
     if (!compares || next >= control.checkpoint / control.segment_size)
         return ERR_OK;
+    if (options->file == NULL) {
+        json_object_set_new(plan, "gap", json_string(wal_path_name(recovery, next, name)));
+        return ERR_OK;
+    }
     bool original = recovery->timeline == options_number(options->original_timeline);
     return err_set(
         err, ERR_REFUSED,

@@ -140,6 +140,15 @@ static void detect_witness_replacement(struct changes *changes, const struct pod
     (void)text_copy(changes->witness, sizeof(changes->witness), pod->uid);
 }
 
+static const char *restore_target_text(const struct restore_request *restore)
+{
+    if (restore_is_undo(restore))
+        return "the original data";
+    if (text_equal(restore->kind, "backup"))
+        return restore->backup;
+    return restore->target[0] != '\0' ? restore->target : "the end of the archive";
+}
+
 static void detect_upgrade_progress(struct changes *changes, const struct upgrade *upgrade,
                                     struct change_list *list)
 {
@@ -158,10 +167,9 @@ static void detect_upgrade_progress(struct changes *changes, const struct upgrad
     bool undone = upgrade->phase == UPGRADE_FAILED || upgrade->phase == UPGRADE_REVERTED;
     bool reports = changes->compared && changed && upgrade->phase != UPGRADE_NONE;
     if (reports && upgrade_is_restore(upgrade))
-        set_change_text(
-            add_change(list, of_restore[upgrade->phase], undone, ""), "restore to %s: %s",
-            upgrade->restore.target[0] != '\0' ? upgrade->restore.target : "the end of the archive",
-            upgrade->reason);
+        set_change_text(add_change(list, of_restore[upgrade->phase], undone, ""),
+                        "restore to %s: %s", restore_target_text(&upgrade->restore),
+                        upgrade->reason);
     else if (reports)
         set_change_text(add_change(list, reasons[upgrade->phase], undone, ""),
                         "PostgreSQL %d to %d: %s", upgrade->from, upgrade->to, upgrade->reason);

@@ -140,7 +140,7 @@ enum err_code confine_table(struct reader *leader, struct reader *standby, const
     if (privileges != AS_SESSION && !confinable)
         return err_set(
             err, ERR_REFUSED,
-            "a scan could run a user's function as the superuser; use -U with the table's owner and --table or, "
+            "a scan could run a user's function as the superuser; use --table and -U with a role that may only read it or, "
             "if you trust the users, --accept owners");
     *ret_privileges = privileges;
     return *ret_privileges == AS_SESSION ? ERR_OK : create_functions(leader, standby, owner, err);
