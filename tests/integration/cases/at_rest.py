@@ -58,18 +58,26 @@ def at_rest_logins(context):
     return f"{count} logins in 31 s"
 
 
-@case("at-rest-standby-gone")
-def at_rest_standby_gone(context):
-    """A standby whose connection closes leaves /sync, although no commit waits and its member key says nothing (S5)."""
-    cluster = context.up()
-    context.load().stop()
-    primary, standby = roles(cluster)
+def close_stream_at_rest(cluster, primary, standby):
+    standby.heal()
+    cluster.wait_sync(90)
     wait_for("the probe at rest", lambda: primary.sql(f"{OURS} and query ^@ 'SELECT concat(pg_current_wal'"), 60)
     standby.cut_new_connections(primary, primary.pg_port)
     assert primary.signal(STREAMING_SENDER, signal.SIGTERM)
+
+
+@case("at-rest-standby-gone")
+def at_rest_standby_gone(context):
+    """A standby whose connection closes leaves /sync unprompted, and the first commit waits at most a second (S5)."""
+    cluster = context.up()
+    context.load().stop()
+    primary, standby = roles(cluster)
+    close_stream_at_rest(cluster, primary, standby)
+    wait_for("the removal", lambda: not cluster.sync_standbys(), 30)
+    close_stream_at_rest(cluster, primary, standby)
     began = now()
-    wait_for("the removal", lambda: not cluster.sync_standbys(), 30, 0.02)
+    primary.sql("create table t ()", timeout=30)
     took = now() - began
     standby.heal()
     cluster.wait_sync(90)
-    return within("removal", took, 1.0)
+    return within("stall", took, 1.0)
