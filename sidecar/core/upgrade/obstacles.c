@@ -263,3 +263,13 @@ const char *upgrade_revert_objection(const struct view *view)
         return "this member lacks the old version's programs; install them first (Helm: restore upgrade.from)";
     return NULL;
 }
+
+uint32_t restore_original_timeline(const struct view *view, uint32_t left)
+{
+    const struct last_restore *last = &view->dcs.upgrade.restored;
+    if (!restore_is_unfinished(&view->dcs.upgrade))
+        return 0;
+    bool lacks_undo =
+        last->undone != 0 && left < last->timeline && view->pg.timeline.tli < last->timeline;
+    return lacks_undo ? last->undone : last->original;
+}

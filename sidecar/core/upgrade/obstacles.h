@@ -18,6 +18,10 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
 bool restore_may_commit_without_key(const struct view *view, char ret_why[LIMIT_REASON]);
 /* Why the cluster cannot return to the old version now (U6), or NULL. */
 const char *upgrade_revert_objection(const struct view *view);
+/* The original data's timeline, for a restore that leaves the timeline `left` (0: not known yet).
+ * Returns 0 if that restore is the first. An undo does not count while neither this member nor the
+ * archive has its data, or a try would become the original. */
+uint32_t restore_original_timeline(const struct view *view, uint32_t left);
 /* There is a restore to undo, and no other member keeps its original data. */
 bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON]);
 /* A member that has a kept directory in the place of its data directory, or NULL. */

@@ -31,15 +31,6 @@ bool restore_runs_here_without_key(const struct view *view)
     return view->dcs.upgrade.restore.leaderless && text_equal(view->dcs.upgrade.leader, view->self);
 }
 
-uint32_t restore_original_timeline(const struct view *view, uint32_t left)
-{
-    const struct last_restore *last = &view->dcs.upgrade.restored;
-    if (!restore_is_unfinished(&view->dcs.upgrade))
-        return 0;
-    bool lacks_undo = last->undone != 0 && later(left, view->pg.timeline.tli) < last->timeline;
-    return lacks_undo ? last->undone : last->original;
-}
-
 /* On the member that keeps the original data, a clone from an old backup would be taken for it. */
 bool upgrade_clones_from_leader(const struct view *view)
 {

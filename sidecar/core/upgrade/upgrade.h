@@ -11,10 +11,6 @@ enum { UPGRADE_REVERT_MS = 5000 }; /* the answers that allowed a revert count fo
 
 /* A restore must begin a later timeline than this (V3). */
 uint32_t restore_used_timeline(const struct view *view);
-/* The original data's timeline, for a restore that leaves the timeline `left` (0: not known yet).
- * Returns 0 if that restore is the first. An undo does not count while neither this member nor the
- * archive has its data, or a try would become the original. */
-uint32_t restore_original_timeline(const struct view *view, uint32_t left);
 /* This member is to run a restore although it does not lead. */
 bool restore_runs_here_without_key(const struct view *view);
 /* A clone must come from the leader, because backups may still be of the other version or history. */

@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "settings/backup.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/upgrade/files.h"
