@@ -269,7 +269,7 @@ uint32_t restore_original_timeline(const struct view *view, uint32_t left)
     const struct last_restore *last = &view->dcs.upgrade.restored;
     if (!restore_is_unfinished(&view->dcs.upgrade))
         return 0;
-    bool lacks_undo =
-        last->undone != 0 && left < last->timeline && view->pg.timeline.tli < last->timeline;
+    bool lacks_undo = last->undone != 0 && left < last->timeline &&
+                      view->memory.upgrade.timeline < last->timeline;
     return lacks_undo ? last->undone : last->original;
 }

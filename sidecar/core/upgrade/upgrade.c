@@ -180,6 +180,8 @@ void upgrade_update_memory(struct view *view, enum action running)
     struct upgrade_memory *memory = &view->memory.upgrade;
     if (record->phase == UPGRADE_PREPARING && record->mod_revision != memory->request)
         *memory = (struct upgrade_memory){ .request = record->mod_revision, .since = view->now };
+    if (view->pg.timeline.tli != 0 || record->phase != UPGRADE_RUNNING)
+        memory->timeline = view->pg.timeline.tli;
     memory->running = running == ACT_UPGRADE || running == ACT_RESTORE;
     memory->abandoned =
         restore_has_abandoned_data(view) || (memory->abandoned && view->pg.state != PG_UP);

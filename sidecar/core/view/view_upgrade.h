@@ -68,8 +68,9 @@ struct upgrade_view {
     FIELD(struct mono, since)                                                                      \
     FIELD(bool, prepared)                                                                          \
     TEXT(failure, LIMIT_REASON)                                                                    \
-    FIELD(bool, abandoned) /* its data was from before a restore, and no clone has run since */    \
-    FIELD(bool, running)   /* the plan with pg_upgrade or the restore is */                        \
+    FIELD(uint32_t, timeline) /* the data's, from before a restore made it unreadable */           \
+    FIELD(bool, abandoned)    /* its data was from before a restore, and no clone has run since */ \
+    FIELD(bool, running)      /* the plan with pg_upgrade or the restore is */                     \
     /* until then, the stopped leader starts again and does not hand over */                       \
     FIELD(struct mono, restart_until)                                                              \
     FIELD(struct mono, revert_until) /* an administrator's request to revert expires then */

@@ -306,6 +306,9 @@ START_TEST(a_try_does_not_become_the_original_after_a_lost_undo)
     ck_assert(commit() == ERR_OK && next->original == TIMELINE && next->kept == ID);
     view.upgrade.files.left = 2;
     view.pg.timeline.tli = TIMELINE; /* this member has it */
+    upgrade_update_memory(&view, ACT_RESTORE);
+    view.pg.timeline.tli = 0; /* no scan reads the directory during the restore */
+    upgrade_update_memory(&view, ACT_RESTORE);
     ck_assert(commit() == ERR_OK && next->kept == ID && next->keeper[0] == 'a');
     ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--timeline") == NULL);
 }
