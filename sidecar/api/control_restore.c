@@ -117,6 +117,10 @@ static void finish_restore(struct dcs_op *op)
             op, 409,
             "a kept directory was moved back on %s, but the cluster does not run it. Return it to <data_dir>.abandoned, then run \"pgvigilctl restore --undo\" to use it, or finish to delete it",
             moved_back);
+    } else if (!dcs_op_view(op)->dcs.leader_exists) {
+        dcs_op_end(
+            op, 409,
+            "no member leads, so a kept directory may be the only usable copy; run \"pgvigilctl doctor\", and finish when the database serves");
     } else {
         record.restored.finished = record.restored.id;
         change_record(op, &record);

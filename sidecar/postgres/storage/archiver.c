@@ -51,10 +51,11 @@ struct archiver {
     struct mono retry_at, progress_at, spool_failing_since;
     uint64_t segment_size;
 
-    uint64_t system_id;    /* of the cluster whose WAL the fields below describe */
-    int64_t restore;       /* the last restore in place that they follow */
-    uint64_t began;        /* for the first ledger after that restore; 0: none is due */
-    bool report_withdrawn; /* etcd may have a report about its predecessor */
+    uint64_t system_id;      /* of the cluster whose WAL the fields below describe */
+    int64_t restore;         /* the last restore in place that they follow */
+    uint64_t began;          /* for the first ledger after that restore; 0: none is due */
+    bool restore_unfinished; /* an undo can make WAL past the fork part of the history again */
+    bool report_withdrawn;   /* etcd may have a report about its predecessor */
     struct archive_keys keys;
     bool keys_known;
     /* This member leads a standby cluster, so the remote primary archives its WAL. */
@@ -72,6 +73,7 @@ struct archiver {
     struct wal_file inherited;
     uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
     bool spool_fails, spooled_done;
+    uint64_t held_in_turn; /* spooled files that were kept for an undo since the last attempt */
     enum push_result inherited_failure;
     struct err disk_error;
 };
@@ -273,6 +275,23 @@ static bool former_primary_is_archiving(const struct archiver *archiver)
     return false;
 }
 
+/* True if the next spooled file is not to be archived. It is dropped once no undo can need it. */
+static bool skip_file_past_fork(struct archiver *archiver)
+{
+    if (!is_past_switch_point(archiver, archiver->scan.next_spooled))
+        return false;
+    memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
+    if (archiver->restore_unfinished) {
+        if (++archiver->held_in_turn >= archiver->scan.spooled) /* nothing else is left */
+            archiver->spool_fails = false;
+        return true;
+    }
+    log_info("archive: dropping %s, which lies past the fork", archiver->spooled);
+    archiver->spooled_done = true;
+    archiver->upkeep.due = archiver_now(archiver);
+    return true;
+}
+
 /* Starts archiving the next file that a former primary left. Rotates through this member's spool
  * and the pending files listed in etcd, so that one failing file does not block the rest. */
 static void archive_next_file(struct archiver *archiver)
@@ -280,19 +299,15 @@ static void archive_next_file(struct archiver *archiver)
     char name[WAL_NAME_MAX];
     bool inherits = count_inherited(archiver) > 0 && !former_primary_is_archiving(archiver);
     if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
-        mono_before(archiver_now(archiver), archiver->retry_at) ||
-        (!inherits && archiver->scan.spooled == 0))
+        mono_before(archiver_now(archiver), archiver->retry_at))
         return;
-    if (archiver->scan.spooled > 0 && is_past_switch_point(archiver, archiver->scan.next_spooled)) {
-        memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
-        log_info("archive: dropping %s, which lies past the fork", archiver->spooled);
-        archiver->spooled_done = true;
-        archiver->upkeep.due = archiver_now(archiver);
+    bool has_spooled = archiver->scan.spooled > 0 && !skip_file_past_fork(archiver);
+    if (archiver->spooled_done || (!inherits && !has_spooled))
         return;
-    }
     archiver->pushing = true;
-    archiver->from_spool = archiver->scan.spooled > 0 && !(inherits && archiver->from_spool);
+    archiver->from_spool = has_spooled && !(inherits && archiver->from_spool);
     if (archiver->from_spool) {
+        archiver->held_in_turn = 0;
         memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
         archive_push(archiver->push, archiver->spooled, PUSH_FROM_SPOOL, archiver->segment_size);
         return;
@@ -471,6 +486,7 @@ static void follow_identity(struct archiver *archiver, const struct view *view)
     const struct upgrade *record = &view->dcs.upgrade;
     bool restored = archiver->restore != record->restored.id;
     archiver->restore = record->restored.id;
+    archiver->restore_unfinished = restore_is_unfinished(record);
     if (restored && record->phase == UPGRADE_COMMITTED && upgrade_is_restore(record) &&
         text_equal(record->leader, view->self)) {
         const struct archive_ledger *old = &archiver->ledger;

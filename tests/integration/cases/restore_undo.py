@@ -150,6 +150,7 @@ def without_leader(context):
     primary.on_volume(f"rm -r {PGDATA}")
     primary.start()
     wait_for("the loss of the leader key", lambda: not cluster.key("leader"), 60, 0.5)
+    assert "no member leads" in restore(primary, "--finish", ok=False)
     request(primary, undo=True, accept=["unarchived"])
     upgrade.wait_end(cluster, "done")
     primary.exec("chmod", "750", VOLUME["repo1-path"])
@@ -190,6 +191,61 @@ def unarchived(context):
     step(context, "c")
     archive_all(context.settle())
     assert steps_from_backup(cluster, label) == "abc"
+
+
+@case("restore-undo-standby-spool")
+def standby_spool(context):
+    """Only the standby's spool has a file of the original. It outlasts the try, and is archived after the undo."""
+    cluster = make(context)
+    primary = start(context)
+    standby = other(primary)
+    label = backup.report(primary)["last"]["label"]
+    moment = step(context, "a")
+    archive_all(primary)
+    archive_all(primary)
+    directory = f"{VOLUME['repo1-path']}/archive/*/*/0000000100000000"
+    primary.exec("sh", "-c", f"chmod 550 {directory}")
+    step(context, "b")
+    spooled = primary.sql("select pg_walfile_name(pg_switch_wal())")[0][0]
+    spool, status = f"{PGDATA}.unarchived", f"{PGDATA}/pg_wal/archive_status/{spooled}"
+    primary.exec("sh", "-ec", f"cp {PGDATA}/pg_wal/{spooled} /shared; mv {status}.ready {status}.done")
+    standby.exec("sh", "-ec", f"mkdir -p {spool}; cp /shared/{spooled} {DATA}; mv {DATA}/{spooled} {spool}")
+    wait_alarm(standby, "archive-failing")
+    restore(primary, "--time", moment.text, "--accept", "unarchived")
+    history = check_restored(context, moment, "a")
+    wait_for("the end of the alarm", lambda: "archive-failing" not in str(standby.rest("/patroni")[1]), 30, 0.5)
+    assert spooled in standby.exec("ls", spool)
+    primary.exec("sh", "-c", f"chmod 750 {directory}")
+    restore(primary, "--undo")
+    check_undone(context, history)
+    wait_for("the empty spool", lambda: not standby.exec("sh", "-c", f"ls {spool} 2>&-; true"), 60, 0.5)
+    step(context, "c")
+    archive_all(context.settle())
+    assert steps_from_backup(cluster, label) == "abc"
+
+
+@case("restore-undo-twice-unarchived")
+def twice_unarchived(context):
+    """Nothing of an undo's timeline is archived when the next try begins. The second undo has that timeline's rows."""
+    cluster = make(context)
+    primary = start(context)
+    moment = step(context, "a")
+    step(context, "b")
+    restore(primary, "--time", moment.text)
+    history = check_restored(context, moment, "a")
+    primary.exec("sh", "-c", f"chmod 550 {VOLUME['repo1-path']}/archive/*/*/")
+    request(primary, undo=True)
+    upgrade.wait_end(cluster, "done")
+    check_undone(context, history)
+    primary.sql("create table since_undo as select 1")
+    request(primary, time=moment.text, timeline=1, accept=["unarchived"])
+    upgrade.wait_end(cluster, "done")
+    history = check_restored(context, moment, "a")
+    primary.exec("sh", "-c", f"chmod 750 {VOLUME['repo1-path']}/archive/*/*/")
+    request(primary, undo=True)
+    upgrade.wait_end(cluster, "done")
+    check_undone(context, history)
+    assert context.settle().sql("table since_undo") == [(1,)]
 
 
 @contextlib.contextmanager
