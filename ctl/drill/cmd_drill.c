@@ -107,7 +107,8 @@ static bool look_up_once(struct drill *drill, bool is_last)
     drill_client_close(&drill->client);
     drill->last_primary[0] = '\0';
     enum err_code code = drill_identify_primary(drill, drill->last_primary, &drill->check_error);
-    bool never_answered = is_last && drill->first_primary[0] == '\0' && code != ERR_CONFLICT;
+    bool never_answered =
+        is_last && drill->first_primary[0] == '\0' && code != ERR_CONFLICT && !drill->has_no_leader;
     if (code != ERR_OK && !drill->is_other_cluster && !never_answered)
         return false;
     return drill_table_look_up(drill, &drill->check_error) == ERR_OK;

@@ -12,6 +12,7 @@ struct drill {
     struct text table; /* quoted and qualified */
     struct text route, settings;
     char first_primary[LIMIT_NAME], last_primary[LIMIT_NAME]; /* "": unknown */
+    bool has_no_leader;      /* by the last answer of the REST API */
     bool is_other_cluster;   /* from the start, the URI did not lead to the leader */
     char server[LIMIT_NAME]; /* the start time of the postmaster that acknowledged the last row */
     int server_changes;

@@ -16,6 +16,7 @@ enum err_code drill_identify_primary(struct drill *drill, char ret_name[LIMIT_NA
     if (ctl_cluster_load(drill->ctl, &cluster, err) != ERR_OK)
         return err->code;
     const json_t *leader = ctl_cluster_leader(&cluster);
+    drill->has_no_leader = leader == NULL;
     auto_json json_t *status =
         leader != NULL ? ctl_get_json(drill->ctl, ctl_member_url(leader), REST_PATRONI, ASK_MS)
                        : NULL;
