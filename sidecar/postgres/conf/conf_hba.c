@@ -133,7 +133,8 @@ static void on_hba_rechecked(void *arg, const struct session_answer *answer)
         on_hba_validated(conf, answer);
 }
 
-/* Only new files need a new session, which shows that they admit pgvigil. */
+/* New files need a new session, which shows that they admit pgvigil. So does PostgreSQL 15, whose
+ * sessions never free the regular expressions of pg_ident.conf. */
 void hba_on_probe_result(struct pg_conf *conf)
 {
     struct hba_check *hba = &conf->hba;
@@ -146,7 +147,7 @@ void hba_on_probe_result(struct pg_conf *conf)
     if (hba->rejected || !(probe->queryable || probe->stale) || !files_are_loaded(conf) ||
         session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
-    if (!hba->verified || conf->server->state != PG_UP)
+    if (!hba->verified || conf->server->state != PG_UP || pg_server_version(conf->server) < 160000)
         session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
     else if (routine_is_free(conf->server))
         routine_run(conf->server, check_sql, on_hba_rechecked, conf);
