@@ -44,7 +44,7 @@ def pytest_addoption(parser):
         ("--processes", "run the cases marked processes, without containers"),
         ("--record", "record the results for this commit, from which the programs must have been built"),
         ("--resume", "like --record, and do not repeat cases that have passed, unless they are named"),
-        ("--elastic", "double the lanes, but start a case in the added ones only while the CPU has idle time"),
+        ("--elastic", "triple the lanes, but start a case in the added ones only while the CPU has idle time"),
         ("--keep", "leave the cluster of a failed case running"),
         ("--logs", "save the logs of passed cases too"),
     ):

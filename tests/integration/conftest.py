@@ -124,7 +124,7 @@ def pytest_xdist_auto_num_workers(config):
     """A single lane needs no worker."""
     count = 1 if config.option.timed else config.option.lanes
     if count is None:
-        text = os.environ.get("LANES") or str(safe_lanes() * (2 if config.option.elastic else 1))
+        text = os.environ.get("LANES") or str(safe_lanes() * (3 if config.option.elastic else 1))
         if not text.isdecimal():
             raise pytest.UsageError(f"invalid LANES={text}; use a number")
         count = int(text)
