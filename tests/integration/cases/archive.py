@@ -1,6 +1,7 @@
 """The WAL archive stays complete across failovers."""
 
 from lab.cluster import DATA, wait_for
+from lab.proc import SIDECAR
 from scenarios.archive import (
     archived,
     archiving,
@@ -88,7 +89,7 @@ def hole_acknowledged(context):
     """A permanent hole stays alarmed across a restart until the command in the alarm is run."""
     cluster, _, new, _ = hole(context)
     cluster.witness.exec("rm", "/shared/down")
-    new.signal("^pgvigil-sidecar", 9)
+    new.signal(SIDECAR, 9)
     message = wait_for("the alarm after the restart", lambda: new.alarms().get("archive-gap"), 20, 0.2)
     assert "WAL segment" in new.ctl("edit-config", "-s", "archive_ignore_before=yesterday", "--force", ok=False)
     new.ctl(*message.split('"')[1].split()[1:], "--force")
