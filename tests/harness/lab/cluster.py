@@ -451,7 +451,7 @@ class Cluster:
         return sorted((sync.get("sync_standby") or "").split(",")) if sync.get("sync_standby") else []
 
     def wait_sync(self, timeout=90, standby=None):
-        """Until /sync names a standby (that one) and it is streaming."""
+        """Until /sync names a standby (that one). It can still name one that has just stopped."""
         def look():
             names = self.sync_standbys()
             return names if names and (standby is None or standby.name in names) else None

@@ -140,7 +140,7 @@ def entry_invalid(context):
     standby.stop()
     standby.wipe("pg")
     standby.start()
-    cluster.wait_sync(180, standby)
+    wait_for("the clone", lambda: standby.rest("/synchronous")[0] == 200, 180, 0.3)
     assert "synchronous_mode_strict" in alarm(standby, "config-invalid")
     assert show(standby, "work_mem") == "7MB" and rules(standby) and rules(primary)
     primary.kill()
