@@ -9,7 +9,10 @@
 #include "base/file.h"
 #include "cluster/failover.h"
 
-enum { SEARCH_MS = 10000 };
+enum {
+    SEARCH_MS = 10000,
+    SEGMENT_MAX = 256 << 20, /* a pod is evicted if two segments exceed the limit of its /tmp */
+};
 #define SHARED_RELATION " rel 1664/0/"
 
 /* ---- reading segments ---- */
@@ -54,7 +57,8 @@ static bool read_segment(const struct reader *reader, uint64_t segment)
     int status;
     (void)unlink(copy_path(recovery, segment - 1, path));
     (void)unlink(copy_path(recovery, segment + 2, path));
-    if (!mono_before(clock_mono(), reader->deadline) || !fetch(recovery, segment))
+    if (size > SEGMENT_MAX || !mono_before(clock_mono(), reader->deadline) ||
+        !fetch(recovery, segment))
         return false;
     lsn_t end = (segment + 1) * size + (fetch(recovery, segment + 1) ? size / 2 : 0);
     (void)setenv("TZ", "UTC0", 1);
