@@ -125,7 +125,7 @@ static const char *check_availability(const struct rollout_view *view, const str
          quorum_witness_pod(view->pods) == NULL || quorum_witness_pod(view->pods)->deleting))
         return "etcd needs its vote until the other two voters are up; run \"pgvigilctl doctor\"";
     if (!pod->replacing && !has_archived(view, pod, primary))
-        return "it may have WAL that is not archived yet; run \"pgvigilctl doctor\"";
+        return "it may have WAL that is not archived yet; run \"pgvigilctl doctor\", and finish any restore in place";
     if (pod->replacing || !pod->ready)
         return NULL;
     const struct rollout_decision rollout = rollout_decide(view);

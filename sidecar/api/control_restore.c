@@ -102,6 +102,11 @@ static void cancel_restore(struct dcs_op *op)
     change_record(op, &record);
 }
 
+static bool has_running_primary(const struct view *view)
+{
+    return view_self_leads(view) ? view->pg.state == PG_UP : view_leader_is_primary(view);
+}
+
 static void finish_restore(struct dcs_op *op)
 {
     struct upgrade record = dcs_op_view(op)->dcs.upgrade;
@@ -117,10 +122,10 @@ static void finish_restore(struct dcs_op *op)
             op, 409,
             "a kept directory was moved back on %s, but the cluster does not run it. Return it to <data_dir>.abandoned, then run \"pgvigilctl restore --undo\" to use it, or finish to delete it",
             moved_back);
-    } else if (!dcs_op_view(op)->dcs.leader_exists) {
+    } else if (!has_running_primary(dcs_op_view(op))) {
         dcs_op_end(
             op, 409,
-            "no member leads, so a kept directory may be the only usable copy; run \"pgvigilctl doctor\", and finish when the database serves");
+            "no leader is running, so a kept directory may be the only usable copy; run \"pgvigilctl doctor\", and finish when the database serves");
     } else {
         record.restored.finished = record.restored.id;
         change_record(op, &record);

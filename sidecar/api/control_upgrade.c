@@ -141,8 +141,11 @@ static void end_with_plan(struct dcs_op *op, const struct view *view)
     json_object_set_new(plan, "scope", json_string(op->dcs->spec.config->scope));
     json_object_set_new(plan, "predecessor",
                         json_boolean(op->request.restore.system_id != view->dcs.initialize));
-    json_object_set_new(plan, "original_timeline",
-                        json_integer(own ? restore_original_timeline(view, left) : 0));
+    uint32_t original = own ? restore_original_timeline(view, left) : 0;
+    json_object_set_new(plan, "original_timeline", json_integer(original));
+    if (original == 0)
+        json_object_set_new(plan, "present_timeline",
+                            json_integer(restore_new_original_timeline(view, left)));
     auto_text struct text body = json_to_text(plan, LIMIT_HTTP_BODY);
     dcs_op_end(op, 200, text_str(&body));
 }

@@ -36,7 +36,7 @@ static const struct {
     [UPGRADE_FOUND_IGNORED_WAL] = { UPGRADE_REFUSED,
                                     "has archive_ignore_before, which would hide gaps in the new version's timelines; run \"pgvigilctl edit-config -s archive_ignore_before=\"" },
     [UPGRADE_FOUND_UNARCHIVED] = { UPGRADE_NOT_YET,
-                                   "has WAL that is not archived; see \"pgvigilctl doctor\"" },
+                                   "has WAL that is not archived; see \"pgvigilctl doctor\". If it is kept for an undo, finish that restore or accept \"unarchived\"" },
     [UPGRADE_FOUND_LEFTOVERS] = { UPGRADE_NOT_YET,
                                   "still has the directory <data_dir>.upgrade; wait for its removal, or see its log" },
     [UPGRADE_FOUND_NO_RESTORE] = { UPGRADE_REFUSED, "cannot restore this target" },
@@ -272,4 +272,11 @@ uint32_t restore_original_timeline(const struct view *view, uint32_t left)
     bool lacks_undo = last->undone != 0 && left < last->timeline &&
                       view->memory.upgrade.timeline < last->timeline;
     return lacks_undo ? last->undone : last->original;
+}
+
+uint32_t restore_new_original_timeline(const struct view *view, uint32_t left)
+{
+    const struct last_restore *last = &view->dcs.upgrade.restored;
+    bool own = last->system_id == view->dcs.initialize;
+    return own && last->undone != 0 && left < last->timeline ? last->undone : left;
 }

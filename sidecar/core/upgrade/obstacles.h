@@ -22,6 +22,8 @@ const char *upgrade_revert_objection(const struct view *view);
  * Returns 0 if that restore is the first. An undo does not count while neither this member nor the
  * archive has its data, or a try would become the original. */
 uint32_t restore_original_timeline(const struct view *view, uint32_t left);
+/* The same for a first try. If the archive lacks an undo's timeline, `left` can be a try's. */
+uint32_t restore_new_original_timeline(const struct view *view, uint32_t left);
 /* There is a restore to undo, and no other member keeps its original data. */
 bool restore_may_undo_here(const struct view *view, char ret_why[LIMIT_REASON]);
 /* A member that has a kept directory in the place of its data directory, or NULL. */

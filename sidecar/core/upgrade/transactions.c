@@ -99,7 +99,7 @@ static enum err_code record_restore(const struct view *view, struct txn *txn, st
         last = record->restored;
     uint32_t earlier = last.id != 0 ? restore_original_timeline(view, files->left) : 0;
     bool repeats = earlier != 0;
-    uint32_t original = repeats ? earlier : files->left;
+    uint32_t original = repeats ? earlier : restore_new_original_timeline(view, files->left);
     txn->timeline = files->timeline;
     txn->upgrade.restored = (struct last_restore){
         .id = record->requested_ms,

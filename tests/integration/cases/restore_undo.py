@@ -150,7 +150,7 @@ def without_leader(context):
     primary.on_volume(f"rm -r {PGDATA}")
     primary.start()
     wait_for("the loss of the leader key", lambda: not cluster.key("leader"), 60, 0.5)
-    assert "no member leads" in restore(primary, "--finish", ok=False)
+    assert "no leader is running" in restore(primary, "--finish", ok=False)
     request(primary, undo=True, accept=["unarchived"])
     upgrade.wait_end(cluster, "done")
     primary.exec("chmod", "750", VOLUME["repo1-path"])

@@ -310,6 +310,7 @@ START_TEST(a_try_does_not_become_the_original_after_a_lost_undo)
     view.pg.timeline.tli = 0; /* no scan reads the directory during the restore */
     upgrade_update_memory(&view, ACT_RESTORE);
     ck_assert(commit() == ERR_OK && next->kept == ID && next->keeper[0] == 'a');
+    ck_assert_uint_eq(next->original, 1); /* not the try's */
     ck_assert(!restore_may_undo_here(&view, why) && strstr(why, "--timeline") == NULL);
 }
 END_TEST
