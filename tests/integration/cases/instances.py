@@ -83,6 +83,7 @@ def two_instances_upgrade(context):
     assert primary.signal(SIDECAR, signal.SIGKILL) == 1
     wait_for("the new sidecar to lead", lambda: owner(primary, SHARED) and primary.rest("/primary")[0] == 200, 30)
     result = unharmed(writer, primary, postmaster, began)
+    wait_for("its first probe", lambda: "leading" in primary.rest("/patroni")[1]["pgvigil"]["reason"], 30)
     primary.ctl("restart", primary.name, "--force")
     context.settle()
     return result
