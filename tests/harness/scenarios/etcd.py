@@ -94,7 +94,7 @@ def up_external(context: Context, quota: int = 2 << 30,
 
 
 def freeze_etcd(cluster: Cluster) -> float:
-    for node in cluster.nodes:
+    for node in cluster.voters:
         node.signal(ETCD, signal.SIGSTOP)
     return time.monotonic()
 

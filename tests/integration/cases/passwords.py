@@ -183,7 +183,10 @@ def password_rotation_failover(context):
     assert cluster.wait_healthy() is old
 
     before = verifiers(old)
-    assert stale.rest("/switchover", "POST", {"leader": old.name, "candidate": stale.name}, timeout=60)[0] == 200
+    wait_for("the members' new keys", lambda: {(old.name, "leader"), (stale.name, "sync_standby")} <= {
+        (member["name"], member["role"]) for member in stale.rest("/cluster")[1]["members"]}, 30, 0.2)
+    status, answer = stale.rest("/switchover", "POST", {"leader": old.name, "candidate": stale.name}, timeout=60)
+    assert status == 200, answer
     waiting = "the password of role replicator was changed elsewhere"
     wait_for("the new primary notices", lambda: waiting in stale.logs(), 20, 0.2)
     restart_sidecar(stale)

@@ -176,7 +176,7 @@ def restore_targets(context):
     s3.put(key, b"damaged")
     assert "could not fetch WAL" in program.restore("--latest", ok=False)
     s3.delete(key)
-    advised = program.restore("--latest", ok=False).split()[-1]
+    advised = program.restore("--latest", ok=False).split("set the target LSN to ")[1].split()[0]
     assert program.steps(f"--lsn={advised}") == "abcd"
     return said
 

@@ -13,6 +13,7 @@ def up_asynchronous(context):
     cluster.start()
     primary, standby = roles(cluster)
     wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
+    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
     context.load()
     return cluster, primary, standby
 
