@@ -3,6 +3,7 @@ import os
 import signal
 from types import SimpleNamespace
 
+from lab import copies
 from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.writer import Writer
 from scenarios import evidence, replica_methods
@@ -209,6 +210,9 @@ def standby_cluster_archive(context):
     wait_rows(writer, b)
     cluster.wait_leader().sql("select pg_switch_wal()")
     wait_rows(writer, a)
+    for node in a:
+        copies.Comparison(cluster.wait_leader(), 60).check(node, follows=False)
+        context.incomparable[node] = "gets only archived WAL, and was compared without new commits"
     assert_not_rewound(cluster.data)
     assert not any(node.alarms() for node in cluster.data)
 
