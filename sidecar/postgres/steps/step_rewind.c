@@ -21,11 +21,15 @@
 #include "sidecar/postgres/storage/wal_files.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 
+enum { POLL_MS = 10 };
+
 struct rewind {
-    bool as_superuser;   /* the source has refused the rewind role */
-    bool spare_database; /* it has refused postgresql.database to the current role */
-    struct err refusal;  /* of the configured login, which is the one to repair */
-    lsn_t fork;          /* as pg_rewind has reported it */
+    bool as_superuser;         /* the source has refused the rewind role */
+    bool spare_database;       /* it has refused postgresql.database to the current role */
+    struct err refusal;        /* of the configured login, which is the one to repair */
+    lsn_t fork;                /* as pg_rewind has reported it */
+    uint32_t rewound_timeline; /* the source left it at the fork, and this member did not; or 0 */
+    struct timeline history;   /* this member's, from before pg_rewind */
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
     struct err err;
     char moved_log[LIMIT_PATH]; /* see rewind_obstacles_keep_log */
@@ -85,6 +89,7 @@ static lsn_t parse_fork_lsn(const char *output)
 struct cleanup_job {
     uint64_t segment_size;
     lsn_t fork;
+    uint32_t rewound_timeline;
     char moved_log[LIMIT_PATH];
     char *hba; /* pg_hba.conf after a rewind from a standby cluster's remote; otherwise NULL */
 };
@@ -107,6 +112,23 @@ static enum err_code restore_wal(const struct pg_paths *paths, const struct clea
     return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
 
+/* pg_rewind keeps the fork's segment. If the new timeline's file cannot be had, recovery reads that
+ * one instead, and would replay the changes that were just undone. */
+static enum err_code erase_rewound_wal(const struct pg_paths *paths, const struct cleanup_job *job,
+                                       struct err *err)
+{
+    char name[WAL_NAME_MAX], wal[LIMIT_PATH], path[LIMIT_PATH];
+    const struct wal_file file = { job->rewound_timeline, job->fork / job->segment_size };
+    path_join(wal, paths->data, "pg_wal");
+    if (!file_exists(path_join(path, wal, wal_file_name(file, job->segment_size, name))))
+        return ERR_OK;
+    /* The archive may have the whole file, and would reject this one. */
+    auto_text struct text done = text_newf(LIMIT_PATH, "%s/archive_status/%s.done", wal, name);
+    if (job->fork % job->segment_size != 0)
+        (void)file_replace_unsynced(text_str(&done), "", 0, MODE_OF_PGDATA, NULL);
+    return wal_trim(paths, file.tli, job->segment_size, job->fork, err);
+}
+
 /* Restores the files that were set aside for pg_rewind, and syncs the file system. */
 static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
@@ -117,6 +139,8 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
     enum err_code code = rewind_obstacles_restore(paths, err);
     if (code == ERR_OK)
         code = restore_wal(paths, job, err);
+    if (code == ERR_OK && job->rewound_timeline != 0)
+        code = erase_rewound_wal(paths, job, err);
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
         code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
@@ -207,6 +231,8 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     job->segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
     job->fork = op_state(op, struct rewind)->fork;
+    if (err.code == ERR_OK && job->segment_size != 0 && !rewound_nothing(result))
+        job->rewound_timeline = op_state(op, struct rewind)->rewound_timeline;
     if (op->remote && err.code == ERR_OK)
         job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
     op_work_with_job(op, job, drop_cleanup_job, clean_up_after_rewind,
@@ -219,12 +245,24 @@ static void on_output_line(struct pg_op *op, const char *line)
     op_set_progress(op, line, -1);
 }
 
+static bool continued_past(const struct timeline *history, uint32_t tli, lsn_t fork)
+{
+    for (uint32_t i = 0; i < history->n; i++)
+        if (history->entries[i].tli == tli)
+            return history->entries[i].switch_at > fork;
+    return history->tli == tli;
+}
+
 /* Only the copying reports its progress, once a second. The other long phases are local. */
 static void on_rewind_line(struct pg_op *op, const char *line)
 {
     lsn_t fork = parse_fork_lsn(line);
-    if (fork != LSN_NONE)
+    if (fork != LSN_NONE) { /* the line ends with "on timeline N" */
         op_state(op, struct rewind)->fork = fork;
+        uint32_t tli = (uint32_t)strtoul(strrchr(line, ' '), NULL, 10);
+        op_state(op, struct rewind)->rewound_timeline =
+            continued_past(&op_state(op, struct rewind)->history, tli, fork) ? tli : 0;
+    }
     bool local = fork != LSN_NONE || strstr(line, " target") != NULL;
     op->activity->transfer.patience_ms = local ? TRANSFER_LONG_PATIENCE_MS : TRANSFER_PATIENCE_MS;
     if (strstr(line, "%) copied") != NULL)
@@ -387,10 +425,15 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_CONFLICT, "cannot run pg_rewind while PostgreSQL is running");
         return;
     }
+    if (!datadir_scan_state(op->scan)->dir_known) { /* crash recovery has just ended */
+        op_run_after(op, POLL_MS, pg_rewind);
+        return;
+    }
     if (op->host[0] == '\0') {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
+    op_state(op, struct rewind)->history = op->found->timeline;
     pg_ensure_version_known(op,
                             write_files); /* the parameters in the files depend on the version */
 }
@@ -446,7 +489,6 @@ static void prepare_recovery(struct pg_op *op)
 
 void pg_recover(struct pg_op *op)
 {
-    enum { POLL_MS = 10 };
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "cannot run crash recovery while PostgreSQL is running");
     else if (!datadir_scan_state(op->scan)->dir_known) /* the plan has just stopped the server */
