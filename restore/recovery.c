@@ -15,6 +15,7 @@
 #include "restore/inherited.h"
 #include "restore/lineage.h"
 #include "restore/options.h"
+#include "restore/prepared.h"
 #include "restore/repository.h"
 #include "json/json.h"
 
@@ -383,6 +384,8 @@ static enum err_code restore_and_recover(struct recovery *recovery, struct err *
         code = remove_inherited_config(recovery->destination.data, &recovery->auto_conf, err);
     if (code == ERR_OK)
         code = recovery_reserve_timelines(recovery, err);
+    if (code == ERR_OK)
+        code = prepared_remove_future_files(recovery, err);
     if (code != ERR_OK)
         return code;
     progress_print("replaying WAL on timeline %u",

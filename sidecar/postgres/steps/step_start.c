@@ -7,6 +7,7 @@
 #include "sidecar/postgres/steps/step_conf.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_twophase.h"
 #include "sidecar/postgres/version.h"
 
 enum { POLL_MS = 10, RETRY_MS = 50 };
@@ -89,7 +90,7 @@ static void check_version_and_write(struct pg_op *op)
     int version = tools_version(op->server->tools);
     bool synchronous = op->server->settings->synchronous_mode != SYNC_OFF;
     if (version == 0 || !synchronous || version_has_sync_startup_fix(version)) {
-        write_files(op);
+        pg_remove_future_twophase_files(op, write_files);
         return;
     }
     tools_set_version(op->server->tools,

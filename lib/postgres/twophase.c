@@ -1,0 +1,77 @@
+#include "postgres/twophase.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "base/limits.h"
+
+enum { NAME_DIGITS = 16 };
+
+static const char *next_state_file(DIR *dir)
+{
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
+        if (strlen(entry->d_name) == NAME_DIGITS &&
+            strspn(entry->d_name, "0123456789ABCDEF") == NAME_DIGITS)
+            return entry->d_name;
+    return NULL;
+}
+
+static bool has_state_files(const char *data)
+{
+    char path[LIMIT_PATH];
+    DIR *dir = opendir(path_join(path, data, "pg_twophase"));
+    if (dir == NULL)
+        return false;
+    bool found = next_state_file(dir) != NULL;
+    (void)closedir(dir);
+    return found;
+}
+
+bool twophase_find_start(const char *data, struct twophase_start *ret_start)
+{
+    char path[LIMIT_PATH], redo[LSN_TEXT_MAX], checkpoint[LSN_TEXT_MAX];
+    char timeline[sizeof("00000001")];
+    auto_text struct text label = text_new(LIMIT_FILE);
+    if (!has_state_files(data) ||
+        file_read(path_join(path, data, "backup_label"), &label, NULL) != ERR_OK ||
+        sscanf(text_str(&label), "START WAL LOCATION: %17s (file %8s%*s CHECKPOINT LOCATION: %17s",
+               redo, timeline, checkpoint) != 3)
+        return false;
+    *ret_start = (struct twophase_start){ .timeline = (uint32_t)strtoul(timeline, NULL, 16) };
+    return lsn_parse(redo, &ret_start->redo) && lsn_parse(checkpoint, &ret_start->checkpoint);
+}
+
+void twophase_read_record(struct twophase_start *start, const char *line)
+{
+    char position[LSN_TEXT_MAX], epoch[sizeof("4294967295")], xid[sizeof(epoch)], end;
+    lsn_t redo = LSN_NONE;
+    const char *record = strstr(line, "desc: CHECKPOINT_"), *next = strstr(line, "; xid ");
+    if (record != NULL && next != NULL && sscanf(record, "desc: %*s redo %17[^;]", position) == 1 &&
+        lsn_parse(position, &redo) && redo == start->redo &&
+        sscanf(next, "; xid %10[0-9]:%10[0-9]%c", epoch, xid, &end) == 3 && end == ';')
+        start->next_xid = strtoull(epoch, NULL, 10) << 32 | strtoull(xid, NULL, 10);
+}
+
+enum err_code twophase_remove_future_files(const char *data, const struct twophase_start *start,
+                                           struct err *err)
+{
+    char directory[LIMIT_PATH], path[LIMIT_PATH];
+    if (start->next_xid == 0)
+        return err_set(
+            err, ERR_NOT_FOUND,
+            "could not read the checkpoint of backup_label. If PostgreSQL now logs \"removing future two-phase state file\", this copy lacks a prepared transaction");
+    DIR *dir = opendir(path_join(directory, data, "pg_twophase"));
+    if (dir == NULL)
+        return err_set(err, ERR_SYSTEM, "could not open %s: %s", directory, strerror(errno));
+    enum err_code code = ERR_OK;
+    for (const char *name; code == ERR_OK && (name = next_state_file(dir)) != NULL;)
+        if (strtoull(name, NULL, 16) >= start->next_xid)
+            code = file_remove(path_join(path, directory, name), err);
+    (void)closedir(dir);
+    return code == ERR_OK ? dir_fsync(directory, err) : code;
+}

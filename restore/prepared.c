@@ -1,0 +1,60 @@
+#include "restore/prepared.h"
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "postgres/twophase.h"
+#include "program/progress.h"
+
+enum { RECORD_MAX = 256 }; /* a checkpoint's, with a page header */
+
+static int on_record(void *start, const char *line)
+{
+    twophase_read_record(start, line);
+    return 0;
+}
+
+static enum err_code read_checkpoint(const struct recovery *recovery, const char *directory,
+                                     struct twophase_start *start, struct err *err)
+{
+    char name[WAL_NAME_MAX], path[LIMIT_PATH], position[LSN_TEXT_MAX];
+    uint64_t size = catalog_segment_size(&recovery->catalog);
+    struct wal_file file = { start->timeline, start->checkpoint / size };
+    for (; file.segment <= (start->checkpoint + RECORD_MAX) / size; file.segment++) {
+        path_join(path, directory, wal_file_name(file, size, name));
+        enum err_code code =
+            repository_fetch(&recovery->options->source, &recovery->destination, name, path, err);
+        if (code != ERR_OK && file.segment == start->checkpoint / size) /* recovery needs it too */
+            return err_wrap(err, "could not fetch WAL file %s", name);
+    }
+    auto_command struct command_line command = { .n = 0 };
+    const struct subprocess_spec spec = { &command, .line = on_record, .arg = start };
+    int status;
+    command_add(&command, "%spg_waldump", recovery->server.bin_dir);
+    command_add(&command, "--limit=1");
+    command_add(&command, "--path=%s", directory);
+    command_add(&command, "--timeline=%u", start->timeline);
+    command_add(&command, "--start=%s", lsn_format(start->checkpoint, position));
+    return subprocess_run(&spec, &status, err) == ERR_CANCELLED ? ERR_CANCELLED : ERR_OK;
+}
+
+enum err_code prepared_remove_future_files(const struct recovery *recovery, struct err *err)
+{
+    const char *data = recovery->destination.data;
+    char directory[LIMIT_PATH];
+    struct twophase_start start;
+    struct err cause;
+    if (!twophase_find_start(data, &start))
+        return ERR_OK;
+    path_join(directory, data, "pg_wal/pgsql_tmp.pgvigil_checkpoint");
+    if (dir_make(directory, 0700, err) != ERR_OK)
+        return err->code;
+    enum err_code code = read_checkpoint(recovery, directory, &start, &cause);
+    (void)dir_remove(directory, NULL);
+    if (code == ERR_OK)
+        code = twophase_remove_future_files(data, &start, &cause);
+    if (code == ERR_NOT_FOUND)
+        progress_print("warning: %s", cause.text);
+    else if (code != ERR_OK)
+        return err_set(err, code, "%s", cause.text);
+    return ERR_OK;
+}

@@ -1,0 +1,102 @@
+#include "sidecar/postgres/steps/step_twophase.h"
+
+#include <stdlib.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "postgres/twophase.h"
+#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/wal_files.h"
+
+struct twophase_job {
+    op_fn *then;
+    uint64_t segment_size;
+    struct twophase_start start;
+    bool has_wal; /* a replica method may have left the checkpoint in the archive */
+};
+
+static void run_job(struct pg_op *op, op_job_fn *work, op_after_fn *after)
+{
+    struct twophase_job *job = mem_struct(struct twophase_job);
+    *job = *op_state(op, struct twophase_job);
+    op_work_with_job(op, job, free, work, after);
+}
+
+static enum err_code remove_files(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct twophase_job *job = arg;
+    return twophase_remove_future_files(paths->data, &job->start, err);
+}
+
+static void after_removal(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code == ERR_NOT_FOUND)
+        log_warn("%s; replace it with \"pgvigilctl reinit %s --from-leader\"", err->text,
+                 op->server->config->name);
+    else if (op_fail_if_error(op, code, err))
+        return;
+    op_state(op, struct twophase_job)->then(op);
+}
+
+static void after_waldump(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    if (result->code != ERR_OK) { /* it was interrupted, so the next start tries again */
+        op_fail_with(op, tool_check_result(result, "pg_waldump", &err), &err);
+        return;
+    }
+    twophase_read_record(&op_state(op, struct twophase_job)->start, result->output);
+    run_job(op, remove_files, after_removal);
+}
+
+static void read_checkpoint(struct pg_op *op, const struct twophase_start *start)
+{
+    auto_arguments struct arguments arguments = { .n = 0 };
+    char position[LSN_TEXT_MAX];
+    arguments_add(&arguments, "--limit=1");
+    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
+    arguments_add(&arguments, "--timeline=%u", start->timeline);
+    arguments_add(&arguments, "--start=%s", lsn_format(start->checkpoint, position));
+    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
+}
+
+static enum err_code find_start(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct twophase_job *job = arg;
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    (void)err;
+    if (!twophase_find_start(paths->data, &job->start))
+        return ERR_NOT_FOUND;
+    const struct wal_file file = { job->start.timeline, job->start.checkpoint / job->segment_size };
+    path_join(wal, paths->data, "pg_wal");
+    wal_remove_zeroed_segments(wal, job->segment_size, job->start.checkpoint);
+    job->has_wal = wal_segment_matches_name(wal, wal_file_name(file, job->segment_size, name),
+                                            job->segment_size);
+    return ERR_OK;
+}
+
+static void after_start_found(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct twophase_job *state = op_state(op, struct twophase_job);
+    if (code != ERR_NOT_FOUND && op_fail_if_error(op, code, err))
+        return;
+    *state = *(struct twophase_job *)op->job;
+    if (code != ERR_OK)
+        state->then(op);
+    else if (state->has_wal)
+        read_checkpoint(op, &state->start);
+    else
+        run_job(op, remove_files, after_removal);
+}
+
+void pg_remove_future_twophase_files(struct pg_op *op, op_fn *then)
+{
+    const struct scan_result *found = op->found;
+    if (!found->dir.backup_label || !found->control_known || found->control.segment_size == 0) {
+        then(op);
+        return;
+    }
+    *op_state(op, struct twophase_job) = (struct twophase_job){ then, found->control.segment_size };
+    run_job(op, find_start, after_start_found);
+}
