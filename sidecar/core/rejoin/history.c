@@ -223,6 +223,29 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
         view->dcs.leader);
 }
 
+/* A recovery to a target can leave an entry without any WAL; see timeline_normalize(). */
+static bool has_wal_on_timeline(const struct timeline *history, uint32_t tli)
+{
+    for (uint32_t i = 1; i < history->n; i++)
+        if (history->entries[i].tli == tli)
+            return history->entries[i].switch_at > history->entries[i - 1].switch_at;
+    return history->tli == tli;
+}
+
+bool history_reuses_number(const struct timeline *source, const struct timeline *own)
+{
+    return has_wal_on_timeline(source, own->tli) && timeline_comparable(source, own) &&
+           !timeline_contains(source, own, LSN_NONE);
+}
+
+/* V3 keeps the numbers of one cluster unique, but a standby leader has those of another site. */
+static bool standby_leader_reuses_number(const struct view *view)
+{
+    const struct timeline *leader = history_of_leader(view);
+    return cluster_kind(view)->data_is_copy && leader != NULL &&
+           history_reuses_number(leader, &view->pg.timeline);
+}
+
 /* An interrupted pg_rewind counts as failed: the manual then recommends a new base backup. */
 bool history_rewind_failed(const struct view *view)
 {
@@ -230,18 +253,25 @@ bool history_rewind_failed(const struct view *view)
            view->memory.rewinds >= REWINDS_MAX;
 }
 
+static const char *rewind_failure_text(const struct view *view)
+{
+    if (view->pg.down.rewinding)
+        return "pg_rewind was interrupted";
+    if (standby_leader_reuses_number(view))
+        return "pg_rewind cannot repair timelines with the same number";
+    return view->memory.rewinds >= REWINDS_MAX ? "pg_rewind did not help" : "pg_rewind failed";
+}
+
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
                             enum history_verdict verdict, const char *relation)
 {
-    bool too_many_rewinds = view->memory.rewinds >= REWINDS_MAX;
-    bool failed = history_rewind_failed(view);
+    bool reused = standby_leader_reuses_number(view);
+    bool failed = history_rewind_failed(view) || (reused && view->policy.use_rewind);
     if (view->policy.use_rewind && !failed)
         return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
                             view->dcs.leader);
-    const char *outcome = view->pg.down.rewinding ? "pg_rewind was interrupted"
-                          : too_many_rewinds      ? "pg_rewind did not help"
-                                                  : "pg_rewind failed";
-    const char *why = failed ? outcome : "use_pg_rewind is off";
+    const char *outcome = rewind_failure_text(view);
+    const char *why = failed || reused ? outcome : "use_pg_rewind is off";
     if (verdict != HISTORY_DIVERGED)
         return decide_needs_reinit(view, decision, verdict, why);
     if (failed && view->policy.clone_on_rewind_failure)

@@ -35,6 +35,10 @@ bool history_decide_repair(const struct view *view, struct decision *decision,
  * configuration allows a clone. Otherwise returns false. */
 bool history_decide_wal_missing(const struct view *view, struct decision *decision);
 
+/* The history of `source` has a different timeline with the number of `own`. PostgreSQL streams it
+ * over the local WAL, so pg_rewind either does nothing or cannot find the changed pages. */
+bool history_reuses_number(const struct timeline *source, const struct timeline *own);
+
 /* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
 bool history_rewind_failed(const struct view *view);
 

@@ -2,6 +2,10 @@
 
 #include <string.h>
 
+#include "sidecar/core/rejoin/history.h"
+
+enum { SLOW_START_MS = 5000 };
+
 bool is_remote_primary_name(const char *name)
 {
     return strcmp(name, REMOTE_NAME) == 0;
@@ -37,7 +41,7 @@ bool cluster_demotion_in_progress(const struct view *view)
            (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
 }
 
-bool remote_history_is_needed(const struct view *view)
+static bool cannot_follow_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!remote_is_wal_source(view) || !view->policy.remote_streams)
@@ -46,6 +50,25 @@ bool remote_history_is_needed(const struct view *view)
     if (pg->state == PG_DOWN)
         return pg->start_failures > 0 || (pg->held && view->remote.system_id != 0);
     return pg->held || (pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream));
+}
+
+/* A server whose checkpoint record was overwritten by the remote's WAL never finishes its start. */
+static bool start_is_slow(const struct view *view)
+{
+    return view->pg.state == PG_STARTING && view->pg.in_recovery && !view_standby_is_closed(view) &&
+           mono_diff(view->now, view->pg.state_since) > SLOW_START_MS;
+}
+
+bool remote_history_is_needed(const struct view *view)
+{
+    return cannot_follow_remote(view) ||
+           (remote_is_wal_source(view) && remote_is_usable(view, true) && start_is_slow(view));
+}
+
+bool remote_reuses_timeline_number(const struct view *view)
+{
+    return remote_history_is_needed(view) && view->remote.system_id == view->pg.system_id &&
+           history_reuses_number(&view->remote.timeline, &view->pg.timeline);
 }
 
 bool remote_can_be_copied(const struct view *view, bool basebackup)
@@ -85,7 +108,7 @@ bool has_diverged_from_remote(const struct view *view)
     const struct pg_view *pg = &view->pg;
     const struct remote_view *remote = &view->remote;
     bool from_archive = is_running_standby_leader(view) && !view->policy.remote_streams;
-    if (!(remote_history_is_needed(view) || from_archive) || remote->timeline.tli == 0 ||
+    if (!(cannot_follow_remote(view) || from_archive) || remote->timeline.tli == 0 ||
         pg->timeline.tli == 0 || remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;

@@ -29,6 +29,8 @@ bool cluster_demotion_in_progress(const struct view *view);
 bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
 bool has_diverged_from_remote(const struct view *view);
+/* The remote has a different timeline with the local one's number, so only a clone can follow it. */
+bool remote_reuses_timeline_number(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
 /* The same, and the cluster is not being promoted. */

@@ -96,6 +96,7 @@ rule_fn rule_reload;
 rule_fn rule_demote_cluster;
 rule_fn rule_follow_remote;
 rule_fn rule_standby_leader;
+rule_fn decide_reused_timeline_number; /* a helper for rules that wait, not a rule itself */
 
 /* A running primary that holds the key (rules_primary.c). */
 rule_fn rule_finish_bootstrap;

@@ -40,7 +40,8 @@ static bool repair_doubt(const struct view *view, struct decision *decision)
 static bool repair_divergence(const struct view *view, struct decision *decision)
 {
     const struct policy *policy = &view->policy;
-    bool failed = history_rewind_failed(view);
+    bool failed =
+        history_rewind_failed(view) || (policy->use_rewind && remote_reuses_timeline_number(view));
     if (!failed && policy->use_rewind)
         return set_decision(decision, ACT_REWIND,
                             "the local timeline has diverged from that of the remote primary");
@@ -164,6 +165,18 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
                         what, history_no_space_text(view), view->self);
 }
 
+bool decide_reused_timeline_number(const struct view *view, struct decision *decision)
+{
+    if (!remote_reuses_timeline_number(view))
+        return false;
+    decision->needs_reinit = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "the local timeline %u has diverged from a timeline of the remote primary with the same "
+        "number, and cannot be rewound%s; run \"pgvigilctl reinit %s\"",
+        view->pg.timeline.tli, history_no_space_text(view), view->self);
+}
+
 bool rule_standby_leader(const struct view *view, struct decision *decision)
 {
     if (!is_running_standby_leader(view))
@@ -186,6 +199,8 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
         return decide_needs_reinit(
             view, decision,
             "it crashed as a primary, and its files may not fit the remote's later timeline");
+    if (decide_reused_timeline_number(view, decision))
+        return true;
     if (has_diverged(view))
         return decide_needs_reinit(
             view, decision,

@@ -53,7 +53,7 @@ static bool handle_start_that_cannot_finish(const struct view *view, struct deci
         history_compare_with_leader(view) == HISTORY_DIVERGED)
         return history_decide_repair(view, decision, HISTORY_DIVERGED);
     return (may_repair && history_decide_wal_missing(view, decision)) ||
-           decide_missing_wal(view, decision);
+           decide_missing_wal(view, decision) || decide_reused_timeline_number(view, decision);
 }
 
 /* Should a server that cannot be queried reload? That can fix a pg_hba.conf that rejects the probe.

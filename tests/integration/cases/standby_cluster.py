@@ -126,6 +126,36 @@ def standby_cluster_diverged(context):
         assert "pg_rewind" in node.logs()
 
 
+@case("standby-cluster-same-timeline")
+def standby_cluster_same_timeline(context):
+    """Both sites begin a timeline 2. The demoted one is not rewound, and the command in its alarms repairs it."""
+    cluster, a, b = two_sites(context, dcs={"postgresql": {"use_pg_rewind": True, "auto_reclone": False}})
+    other = cluster.wait_leader()
+    leader = next(node for node in a if node is not other)
+    remote, _ = wait_site(b)
+    assert "successfully promoted" in remote.ctl("promote-cluster", "--force")
+    wait_for("the promotion", lambda: answers(remote, "/primary"), 30)
+    remote.sql("create table kept as select generate_series(1, 100000)", timeout=30)
+    other.sql("create table lost (n int)", timeout=30)
+    other.ctl("switchover", "--candidate", leader.name, "--force")
+    wait_for("the switchover", lambda: answers(leader, "/primary"), 30)
+    leader.sql("insert into lost values (1)", timeout=30)
+    wait_for(f"{other} to replay timeline 2", lambda: other.sql("table lost"), 60)
+    history = "select pg_read_file('pg_wal/00000002.history')"
+    assert leader.sql(history) != remote.sql(history)
+
+    assert "successfully demoted" in leader.ctl("demote-cluster", "--force", "--host", hosts(b))
+    for node in (leader, other):
+        alarm = wait_for(f"the alarm of {node}", lambda n=node: n.alarms().get("reinit-required"), 60)
+        assert "same number" in alarm and f'"pgvigilctl reinit {node.name}"' in alarm, alarm
+        assert node.sql("table lost") == [(1,)]
+        node.ctl("reinit", node.name, "--force", "--wait")
+    wait_site(a)
+    copies.insist(lambda: remote, a, 60)
+    wait_for("the alarms to clear", lambda: not any("reinit-required" in node.alarms() for node in a), 30)
+    assert not any(evidence.planned(node, "pg_rewind") for node in a)
+
+
 @case("standby-cluster-last-copy-broken")
 def standby_cluster_last_copy_broken(context):
     """The only running member's data is damaged, so nobody leads. The command in its alarm copies the remote."""

@@ -475,6 +475,7 @@ START_TEST(a_recovery_target_that_is_not_this_members_own_protects_nothing)
     struct view view;
     recovered_to_a_target(&view);
     view.policy.standby_cluster = true; /* the remote began the timeline */
+    view.pg.timeline.tli = 3;
     expect(&view, ACT_REWIND, "has diverged");
 
     recovered_to_a_target(&view); /* the whole cluster was on it */

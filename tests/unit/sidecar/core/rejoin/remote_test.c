@@ -605,6 +605,90 @@ START_TEST(histories_that_do_not_overlap_prove_no_divergence)
 }
 END_TEST
 
+static const struct timeline other_two = { .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 16 } } };
+static const struct timeline other_three = {
+    .tli = 3, .n = 2, .entries = { { 1, VIEW_LSN - 16 }, { 2, VIEW_LSN + 8 } }
+};
+
+static void both_sites_promoted(struct view *view)
+{
+    stuck(view);
+    view->pg.timeline = forked;
+    view->dcs.history_end = forked.entries[0];
+    view->remote = (struct remote_view){ 42, other_two };
+}
+
+START_TEST(a_reused_number_needs_another_fork_and_wal)
+{
+    ck_assert(history_reuses_number(&other_two, &forked));
+    ck_assert(history_reuses_number(&other_three, &forked));
+    ck_assert(!history_reuses_number(&forked, &forked));
+    ck_assert(!history_reuses_number(&other_three, &other_two));
+    ck_assert(!history_reuses_number(&forked, &other_three));
+    ck_assert(!history_reuses_number(&other_three, &(struct timeline){ .tli = 1 }));
+    ck_assert(!history_reuses_number(&forked, &(struct timeline){ .tli = 2 }));
+    struct timeline restored = other_three;
+    restored.entries[1].switch_at = restored.entries[0].switch_at;
+    ck_assert(!history_reuses_number(&restored, &forked));
+}
+END_TEST
+
+START_TEST(a_reused_number_counts_as_a_failed_rewind)
+{
+    struct view view;
+    both_sites_promoted(&view);
+    waits(&view, "same number", true);
+    view.policy.auto_reclone = true;
+    ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.policy.clone_on_rewind_failure = true;
+    ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.policy.use_rewind = false;
+    waits(&view, "reinit a", true);
+    view.remote.system_id++;
+    waits(&view, "another cluster", false);
+}
+END_TEST
+
+START_TEST(a_slow_start_reports_a_reused_number_and_repairs_nothing)
+{
+    struct view view;
+    both_sites_promoted(&view);
+    view.policy.auto_reclone = true;
+    view.pg.standby.follow_stuck = false;
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = view.now;
+    ck_assert(!remote_history_is_needed(&view));
+    view.pg.state_since = mono_add(view.now, -6000);
+    ck_assert(DECIDES(&view, "starting", ACT_WAIT).needs_reinit);
+    view.policy.promoting = true;
+    ck_assert(!remote_history_is_needed(&view));
+    view.policy.promoting = false;
+    view.requests.reinit = view.requests.from_remote = true;
+    DECIDES(&view, "follow-remote", ACT_RECLONE);
+    view.requests.reinit = false;
+    view.pg.timeline = (struct timeline){ .tli = 1 };
+    ck_assert(!DECIDES(&view, "starting", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
+START_TEST(a_member_is_not_rewound_against_a_leader_that_reuses_its_number)
+{
+    struct view view;
+    view_of_standby(&view);
+    set_standby_cluster(&view);
+    forget_sync(&view);
+    view.pg.timeline = forked;
+    struct peer *leader = view_edit_peer(&view, view.dcs.leader);
+    leader->member.role = MEMBER_ROLE_STANDBY_LEADER;
+    leader->member.timeline = 2;
+    leader->timeline = other_two;
+    view.policy.use_rewind = _i;
+    struct decision decision = DECIDES(&view, "rewind-running", ACT_FOLLOW);
+    SAYS(decision, "same number");
+    ck_assert(decision.needs_reinit && decision.peer[0] == '\0');
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/remote");
@@ -631,6 +715,11 @@ int main(void)
     tcase_add_test(tcase, no_data_is_removed_for_an_unknown_method);
     tcase_add_loop_test(tcase, data_of_another_scope_may_found_a_standby_cluster, 0, 2);
     tcase_add_test(tcase, histories_that_do_not_overlap_prove_no_divergence);
+    tcase_add_test(tcase, a_reused_number_needs_another_fork_and_wal);
+    tcase_add_test(tcase, a_reused_number_counts_as_a_failed_rewind);
+    tcase_add_test(tcase, a_slow_start_reports_a_reused_number_and_repairs_nothing);
+    tcase_add_loop_test(tcase, a_member_is_not_rewound_against_a_leader_that_reuses_its_number, 0,
+                        2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
