@@ -232,8 +232,23 @@ static bool has_wal_on_timeline(const struct timeline *history, uint32_t tli)
     return history->tli == tli;
 }
 
+static bool begins_elsewhere(const struct timeline *history, uint32_t tli, lsn_t begin)
+{
+    for (uint32_t i = 1; i <= history->n; i++)
+        if ((i < history->n ? history->entries[i].tli : history->tli) == tli)
+            return history->entries[i - 1].switch_at != begin;
+    return false;
+}
+
 bool history_reuses_number(const struct timeline *source, const struct timeline *own)
 {
+    /* pg_rewind would keep an ancestor's WAL files, and recovery take them for the source's. */
+    for (uint32_t i = 1; i < own->n; i++) {
+        uint32_t tli = own->entries[i].tli;
+        if (has_wal_on_timeline(own, tli) && has_wal_on_timeline(source, tli) &&
+            begins_elsewhere(source, tli, own->entries[i - 1].switch_at))
+            return true;
+    }
     return has_wal_on_timeline(source, own->tli) && timeline_comparable(source, own) &&
            !timeline_contains(source, own, LSN_NONE);
 }

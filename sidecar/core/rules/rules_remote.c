@@ -167,7 +167,7 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
 
 bool decide_reused_timeline_number(const struct view *view, struct decision *decision)
 {
-    if (!remote_reuses_timeline_number(view))
+    if (view->policy.promoting || !remote_reuses_timeline_number(view))
         return false;
     decision->needs_reinit = true;
     return set_decision(

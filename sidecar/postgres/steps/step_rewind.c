@@ -21,7 +21,7 @@
 #include "sidecar/postgres/storage/wal_files.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 
-enum { POLL_MS = 10 };
+enum { POLL_MS = 10, SCAN_MS = 10000 };
 
 struct rewind {
     bool as_superuser;         /* the source has refused the rewind role */
@@ -426,7 +426,10 @@ void pg_rewind(struct pg_op *op)
         return;
     }
     if (!datadir_scan_state(op->scan)->dir_known) { /* crash recovery has just ended */
-        op_run_after(op, POLL_MS, pg_rewind);
+        if (op_elapsed_ms(op) < SCAN_MS)
+            op_run_after(op, POLL_MS, pg_rewind);
+        else /* this error is retried, and permits no clone */
+            op_fail(op, ERR_UNREACHABLE, "the data directory could not be inspected");
         return;
     }
     if (op->host[0] == '\0') {

@@ -130,6 +130,7 @@ def standby_cluster_diverged(context):
 def standby_cluster_same_timeline(context):
     """Both sites begin a timeline 2. The demoted one is not rewound, and the command in its alarms repairs it."""
     cluster, a, b = two_sites(context, dcs={"postgresql": {"use_pg_rewind": True, "auto_reclone": False}})
+    wait_rows(context.load().stop(), b)  # both sites are about to accept writes
     other = cluster.wait_leader()
     leader = next(node for node in a if node is not other)
     remote, _ = wait_site(b)

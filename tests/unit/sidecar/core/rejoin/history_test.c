@@ -470,6 +470,18 @@ START_TEST(data_that_was_recovered_by_hand_is_kept)
 }
 END_TEST
 
+START_TEST(an_ancestors_number_can_be_reused_too)
+{
+    const struct timeline own = { 3, 2, { { 1, 0x100 }, { 2, 0x300 } } };
+    struct timeline source = { 2, 1, { { 1, 0x200 } } };
+    ck_assert(history_reuses_number(&source, &own));
+    source.entries[0].switch_at = 0x100;
+    ck_assert(!history_reuses_number(&source, &own));
+    source = (struct timeline){ 4, 2, { { 1, 0x100 }, { 2, 0x200 } } };
+    ck_assert(!history_reuses_number(&source, &own));
+}
+END_TEST
+
 START_TEST(a_recovery_target_that_is_not_this_members_own_protects_nothing)
 {
     struct view view;
@@ -547,6 +559,7 @@ int main(void)
     tcase_add_test(tests, a_record_before_the_fork_proves_no_divergence);
     tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept, 0, 2);
     tcase_add_test(tests, a_recovery_target_that_is_not_this_members_own_protects_nothing);
+    tcase_add_test(tests, an_ancestors_number_can_be_reused_too);
     tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept_for_an_unknown_history, 0,
                         2);
     tcase_add_test(tests, the_latest_timeline_is_recognized_by_its_fork);
