@@ -22,7 +22,7 @@ for module in pkgutil.iter_modules(cases.__path__):
 # What a PostgreSQL other than 17 must pass: PG=15, 16 or 18 in the environment.
 MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
         "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart",
-        "other-major-refused")
+        "other-major-refused", "prepared-after-rewind")
 # With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
 MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
