@@ -624,7 +624,7 @@ START_TEST(a_reused_number_needs_another_fork_and_wal)
     ck_assert(history_reuses_number(&other_three, &forked));
     ck_assert(!history_reuses_number(&forked, &forked));
     ck_assert(!history_reuses_number(&other_three, &other_two));
-    ck_assert(!history_reuses_number(&forked, &other_three));
+    ck_assert(history_reuses_number(&forked, &other_three)); /* its ancestor has the number */
     ck_assert(!history_reuses_number(&other_three, &(struct timeline){ .tli = 1 }));
     ck_assert(!history_reuses_number(&forked, &(struct timeline){ .tli = 2 }));
     struct timeline restored = other_three;
