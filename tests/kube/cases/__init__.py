@@ -122,7 +122,9 @@ class Context:
     def assert_handed_over(self):
         """The last change of primary did not wait for a lease. There is no witness with an external etcd."""
         for witness in self.release.pods("witness")[:1]:
-            leader_key.assert_handed_over(etcdctl_in(self.release, witness))
+            etcdctl = etcdctl_in(self.release, witness)
+            # CoreDNS can answer with a former witness's address for 30 s. A failed assertion is not retried.
+            wait_for("the leader key's history", lambda ctl=etcdctl: leader_key.assert_handed_over(ctl) or True, 40)
 
     def begin_watch(self):
         self.end_watch()
