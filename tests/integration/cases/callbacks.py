@@ -74,6 +74,7 @@ def callbacks(context):
     b.exec("rm", f"{DATA}/hang-on_role_change")
     cluster.wait_sync(standby=a)
 
+    b.sql("checkpoint", timeout=60)  # without one since its promotion, it would rejoin in two starts (W3)
     os.kill(b.postmaster(), signal.SIGKILL)
     on_a.then("on_role_change primary")
     on_b.then("on_stop primary", "on_role_change demoted", "on_role_change replica")
