@@ -92,8 +92,11 @@ static const struct {
     { "archive-failing", "Repair the archive, or correct the Helm value backup" },
 };
 
-static const char *remedy_of_alarm(const struct check *check, const struct known_alarm *alarm)
+static const char *remedy_of_alarm(const struct check *check, const struct known_alarm *alarm,
+                                   const char *message)
 {
+    if (text_equal(alarm->code, "config-rejected") && strstr(message, "pgvigilctl restart") != NULL)
+        return "Keep the setting, and restart the member once it has caught up";
     for (size_t i = 0; i < sizeof(helm_remedies) / sizeof(helm_remedies[0]); i++)
         if (json_true_at(check->survey, "kubernetes") &&
             text_equal(helm_remedies[i].code, alarm->code))
@@ -136,7 +139,8 @@ void check_add_alarms(struct check *check, const char *id)
             if (strcmp(kind->check, id) != 0)
                 continue;
             auto_text struct text remedy = text_new(LIMIT_FILE);
-            text_addf(&remedy, "%s; see docs/runbook.md#%s.", remedy_of_alarm(check, kind), code);
+            text_addf(&remedy, "%s; see docs/runbook.md#%s.",
+                      remedy_of_alarm(check, kind, json_string_or_empty(alarm, "message")), code);
             add_findings(check,
                          (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
                          member, alarm);

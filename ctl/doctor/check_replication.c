@@ -63,8 +63,13 @@ void check_sync_standby(struct check *check)
 static void report_not_streaming(struct check *check, const json_t *standby)
 {
     auto_text struct text remedy = text_new(LIMIT_FILE), cause = text_new(LIMIT_REASON);
+    const char *state = json_text_at_path(standby, "status.state");
     if (json_at_path(standby, "status") == NULL)
         text_add(&remedy, "Start the member or repair its network.");
+    else if (json_true_at_path(standby, "status.pause") &&
+             (text_equal(state, "stopped") || text_equal(state, "crashed")))
+        text_addf(&remedy, "In a pause, start it with \"pgvigilctl restart %s\".",
+                  name_of(standby));
     else
         text_addf(&remedy,
                   "See its PostgreSQL log. If it cannot catch up, run \"pgvigilctl reinit %s\".",

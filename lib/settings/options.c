@@ -453,8 +453,9 @@ static const struct option rows[] = {
             .help = "methods that copy the remote's data; default: basebackup"),
     IGNORED_DCS("primary_race_backoff", "not needed; candidates compare their WAL positions"),
 
-    BOTH_ROW("postgresql.use_slots", OPTION_BOOL, use_slots, .fallback = "true",
-             .apply = OPTION_RELOAD, .help = "keep a physical replication slot for each member"),
+    BOTH_ROW(
+        "postgresql.use_slots", OPTION_BOOL, use_slots, .fallback = "true", .apply = OPTION_RELOAD,
+        .help = "keep a physical replication slot for each member; `synchronous_mode` needs this"),
     BOTH_ROW("postgresql.use_pg_rewind", OPTION_BOOL, use_pg_rewind, .fallback = "false",
              .apply = OPTION_LIVE,
              .help = "run pg_rewind to rejoin a former primary; true in a new cluster"),

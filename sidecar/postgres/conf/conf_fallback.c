@@ -24,10 +24,15 @@ void fallback_update_alarm(struct pg_conf *conf)
     for (void *at = json_object_iter(rejected); at != NULL;
          at = json_object_iter_next(rejected, at))
         text_addf(&names, "%s%s", names.len > 0 ? ", " : "", json_object_iter_key(at));
+    const char *reason = fallback_revert_input(conf, NULL).reason;
+    /* The new values are valid, but the WAL to replay was written with higher ones. */
+    bool lowered = reason != NULL && strstr(reason, "insufficient parameter settings") != NULL;
     alarm_raise(conf->server->alarms, ALARM_CONFIG_REJECTED,
                 "PostgreSQL did not start with the current configuration: %s. Using fallback "
-                "values for %s; correct or revert the change",
-                fallback_revert_input(conf, NULL).reason, text_str(&names));
+                "values for %s; %s",
+                reason, text_str(&names),
+                lowered ? "run \"pgvigilctl restart\" for this member once it has caught up"
+                        : "correct or revert the change");
 }
 
 /* Reverts the parameters that the error `reason` implicates. True if any were newly reverted. */

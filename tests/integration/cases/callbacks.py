@@ -68,6 +68,8 @@ def callbacks(context):
     on_a.then("on_stop primary", "on_role_change replica")
     on_b.then("on_role_change primary")
     hung = wait_for("the callback hangs", lambda: b.pids(HUNG), 10)
+    wait_for("the callback's process is recorded", lambda: json.loads(
+        b.exec("cat", f"{DATA}/pg/pgvigil/callbacks.json"))["started"], 10)
     restart_sidecar(b)
     on_b.then("on_role_change primary")
     wait_for("only the repeated callback runs", lambda: len(b.pids(HUNG)) == 1 and b.pids(HUNG) != hung, 10)
