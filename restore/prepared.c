@@ -3,7 +3,6 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "postgres/twophase.h"
-#include "program/progress.h"
 
 enum { RECORD_MAX = 256 }; /* a checkpoint's, with a page header */
 
@@ -23,7 +22,8 @@ static enum err_code read_checkpoint(const struct recovery *recovery, const char
         path_join(path, directory, wal_file_name(file, size, name));
         enum err_code code =
             repository_fetch(&recovery->options->source, &recovery->destination, name, path, err);
-        if (code != ERR_OK && file.segment == start->checkpoint / size) /* recovery needs it too */
+        bool needed = file.segment == start->checkpoint / size; /* the record may end in this one */
+        if (code == ERR_CANCELLED || (code != ERR_OK && needed))
             return err_wrap(err, "could not fetch WAL file %s", name);
     }
     auto_command struct command_line command = { .n = 0 };
@@ -34,7 +34,14 @@ static enum err_code read_checkpoint(const struct recovery *recovery, const char
     command_add(&command, "--path=%s", directory);
     command_add(&command, "--timeline=%u", start->timeline);
     command_add(&command, "--start=%s", lsn_format(start->checkpoint, position));
-    return subprocess_run(&spec, &status, err) == ERR_CANCELLED ? ERR_CANCELLED : ERR_OK;
+    enum err_code code = subprocess_run(&spec, &status, err);
+    if (code != ERR_OK || start->next_xid != 0)
+        return code;
+    return err_set(
+        err, ERR_SYSTEM,
+        "pg_waldump could not read the backup's checkpoint at %s, which is needed to keep "
+        "its prepared transactions; try again, or choose another backup",
+        position);
 }
 
 enum err_code prepared_remove_future_files(const struct recovery *recovery, struct err *err)
@@ -42,19 +49,12 @@ enum err_code prepared_remove_future_files(const struct recovery *recovery, stru
     const char *data = recovery->destination.data;
     char directory[LIMIT_PATH];
     struct twophase_start start;
-    struct err cause;
     if (!twophase_find_start(data, &start))
         return ERR_OK;
     path_join(directory, data, "pg_wal/pgsql_tmp.pgvigil_checkpoint");
     if (dir_make(directory, 0700, err) != ERR_OK)
         return err->code;
-    enum err_code code = read_checkpoint(recovery, directory, &start, &cause);
+    enum err_code code = read_checkpoint(recovery, directory, &start, err);
     (void)dir_remove(directory, NULL);
-    if (code == ERR_OK)
-        code = twophase_remove_future_files(data, &start, &cause);
-    if (code == ERR_NOT_FOUND)
-        progress_print("warning: %s", cause.text);
-    else if (code != ERR_OK)
-        return err_set(err, code, "%s", cause.text);
-    return ERR_OK;
+    return code == ERR_OK ? twophase_remove_future_files(data, &start, err) : code;
 }

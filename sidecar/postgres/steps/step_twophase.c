@@ -12,6 +12,7 @@
 struct twophase_job {
     op_fn *then;
     uint64_t segment_size;
+    struct timeline history;
     struct twophase_start start;
     bool has_wal; /* a replica method may have left the checkpoint in the archive */
 };
@@ -42,7 +43,7 @@ static void after_removal(struct pg_op *op, enum err_code code, const struct err
 static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    if (result->code != ERR_OK) { /* it was interrupted, so the next start tries again */
+    if (result->code != ERR_OK || result->exit_code < 0) { /* the next start tries again */
         op_fail_with(op, tool_check_result(result, "pg_waldump", &err), &err);
         return;
     }
@@ -61,18 +62,27 @@ static void read_checkpoint(struct pg_op *op, const struct twophase_start *start
     op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
 }
 
+static bool has_checkpoint_segment(const char *wal, const struct twophase_job *job)
+{
+    char name[WAL_NAME_MAX];
+    const struct wal_file file = { job->start.timeline, job->start.checkpoint / job->segment_size };
+    return wal_segment_matches_name(wal, wal_file_name(file, job->segment_size, name),
+                                    job->segment_size);
+}
+
 static enum err_code find_start(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct twophase_job *job = arg;
-    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    char wal[LIMIT_PATH];
     (void)err;
     if (!twophase_find_start(paths->data, &job->start))
         return ERR_NOT_FOUND;
-    const struct wal_file file = { job->start.timeline, job->start.checkpoint / job->segment_size };
     path_join(wal, paths->data, "pg_wal");
     wal_remove_zeroed_segments(wal, job->segment_size, job->start.checkpoint);
-    job->has_wal = wal_segment_matches_name(wal, wal_file_name(file, job->segment_size, name),
-                                            job->segment_size);
+    lsn_t end = (job->start.checkpoint / job->segment_size + 1) * job->segment_size;
+    if (!has_checkpoint_segment(wal, job)) /* a later timeline may have begun in that segment */
+        job->start.timeline = datadir_segment_timeline(&job->history, end);
+    job->has_wal = has_checkpoint_segment(wal, job);
     return ERR_OK;
 }
 
@@ -97,6 +107,7 @@ void pg_remove_future_twophase_files(struct pg_op *op, op_fn *then)
         then(op);
         return;
     }
-    *op_state(op, struct twophase_job) = (struct twophase_job){ then, found->control.segment_size };
+    *op_state(op, struct twophase_job) =
+        (struct twophase_job){ then, found->control.segment_size, found->timeline };
     run_job(op, find_start, after_start_found);
 }
