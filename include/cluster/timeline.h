@@ -53,6 +53,13 @@ bool timeline_comparable(const struct timeline *a, const struct timeline *b);
  * or later. This does not check how far WAL on `timeline` itself extends. */
 bool timeline_contains(const struct timeline *timeline, const struct timeline *point, lsn_t lsn);
 
+/* Where timeline `tli` begins and ends in this history, or LSN_NONE for what it does not show. The
+ * current timeline ends at UINT64_MAX. */
+struct timeline_span {
+    lsn_t begin, end;
+};
+struct timeline_span timeline_span_of(const struct timeline *history, uint32_t tli);
+
 /* Returns true if both the number and the history are equal. */
 bool timeline_equal(const struct timeline *a, const struct timeline *b);
 

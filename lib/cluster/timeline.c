@@ -146,6 +146,18 @@ static struct common common_entries(const struct timeline *a, const struct timel
     return common;
 }
 
+struct timeline_span timeline_span_of(const struct timeline *history, uint32_t tli)
+{
+    lsn_t begin = LSN_NONE;
+    for (uint32_t i = 0; i < history->n; i++) {
+        if (history->entries[i].tli == tli)
+            return (struct timeline_span){ begin, history->entries[i].switch_at };
+        begin = history->entries[i].switch_at;
+    }
+    return history->tli == tli ? (struct timeline_span){ begin, UINT64_MAX }
+                               : (struct timeline_span){ LSN_NONE, LSN_NONE };
+}
+
 bool timeline_equal(const struct timeline *a, const struct timeline *b)
 {
     struct common common = common_entries(a, b);

@@ -588,7 +588,7 @@ static void plan_rewind(struct plan_builder *plan)
         add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
-    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED);
+    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->lsn = admission_fork_lsn(view);
     add_start_as_standby(plan);
 }
 

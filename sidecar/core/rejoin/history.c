@@ -11,6 +11,8 @@
 enum { REWINDS_MAX = 2 };
 enum { SEARCH_AGAIN_MS = 30000 };
 
+static const char rewind_is_off[] = "use_pg_rewind is off";
+
 void copy_member_name(char to[LIMIT_NAME], const char *from)
 {
     (void)text_copy(to, LIMIT_NAME, from);
@@ -173,9 +175,9 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
     decision->needs_reinit = true;
     return set_decision(
         decision, disconnect ? ACT_FOLLOW : otherwise,
-        "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
+        "cannot follow %s: timelines %s diverged and %s%s; %srun \"pgvigilctl reinit %s\"",
         view->dcs.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
-        history_no_space_text(view), view->self);
+        history_no_space_text(view), why == rewind_is_off ? "turn it on, or " : "", view->self);
 }
 
 const char *history_no_space_text(const struct view *view)
@@ -226,18 +228,8 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
 /* A recovery to a target can leave an entry without any WAL; see timeline_normalize(). */
 static bool has_wal_on_timeline(const struct timeline *history, uint32_t tli)
 {
-    for (uint32_t i = 1; i < history->n; i++)
-        if (history->entries[i].tli == tli)
-            return history->entries[i].switch_at > history->entries[i - 1].switch_at;
-    return history->tli == tli;
-}
-
-static bool begins_elsewhere(const struct timeline *history, uint32_t tli, lsn_t begin)
-{
-    for (uint32_t i = 1; i <= history->n; i++)
-        if ((i < history->n ? history->entries[i].tli : history->tli) == tli)
-            return history->entries[i - 1].switch_at != begin;
-    return false;
+    const struct timeline_span span = timeline_span_of(history, tli);
+    return history->tli == tli || (span.begin != LSN_NONE && span.end > span.begin);
 }
 
 bool history_reuses_number(const struct timeline *source, const struct timeline *own)
@@ -245,8 +237,9 @@ bool history_reuses_number(const struct timeline *source, const struct timeline 
     /* pg_rewind would keep an ancestor's WAL files, and recovery take them for the source's. */
     for (uint32_t i = 1; i < own->n; i++) {
         uint32_t tli = own->entries[i].tli;
+        lsn_t begin = timeline_span_of(source, tli).begin;
         if (has_wal_on_timeline(own, tli) && has_wal_on_timeline(source, tli) &&
-            begins_elsewhere(source, tli, own->entries[i - 1].switch_at))
+            begin != LSN_NONE && begin != own->entries[i - 1].switch_at)
             return true;
     }
     return has_wal_on_timeline(source, own->tli) && timeline_comparable(source, own) &&
@@ -271,7 +264,7 @@ bool history_rewind_failed(const struct view *view)
 static const char *rewind_failure_text(const struct view *view)
 {
     if (view->pg.down.rewinding)
-        return "pg_rewind was interrupted";
+        return "pg_rewind was interrupted or rejected";
     if (standby_leader_reuses_number(view))
         return "pg_rewind cannot repair timelines with the same number";
     return view->memory.rewinds >= REWINDS_MAX ? "pg_rewind did not help" : "pg_rewind failed";
@@ -286,7 +279,7 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
         return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
                             view->dcs.leader);
     const char *outcome = rewind_failure_text(view);
-    const char *why = failed || reused ? outcome : "use_pg_rewind is off";
+    const char *why = failed || reused ? outcome : rewind_is_off;
     if (verdict != HISTORY_DIVERGED)
         return decide_needs_reinit(view, decision, verdict, why);
     if (failed && view->policy.clone_on_rewind_failure)

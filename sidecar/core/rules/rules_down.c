@@ -524,12 +524,12 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
     if (wait_to_resume_restore(view, decision))
         return true;
     if (view->pg.down.rewinding)
-        return set_decision(decision, ACT_WAIT,
-                            "pg_rewind was interrupted, so PostgreSQL cannot start from this data "
-                            "directory; waiting for a leader to clone from%s",
-                            cluster_kind(view)->data_is_copy
-                                ? ", or for \"pgvigilctl reinit\" to copy the remote"
-                                : "");
+        return set_decision(
+            decision, ACT_WAIT,
+            "pg_rewind was interrupted or rejected, so PostgreSQL cannot start from this data "
+            "directory; waiting for a leader to clone from%s",
+            cluster_kind(view)->data_is_copy ? ", or for \"pgvigilctl reinit\" to copy the remote"
+                                             : "");
     if (view->pg.start_failures >= START_FAILURES_MAX &&
         mono_diff(view->now, view->pg.state_since) < view->policy.ttl_ms)
         return set_decision(

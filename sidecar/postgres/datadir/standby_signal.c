@@ -7,7 +7,7 @@
 #include "base/limits.h"
 
 static const char name[] = "standby.signal", aside_name[] = "standby.signal.aside";
-static const char held[] = "held\n";
+static const char held[] = "held\n", held_standby[] = "held\nstandby\n";
 
 enum standby_signal standby_signal_read(const char *data)
 {
@@ -21,13 +21,23 @@ enum standby_signal standby_signal_read(const char *data)
                                                                      : STANDBY_SIGNAL_EMPTY;
 }
 
+bool standby_signal_shows_standby(const char *data)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    return file_read(path_join(path, data, name), &text, NULL) != ERR_NOT_FOUND &&
+           strcmp(text_str(&text), held) != 0;
+}
+
 enum err_code standby_signal_write(const char *data, enum standby_signal signal, struct err *err)
 {
     char path[LIMIT_PATH];
-    const char *text = signal == STANDBY_SIGNAL_HELD ? held : "";
     enum err_code code = standby_signal_put_back(data, err);
     if (code != ERR_OK)
         return code;
+    const char *text = "";
+    if (signal == STANDBY_SIGNAL_HELD)
+        text = standby_signal_shows_standby(data) ? held_standby : held;
     path_join(path, data, name);
     return signal == STANDBY_SIGNAL_ABSENT
                ? file_remove(path, err)

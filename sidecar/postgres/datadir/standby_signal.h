@@ -6,6 +6,8 @@
 
 /* A file that cannot be read, or that is moved aside, counts as held. */
 enum standby_signal standby_signal_read(const char *data);
+/* Is this an ordinary standby, or was it one before its hold? Crash recovery erases the other signs. */
+bool standby_signal_shows_standby(const char *data);
 /* STANDBY_SIGNAL_EMPTY ends a hold, and is only for a start that has been admitted. */
 enum err_code standby_signal_write(const char *data, enum standby_signal signal, struct err *err);
 /* Creates the file unless it exists. */

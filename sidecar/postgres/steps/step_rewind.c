@@ -16,7 +16,9 @@
 #include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_rewind_check.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
+#include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
 #include "sidecar/postgres/storage/wal_pin.h"
@@ -24,12 +26,10 @@
 enum { POLL_MS = 10, SCAN_MS = 10000 };
 
 struct rewind {
-    bool as_superuser;         /* the source has refused the rewind role */
-    bool spare_database;       /* it has refused postgresql.database to the current role */
-    struct err refusal;        /* of the configured login, which is the one to repair */
-    lsn_t fork;                /* as pg_rewind has reported it */
-    uint32_t rewound_timeline; /* the source left it at the fork, and this member did not; or 0 */
-    struct timeline history;   /* this member's, from before pg_rewind */
+    bool as_superuser;   /* the source has refused the rewind role */
+    bool spare_database; /* it has refused postgresql.database to the current role */
+    struct err refusal;  /* of the configured login, which is the one to repair */
+    struct rewound_wal wal;
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
     struct err err;
     char moved_log[LIMIT_PATH]; /* see rewind_obstacles_keep_log */
@@ -77,19 +77,18 @@ static bool rewound_nothing(const struct tool_result *result)
            strstr(result->output, "could not fetch file list") != NULL;
 }
 
-static lsn_t parse_fork_lsn(const char *output)
+static lsn_t parse_lsn_after(const char *line, const char *words)
 {
     char text[LSN_TEXT_MAX];
-    lsn_t fork = LSN_NONE;
-    const char *line = strstr(output, "servers diverged at");
-    bool found = line != NULL && sscanf(line, "servers diverged at WAL location %19s", text) == 1;
-    return found && lsn_parse(text, &fork) ? fork : LSN_NONE;
+    lsn_t lsn = LSN_NONE;
+    const char *at = strstr(line, words);
+    bool found = at != NULL && sscanf(at + strlen(words), "%19s", text) == 1;
+    return found && lsn_parse(text, &lsn) ? lsn : LSN_NONE;
 }
 
 struct cleanup_job {
-    uint64_t segment_size;
-    lsn_t fork;
-    uint32_t rewound_timeline;
+    struct rewound_wal wal;
+    bool rewound;
     char moved_log[LIMIT_PATH];
     char *hba; /* pg_hba.conf after a rewind from a standby cluster's remote; otherwise NULL */
 };
@@ -106,30 +105,19 @@ static void drop_cleanup_job(void *arg)
 static enum err_code restore_wal(const struct pg_paths *paths, const struct cleanup_job *job,
                                  struct err *err)
 {
-    lsn_t start = LSN_NONE, fork = job->fork;
+    lsn_t start = LSN_NONE, fork = job->wal.fork.switch_at;
     if (wal_read_backup_start_lsn(paths, &start, NULL) != ERR_OK)
         fork = LSN_NONE; /* nothing was rewound */
-    return wal_pin_restore(paths, job->segment_size, start, fork, err);
+    return wal_pin_restore(paths, job->wal.segment_size, start, fork, err);
 }
 
-/* pg_rewind keeps the fork's segment. If the new timeline's file cannot be had, recovery reads that
- * one instead, and would replay the changes that were just undone. */
-static enum err_code erase_rewound_wal(const struct pg_paths *paths, const struct cleanup_job *job,
-                                       struct err *err)
+static enum err_code remove_marker(const struct pg_paths *paths, struct err *err)
 {
-    char name[WAL_NAME_MAX], wal[LIMIT_PATH], path[LIMIT_PATH];
-    const struct wal_file file = { job->rewound_timeline, job->fork / job->segment_size };
-    path_join(wal, paths->data, "pg_wal");
-    if (!file_exists(path_join(path, wal, wal_file_name(file, job->segment_size, name))))
-        return ERR_OK;
-    /* The archive may have the whole file, and would reject this one. */
-    auto_text struct text done = text_newf(LIMIT_PATH, "%s/archive_status/%s.done", wal, name);
-    if (job->fork % job->segment_size != 0)
-        (void)file_replace_unsynced(text_str(&done), "", 0, MODE_OF_PGDATA, NULL);
-    return wal_trim(paths, file.tli, job->segment_size, job->fork, err);
+    return file_remove(paths->rewinding, err);
 }
 
-/* Restores the files that were set aside for pg_rewind, and syncs the file system. */
+/* Restores the files that were set aside for pg_rewind, and syncs the file system. Rewound data counts
+ * as interrupted until it has been checked (W4). */
 static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
     const struct cleanup_job *job = arg;
@@ -139,8 +127,8 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
     enum err_code code = rewind_obstacles_restore(paths, err);
     if (code == ERR_OK)
         code = restore_wal(paths, job, err);
-    if (code == ERR_OK && job->rewound_timeline != 0)
-        code = erase_rewound_wal(paths, job, err);
+    if (code == ERR_OK && job->rewound)
+        code = rewound_wal_erase(paths, &job->wal, err);
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
         code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
@@ -152,14 +140,24 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
         (void)standby_signal_ensure(paths->data, NULL);
     if (code == ERR_OK)
         code = dir_sync_filesystem(paths->data, err);
-    return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
+    return code == ERR_OK && !job->rewound ? remove_marker(paths, err) : code;
+}
+
+static void accept_result(struct pg_op *op)
+{
+    op_work(op, remove_marker, op_finish);
 }
 
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct rewind *rewind = op_state(op, struct rewind);
-    datadir_changed(op->scan);
-    if (!op_fail_if_error(op, rewind->err.code, &rewind->err))
+    const struct cleanup_job *job = op->job;
+    op->cleanup = op_rescan;
+    if (op_fail_if_error(op, rewind->err.code, &rewind->err))
+        return;
+    if (code == ERR_OK && job->rewound)
+        pg_check_rewind(op, &job->wal, accept_result);
+    else
         op_finish(op, code, err);
 }
 
@@ -219,7 +217,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
         note_lack_of_space(op, &err, result->output);
     if (err.code == ERR_OK && op->found->last_run.held &&
         strstr(result->output, "no rewind required") != NULL &&
-        op_state(op, struct rewind)->fork != LSN_NONE)
+        op_state(op, struct rewind)->wal.fork.switch_at != LSN_NONE)
         (void)err_set(
             &err, ERR_SYSTEM,
             "pg_rewind cannot undo the WAL that crash recovery has written before the fork");
@@ -228,11 +226,11 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
                  (switch_login(op, result->output) ||
                   fallback_on_recovery_failure(op->conf, result->output));
     struct cleanup_job *job = mem_struct(struct cleanup_job);
-    job->segment_size = op->found->control.segment_size;
+    job->wal = op_state(op, struct rewind)->wal;
+    job->wal.segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
-    job->fork = op_state(op, struct rewind)->fork;
-    if (err.code == ERR_OK && job->segment_size != 0 && !rewound_nothing(result))
-        job->rewound_timeline = op_state(op, struct rewind)->rewound_timeline;
+    job->rewound = err.code == ERR_OK && job->wal.segment_size != 0 && job->wal.fork.tli != 0 &&
+                   !rewound_nothing(result);
     if (op->remote && err.code == ERR_OK)
         job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
     op_work_with_job(op, job, drop_cleanup_job, clean_up_after_rewind,
@@ -245,24 +243,15 @@ static void on_output_line(struct pg_op *op, const char *line)
     op_set_progress(op, line, -1);
 }
 
-static bool continued_past(const struct timeline *history, uint32_t tli, lsn_t fork)
-{
-    for (uint32_t i = 0; i < history->n; i++)
-        if (history->entries[i].tli == tli)
-            return history->entries[i].switch_at > fork;
-    return history->tli == tli;
-}
-
 /* Only the copying reports its progress, once a second. The other long phases are local. */
 static void on_rewind_line(struct pg_op *op, const char *line)
 {
-    lsn_t fork = parse_fork_lsn(line);
-    if (fork != LSN_NONE) { /* the line ends with "on timeline N" */
-        op_state(op, struct rewind)->fork = fork;
-        uint32_t tli = (uint32_t)strtoul(strrchr(line, ' '), NULL, 10);
-        op_state(op, struct rewind)->rewound_timeline =
-            continued_past(&op_state(op, struct rewind)->history, tli, fork) ? tli : 0;
-    }
+    lsn_t fork = parse_lsn_after(line, "servers diverged at WAL location");
+    if (strstr(line, point_of_no_return) != NULL)
+        op_state(op, struct rewind)->wal.checkpoint = parse_lsn_after(line, "checkpoint at");
+    if (fork != LSN_NONE) /* the line ends with "on timeline N" */
+        op_state(op, struct rewind)->wal.fork =
+            (struct timeline_entry){ (uint32_t)strtoul(strrchr(line, ' '), NULL, 10), fork };
     bool local = fork != LSN_NONE || strstr(line, " target") != NULL;
     op->activity->transfer.patience_ms = local ? TRANSFER_LONG_PATIENCE_MS : TRANSFER_PATIENCE_MS;
     if (strstr(line, "%) copied") != NULL)
@@ -419,6 +408,11 @@ static void write_files(struct pg_op *op)
     op_work_with_job(op, new_recovery_job(op), drop_recovery_job, prepare_rewind, after_prepare);
 }
 
+static void survey(struct pg_op *op)
+{
+    pg_survey_before_rewind(op, write_files);
+}
+
 void pg_rewind(struct pg_op *op)
 {
     if (op_guard(op)->child != GUARD_CHILD_NONE) {
@@ -436,9 +430,8 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    op_state(op, struct rewind)->history = op->found->timeline;
-    pg_ensure_version_known(op,
-                            write_files); /* the parameters in the files depend on the version */
+    op_state(op, struct rewind)->wal.history = op->found->timeline;
+    pg_ensure_version_known(op, survey); /* the parameters in the files depend on the version */
 }
 
 /* ---- crash recovery ahead of pg_rewind ---- */

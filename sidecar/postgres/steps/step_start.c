@@ -117,10 +117,11 @@ static void wait_for_scan(struct pg_op *op)
         return;
     }
     if (scan->result.dir.rewinding) {
-        op_fail(op, ERR_INVALID,
-                "pg_rewind was interrupted and has left %s unusable; clone this member "
-                "again with \"pgvigilctl reinit\"",
-                op->server->paths.data);
+        op_fail(
+            op, ERR_INVALID,
+            "pg_rewind was interrupted or rejected, and has left %s unusable; clone this member "
+            "again with \"pgvigilctl reinit\"",
+            op->server->paths.data);
         return;
     }
     pg_ensure_version_known(op, check_version_and_write);

@@ -12,6 +12,7 @@
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_waldump.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 /* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
@@ -113,16 +114,44 @@ static void record_search_timeout(struct pg_op *op)
         datadir_set_fork_check_result(op->scan, (struct fork_check){ .ends_by = LSN_NONE });
 }
 
+struct prepared_search {
+    bool found;
+};
+
+static void on_transaction(struct pg_op *op, const char *line)
+{
+    op_state(op, struct prepared_search)->found |= strstr(line, "_PREPARED ") != NULL;
+}
+
+static void after_prepared_search(struct pg_op *op, bool complete)
+{
+    end_search(op,
+               complete && !op_state(op, struct prepared_search)->found ? FACT_TRUE : FACT_UNKNOWN);
+}
+
+/* Replay removes a prepared transaction's state file without advancing the minimum recovery point. A
+ * crashed standby that may have done so past the fork is not trimmed: it replays that, and is rewound. */
+static void rule_out_prepared(struct pg_op *op)
+{
+    const struct scan_result *found = op->found;
+    if (found->last_run.held || found->last_run.clean_stop ||
+        found->control.max_prepared_transactions == 0)
+        end_search(op, FACT_TRUE);
+    else
+        pg_waldump(op, &(struct waldump){ found->timeline, found->control.segment_size,
+                                          op->step.lsn, UINT64_MAX, "--rmgr=Transaction",
+                                          on_transaction, after_prepared_search });
+}
+
 /* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */
 static void after_search(struct pg_op *op, const struct tool_result *result)
 {
-    enum fact has_record = FACT_UNKNOWN;
+    bool none = result->code == ERR_OK && result->exit_code == 1 &&
+                strstr(result->output, "could not find a valid record after") != NULL;
     if (result->code == ERR_OK && result->exit_code == 0)
-        has_record = FACT_TRUE;
-    else if (result->code == ERR_OK && result->exit_code == 1 &&
-             strstr(result->output, "could not find a valid record after") != NULL)
-        has_record = FACT_FALSE;
-    end_search(op, has_record);
+        rule_out_prepared(op);
+    else
+        end_search(op, none ? FACT_FALSE : FACT_UNKNOWN);
 }
 
 /* Runs pg_waldump for one record at the fork. No end position or file name is given, because it

@@ -287,9 +287,9 @@ class Node:
                                 connect_timeout=timeout, application_name="lab", options=options,
                                 tcp_user_timeout=int(timeout * 1000))
 
-    def sql(self, query, *args, timeout=5, options=""):
+    def sql(self, query, *args, timeout=5, options="", dbname="postgres"):
         """Rows of one query (autocommit); [] for commands without a result."""
-        connection = self.connect(options=f"-c statement_timeout={int(timeout * 1000)} {options}")
+        connection = self.connect(options=f"-c statement_timeout={int(timeout * 1000)} {options}", dbname=dbname)
         try:
             connection.autocommit = True
             with connection.cursor() as cursor:

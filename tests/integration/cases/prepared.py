@@ -6,7 +6,7 @@ from lab import backup
 from lab.cluster import wait_for
 from scenarios import evidence, in_place
 from scenarios.members import roles
-from scenarios.rejoin import diverge
+from scenarios.rejoin import catch_up, diverge, up
 
 from . import case
 
@@ -44,6 +44,32 @@ def after_rewind(context):
     cluster.wait_sync(120, old)
     assert evidence.planned(old, "pg_rewind")
     commit_both_on(context, old)
+
+
+@case("prepared-commit-discarded")
+def commit_discarded(context):
+    """A standby crashes after it has replayed a COMMIT PREPARED that the failover discards."""
+    old, _ = up(context, ttl=5, data=3, dcs={"postgresql": SETTINGS})
+    new = context.cluster.node(context.cluster.sync_standbys()[0])
+    third = next(node for node in context.cluster.data if node not in (old, new))
+    prepare(old, "earlier")
+    prepare_and_checkpoint(old, "later")
+    catch_up(old, third)
+    third.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("commit prepared 'later'", options="-c synchronous_commit=local")
+    catch_up(old, third)
+    third.kill()
+    old.kill()
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+    wait_for("the new timeline", lambda: new.rest("/patroni")[1]["timeline"] == 2, 30)
+    third.start()
+    context.cluster.wait_sync(120, third)
+    new.ctl("switchover", "--force", "--candidate", third.name)
+    old.start()
+    commit_both_on(context, third)
 
 
 @case("prepared-during-clone")

@@ -439,7 +439,7 @@ START_TEST(interrupted_rewind)
     view_of_stopped(&view);
     view.pg.down.rewinding = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_WAIT);
-    SAYS(decision, "pg_rewind was interrupted; run");
+    SAYS(decision, "pg_rewind was interrupted or rejected; run");
     view.policy.clone_on_divergence = true; /* says nothing about a failed rewind */
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.policy.clone_on_rewind_failure = true;

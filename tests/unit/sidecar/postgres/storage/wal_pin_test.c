@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "base/text.h"
+#include "sidecar/postgres/storage/archive_fetch.h"
+#include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/wal_files.h"
 #include "tests/unit/support/suite.h"
 
@@ -111,6 +113,63 @@ START_TEST(only_blank_segments_are_removed_for_pg_waldump)
 }
 END_TEST
 
+static void put_history(uint32_t tli, const char *text)
+{
+    char path[LIMIT_PATH];
+    wal_history_path(path, place.data, tli);
+    ck_assert_int_eq(file_replace_unsynced(path, text, strlen(text), 0600, NULL), ERR_OK);
+}
+
+/* The offset after the last byte of put_segment() that is left; 0 without such a file. */
+static uint64_t written(uint32_t tli, uint64_t number)
+{
+    char path[LIMIT_PATH];
+    return archive_examine(segment_path(tli, number, path), "/nonexistent").data_end;
+}
+
+/* The fork is in segment 7. The source is on timeline 3, and has reserved 4. */
+static const struct {
+    const char *source;
+    uint64_t offset;
+    uint32_t own, copied; /* the timelines that have a file of that segment */
+    uint32_t stand_in;
+    uint64_t left_of_own;
+} rewinds[] = {
+    { "1\t0/700100\tx\n", 0x100, 1, 0, 3, 0x100 },
+    { "1\t0/700100\tx\n", 0x100, 1, 3, 0, 0x100 },
+    { "1\t0/700000\tx\n", 0, 1, 0, 3, 0 },
+    { "1\t0/700100\tx\n2\t0/700200\tx\n", 0x100, 1, 0, 2, 0x100 },
+    { "1\t0/700100\tx\n2\t0/700200\tx\n", 0x100, 1, 3, 0, 0x100 },
+    { "1\t0/700100\tx\n", 0x100, 2, 0, 3, 1 << 20 }, /* both were promoted at the fork */
+    { "1\t0/900000\tx\n", 0x100, 2, 1, 0, 1 << 20 }, /* only this member was */
+};
+
+START_TEST(rewound_wal_ends_at_the_fork)
+{
+    char path[LIMIT_PATH];
+    struct stat st;
+    uint32_t own = rewinds[_i].own, copied = rewinds[_i].copied, stand_in = rewinds[_i].stand_in;
+    const struct timeline_entry fork = { 1, 7 * size + rewinds[_i].offset };
+    const struct rewound_wal rewound = { { own, own - 1, { fork } }, fork, .segment_size = size };
+    ck_assert_int_eq(dir_make(path_join(path, wal, "archive_status"), 0700, NULL), ERR_OK);
+    put_history(3, rewinds[_i].source);
+    put_history(4, TIMELINE_RESERVED);
+    put_segment(own, 7);
+    if (copied != 0)
+        put_segment(copied, 7);
+    ck_assert_int_eq(rewound_wal_erase(&place, &rewound, NULL), ERR_OK);
+    uint64_t expected[5] = { 0 };
+    expected[own] = rewinds[_i].left_of_own;
+    expected[copied] = size;
+    expected[stand_in] = rewinds[_i].offset != 0 ? rewinds[_i].offset : 40;
+    for (uint32_t tli = 1; tli <= 4; tli++) {
+        bool marked = stat(segment_path(tli, 7, path), &st) == 0 && rewound_wal_is_stand_in(&st);
+        ck_assert_uint_eq(written(tli, 7), expected[tli]);
+        ck_assert(marked == (tli == stand_in));
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgres/wal_pin");
@@ -120,6 +179,8 @@ int main(void)
     tcase_add_test(tests, a_recycled_segment_gets_its_name_back);
     tcase_add_test(tests, trims_one_timeline_from_the_position_on);
     tcase_add_test(tests, only_blank_segments_are_removed_for_pg_waldump);
+    tcase_add_loop_test(tests, rewound_wal_ends_at_the_fork, 0,
+                        sizeof(rewinds) / sizeof(rewinds[0]));
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

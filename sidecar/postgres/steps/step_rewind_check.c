@@ -1,0 +1,203 @@
+#include "sidecar/postgres/steps/step_rewind_check.h"
+
+#include <stdlib.h>
+
+#include "base/file.h"
+#include "base/mem.h"
+#include "sidecar/core/rejoin/rewind_evidence.h"
+#include "sidecar/postgres/datadir/standby_signal.h"
+#include "sidecar/postgres/steps/step_waldump.h"
+#include "sidecar/postgres/storage/tree.h"
+#include "sidecar/postgres/storage/wal_pin.h"
+
+struct rewind_check {
+    op_fn *then;
+    struct rewind_evidence evidence;
+    struct rewound_wal wal;
+    struct timeline source;
+    uint64_t databases; /* a checksum of their directories' names */
+};
+
+static struct rewind_check *check_of(struct pg_op *op)
+{
+    return op_state(op, struct rewind_check);
+}
+
+static void run_job(struct pg_op *op, op_job_fn *work, op_after_fn *after)
+{
+    struct rewind_check *job = mem_struct(struct rewind_check);
+    *job = *check_of(op);
+    op_work_with_job(op, job, free, work, after);
+}
+
+static uint64_t sum_databases_in(const char *directory, uint64_t tablespace)
+{
+    uint64_t sum = 0;
+    auto_dir DIR *dir = opendir(directory);
+    for (const char *name; (name = dir_next(dir)) != NULL;) {
+        uint64_t oid = strtoul(name, NULL, 10),
+                 mixed = (tablespace << 32 | oid) * 0x9E3779B97F4A7C15;
+        sum += oid != 0 ? mixed ^ mixed >> 29 : 0;
+    }
+    return sum;
+}
+
+static uint64_t sum_databases(const struct pg_paths *paths)
+{
+    char links[LIMIT_PATH], link[LIMIT_PATH], path[LIMIT_PATH];
+    uint64_t sum = sum_databases_in(path_join(path, paths->data, "base"), 0);
+    auto_dir DIR *tablespaces = opendir(path_join(links, paths->data, "pg_tblspc"));
+    for (const char *oid; (oid = dir_next(tablespaces)) != NULL;) {
+        auto_dir DIR *versions = opendir(path_join(link, links, oid));
+        for (const char *version; (version = dir_next(versions)) != NULL;)
+            sum += sum_databases_in(path_join(path, link, version), strtoul(oid, NULL, 10));
+    }
+    return sum;
+}
+
+/* ---- before pg_rewind ---- */
+
+static void on_discarded_record(struct pg_op *op, const char *line)
+{
+    rewind_evidence_add_discarded(&check_of(op)->evidence, line);
+}
+
+static void after_discarded_wal(struct pg_op *op, bool complete)
+{
+    check_of(op)->evidence.discarded_read = complete;
+    check_of(op)->then(op);
+}
+
+static enum err_code survey_target(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct rewind_check *job = arg;
+    (void)err;
+    job->databases = sum_databases(paths);
+    job->evidence.was_standby = standby_signal_shows_standby(paths->data);
+    /* The preparation of pg_rewind repeats this, and reports an error. */
+    (void)wal_pin_restore(paths, job->wal.segment_size, LSN_NONE, UINT64_MAX, NULL);
+    return ERR_OK;
+}
+
+/* A standby sets no hint bit for a commit past its minimum recovery point (SetHintBits). */
+static void read_discarded_wal(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct scan_result *found = op->found;
+    const struct timeline *own = &found->timeline;
+    lsn_t fork = op->step.lsn, end = controldata_wal_position(&found->control);
+    if (op_fail_if_error(op, code, err))
+        return;
+    *check_of(op) = *(struct rewind_check *)op->job;
+    bool promoted_since =
+        fork != LSN_NONE && own->n > 0 && own->entries[own->n - 1].switch_at >= fork;
+    check_of(op)->evidence.was_standby |= promoted_since;
+    if (!check_of(op)->evidence.was_standby || !found->control_known || fork == LSN_NONE)
+        after_discarded_wal(op, false);
+    else if (end <= fork)
+        after_discarded_wal(op, true);
+    else
+        pg_waldump(op, &(struct waldump){ *own, found->control.segment_size, fork, end,
+                                          "--rmgr=Transaction", on_discarded_record,
+                                          after_discarded_wal });
+}
+
+void pg_survey_before_rewind(struct pg_op *op, op_fn *then)
+{
+    check_of(op)->then = then;
+    check_of(op)->wal.segment_size = op->found->control.segment_size;
+    run_job(op, survey_target, read_discarded_wal);
+}
+
+/* ---- after pg_rewind ---- */
+
+static void conclude(struct pg_op *op, bool source_read)
+{
+    check_of(op)->evidence.source_read = source_read;
+    const char *objection = rewind_objection(&check_of(op)->evidence);
+    if (objection == NULL)
+        check_of(op)->then(op);
+    else
+        op_fail(op, ERR_INVALID, "the result of pg_rewind is rejected, and needs a clone: %s",
+                objection);
+}
+
+static void on_source_record(struct pg_op *op, const char *line)
+{
+    rewind_evidence_add_source(&check_of(op)->evidence, line);
+}
+
+static void read_source_wal(struct pg_op *op, bool complete)
+{
+    const struct rewind_check *check = check_of(op);
+    (void)complete; /* common WAL that was not read can only cause a rejection */
+    pg_waldump(op,
+               &(struct waldump){ check->source, check->wal.segment_size, check->wal.fork.switch_at,
+                                  UINT64_MAX, "--rmgr=Database", on_source_record, conclude });
+}
+
+/* pg_rewind keeps this member's files up to the fork. */
+static void read_common_wal(struct pg_op *op, struct waldump waldump)
+{
+    const struct rewound_wal *wal = &check_of(op)->wal;
+    waldump.history = wal->history;
+    waldump.segment_size = wal->segment_size;
+    waldump.end = wal->fork.switch_at;
+    pg_waldump(op, &waldump);
+}
+
+static void on_running(struct pg_op *op, const char *line)
+{
+    rewind_evidence_add_running(&check_of(op)->evidence, line);
+}
+
+static void read_running(struct pg_op *op, bool has_checkpoint)
+{
+    const struct rewind_evidence *evidence = &check_of(op)->evidence;
+    if (has_checkpoint && rewind_evidence_needs_running(evidence))
+        read_common_wal(op, (struct waldump){ .start = evidence->redo,
+                                              .filter = "--rmgr=Standby",
+                                              .record = on_running,
+                                              .done = read_source_wal });
+    else
+        read_source_wal(op, false);
+}
+
+static void on_checkpoint(struct pg_op *op, const char *line)
+{
+    rewind_evidence_add_checkpoint(&check_of(op)->evidence, line);
+}
+
+static enum err_code survey_result(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct rewind_check *job = arg;
+    (void)err;
+    job->evidence.databases_differ = sum_databases(paths) != job->databases;
+    rewound_wal_read_source_history(paths, job->wal.fork, &job->source);
+    return ERR_OK;
+}
+
+static void read_checkpoint(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct rewind_check *check = check_of(op);
+    if (op_fail_if_error(op, code, err))
+        return;
+    *check = *(struct rewind_check *)op->job;
+    check->evidence.promoted_at_fork =
+        timeline_span_of(&check->source, check->wal.fork.tli).end > check->wal.fork.switch_at;
+    if (rewind_evidence_needs_checkpoint(&check->evidence))
+        read_common_wal(op, (struct waldump){ .start = check->wal.checkpoint,
+                                              .filter = "--limit=1",
+                                              .record = on_checkpoint,
+                                              .done = read_running });
+    else
+        read_source_wal(op, false);
+}
+
+void pg_check_rewind(struct pg_op *op, const struct rewound_wal *wal, op_fn *then)
+{
+    struct rewind_check *check = check_of(op);
+    check->then = then;
+    check->wal = *wal;
+    check->evidence.discarded_read &= op->step.lsn <= wal->fork.switch_at;
+    run_job(op, survey_result, read_checkpoint);
+}

@@ -1,0 +1,122 @@
+#include "sidecar/postgres/steps/step_waldump.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/rewound_wal.h"
+#include "sidecar/postgres/storage/tree.h"
+#include "sidecar/postgres/storage/wal_files.h"
+
+/* PostgreSQL removes this at its start, and pg_rewind and backups ignore it. */
+#define LINKS "base/pgsql_tmp/pgsql_tmp.pgvigil_waldump"
+
+struct waldump_job {
+    struct waldump spec;
+    lsn_t linked; /* the end of the consecutive segments */
+    bool gap;     /* the wanted WAL goes on after them */
+};
+
+static bool has_segment_after(const char *wal, const struct waldump *spec, lsn_t position)
+{
+    struct wal_file file;
+    auto_dir DIR *dir = opendir(wal);
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        if (wal_file_parse(name, spec->segment_size, &file) && file.tli == spec->history.tli &&
+            file.segment >= position / spec->segment_size &&
+            wal_segment_matches_name(wal, name, spec->segment_size))
+            return true;
+    return false;
+}
+
+/* Links each segment under the name that it would have on timeline 1. */
+static enum err_code link_segments(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct waldump_job *job = arg;
+    const struct waldump *spec = &job->spec;
+    char wal[LIMIT_PATH], links[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH], name[WAL_NAME_MAX];
+    uint64_t size = spec->segment_size;
+    bool open_ended = spec->end == UINT64_MAX;
+    struct stat st;
+    path_join(wal, paths->data, "pg_wal");
+    if (dir_remove(path_join(links, paths->data, LINKS), err) != ERR_OK ||
+        dir_make_all(links, MODE_OF_PGDATA, err) != ERR_OK)
+        return err->code;
+    for (job->linked = spec->start - spec->start % size; job->linked < spec->end;
+         job->linked += size) {
+        struct wal_file file = { datadir_segment_timeline(&spec->history, job->linked + size),
+                                 job->linked / size };
+        if (!wal_segment_matches_name(wal, wal_file_name(file, size, name), size) ||
+            stat(path_join(from, wal, name), &st) != 0 ||
+            (open_ended && rewound_wal_is_stand_in(&st)))
+            break;
+        file.tli = 1;
+        if (symlink(from, path_join(to, links, wal_file_name(file, size, name))) != 0)
+            break;
+    }
+    job->gap = open_ended ? has_segment_after(wal, spec, job->linked) : job->linked < spec->end;
+    return ERR_OK;
+}
+
+static enum err_code remove_links(const struct pg_paths *paths, struct err *err)
+{
+    char links[LIMIT_PATH];
+    return dir_remove(path_join(links, paths->data, LINKS), err);
+}
+
+static void report(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct waldump_job *state = op_state(op, struct waldump_job);
+    if (code != ERR_OK)
+        log_warn("%s", err->text);
+    state->spec.done(op, !state->gap);
+}
+
+static void after_waldump(struct pg_op *op, const struct tool_result *result)
+{
+    struct waldump_job *state = op_state(op, struct waldump_job);
+    struct err err = { .code = ERR_OK };
+    bool found_end = state->spec.end == UINT64_MAX && result->exit_code == 1 &&
+                     strstr(result->output, "error in WAL record at") != NULL;
+    if (!found_end && tool_check_result(result, "pg_waldump", &err) != ERR_OK) {
+        if (result->exit_code < 0) { /* this error is retried, and permits no clone */
+            op_fail_with(op, ERR_UNREACHABLE, &err);
+            return;
+        }
+        log_warn("%s", err.text);
+        state->gap = true;
+    }
+    op_work(op, remove_links, report);
+}
+
+static void after_linking(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct waldump_job *state = op_state(op, struct waldump_job);
+    auto_arguments struct arguments arguments = { .n = 0 };
+    char position[LSN_TEXT_MAX];
+    *state = *(struct waldump_job *)op->job;
+    lsn_t end = state->linked < state->spec.end ? state->linked : state->spec.end;
+    if (code != ERR_OK || end <= state->spec.start) {
+        log_info("WAL: cannot read it from %s: %s", lsn_format(state->spec.start, position),
+                 code != ERR_OK ? err->text : "that segment is not in pg_wal");
+        state->spec.done(op, false);
+        return;
+    }
+    arguments_add(&arguments, "%s", state->spec.filter);
+    arguments_add(&arguments, "--path=%s/" LINKS, op->server->paths.data);
+    arguments_add(&arguments, "--start=%s", lsn_format(state->spec.start, position));
+    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
+    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, state->spec.record,
+                after_waldump);
+}
+
+void pg_waldump(struct pg_op *op, const struct waldump *waldump)
+{
+    struct waldump_job *job = mem_struct(struct waldump_job);
+    job->spec = *waldump;
+    op_work_with_job(op, job, free, link_segments, after_linking);
+}

@@ -1,0 +1,167 @@
+"""pg_rewind can succeed and leave a wrong copy. Such a member is cloned, and no other (W4).
+
+The rejoined member is read first, because a read on the leader can repair its pages."""
+from lab.cluster import DATA, wait_for
+from scenarios import evidence
+from scenarios.members import streaming
+from scenarios.rejoin import catch_up, old_directories, up
+from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
+
+from . import case
+
+LOCAL = "-c synchronous_commit=local"
+TABLE = "create table t with (autovacuum_enabled = off) as select generate_series(1, 1000) n"
+
+
+def fail_over(context, old, new):
+    old.kill()
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+
+
+def check_rejoined(node, leader, objection, dbname="postgres"):
+    wait_for(f"{node} streams", lambda: node.name in streaming(leader) and node.sql("select 1"), 120, 0.5)
+    catch_up(leader, node)
+    assert node.sql("select count(*) from t", dbname=dbname) == [(1000,)]
+    assert evidence.planned(node, "pg_rewind")
+    if objection:
+        assert objection in node.logs()
+    else:
+        assert not old_directories(node) and evidence.message("pg_rewind is rejected") not in node.logs()
+
+
+def standby_ahead(context, spans_checkpoint, killed=False):
+    """A reader on the third member sees a DELETE whose commit the failover discards."""
+    old, _ = up(context, ttl=5, data=3)
+    new = context.cluster.node(context.cluster.sync_standbys()[0])
+    third = next(node for node in context.cluster.data if node not in (old, new))
+    old.sql(f"{TABLE}; create table junk ()")
+    session, unfinished = old.connect(options=LOCAL), old.connect()
+    context.more += [session.close, unfinished.close]
+    unfinished.cursor().execute("create table unfinished ()")
+    if spans_checkpoint:
+        session.cursor().execute("delete from t")
+    old.sql("checkpoint", timeout=60)
+    session.cursor().execute("delete from t")
+    context.writer.wait_writes()
+    catch_up(old, new)
+    new.cut_wal(old)
+    session.commit()
+    old.sql("drop table junk", options=LOCAL)  # its replay advances the minimum recovery point
+    catch_up(old, third)
+    assert third.sql("select count(*) from t") == [(0,)]
+    if killed:
+        third.sql("checkpoint", timeout=60)
+        third.kill()
+    fail_over(context, old, new)
+    if killed:
+        third.start()
+    check_rejoined(third, new, "hint bits" if spans_checkpoint else None)
+    old.start()
+    check_rejoined(old, new, None)
+    context.settle()
+
+
+@case("rewind-standby-hint-bits")
+def hint_bits(context):
+    standby_ahead(context, spans_checkpoint=True)
+
+
+@case("rewind-standby-hint-bits-killed")
+def hint_bits_killed(context):
+    standby_ahead(context, spans_checkpoint=True, killed=True)
+
+
+@case("rewind-standby-short-commit")
+def short_commit(context):
+    standby_ahead(context, spans_checkpoint=False)
+
+
+def try_site(context, spans_checkpoint):
+    """A standby cluster is promoted for a test, takes an open INSERT for aborted, and is demoted again."""
+    cluster, a, b = two_sites(context)
+    writer = context.load()
+    primary, leader = cluster.leader(), standby_leader(b)
+    primary.sql(f"{TABLE} limit 0")
+    session = primary.connect()
+    context.more.append(session.close)
+    writer.stop()  # none of its commits may span the checkpoint
+    if not spans_checkpoint:
+        primary.sql("checkpoint", timeout=60)
+    session.cursor().execute("insert into t select generate_series(1, 1000)")
+    primary.sql("checkpoint" if spans_checkpoint else "create table junk ()", timeout=60)
+    catch_up(primary, leader)
+    leader.ctl("promote-cluster", "--force")
+    leader.sql("create table tried ()", timeout=60)
+    catch_up(leader, next(node for node in b if node is not leader))
+    for node in b:
+        assert node.sql("select count(*) from t") == [(0,)]
+    session.commit()
+    primary.sql("create table afterwards ()")
+    leader.ctl("demote-cluster", "--force", "--host", hosts(a))
+    for node in b:
+        wait_for(f"{node} follows", lambda n=node: n.sql("select count(*) from afterwards"), 120, 0.5)
+        assert node.sql("select count(*) from t") == [(1000,)]
+        assert (evidence.message("hint bits") in node.logs()) == bool(old_directories(node)) == spans_checkpoint
+    wait_site(b)
+    wait_rows(writer, b)
+
+
+@case("rewind-standby-site-open-transaction")
+def site_open_transaction(context):
+    try_site(context, spans_checkpoint=True)
+
+
+@case("rewind-standby-site-short-transaction")
+def site_short_transaction(context):
+    try_site(context, spans_checkpoint=False)
+
+
+def lose_primary(context, **postgresql):
+    old, new = up(context, ttl=5, dcs={"postgresql": postgresql})
+    for node in (old, new):
+        node.exec("mkdir", f"{DATA}/space")
+    old.sql(f"create tablespace space location '{DATA}/space'")
+    old.sql("create database app", timeout=60)
+    old.sql(TABLE, dbname="app")
+    old.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("create table lonely ()", options=LOCAL)
+    fail_over(context, old, new)
+    return old, new
+
+
+def copy_template(context, strategy, objection):
+    old, new = lose_primary(context)
+    new.sql(f"create database kept template app strategy {strategy}", timeout=60)
+    for statement in ("delete from t where n > 10", "vacuum t", "checkpoint"):
+        new.sql(statement, dbname="app", timeout=60)
+    old.start()
+    check_rejoined(old, new, objection, "kept")
+    context.settle()
+
+
+@case("rewind-database-copied")
+def database_copied(context):
+    copy_template(context, "file_copy", "STRATEGY FILE_COPY")
+
+
+@case("rewind-database-created")
+def database_created(context):
+    copy_template(context, "wal_log", None)
+
+
+@case("rewind-database-moved")
+def database_moved(context):
+    """Without auto_reclone, the member stays down across a restart, until the alarm's command is run."""
+    old, new = lose_primary(context, auto_reclone=False)
+    new.sql("alter database app set tablespace space", timeout=60)
+    for _ in range(2):
+        old.start()
+        wait_for("the alarm", lambda: f"pgvigilctl reinit {old.name}" in old.alarms().get("reinit-required", ""), 90, 0.5)
+        old.kill()
+    old.start()
+    wait_for("the reinit", lambda: new.ctl("reinit", old.name, "--force"), 60, 1)
+    check_rejoined(old, new, "moved a database", "app")
+    context.settle()
