@@ -19,6 +19,7 @@
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/sync.h"
@@ -71,7 +72,8 @@ static void update_memory(struct machine *machine)
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
-    if (view->pg.standby.streaming)
+    /* A WAL receiver also counts as streaming while it waits for WAL that does not exist. */
+    if (view->pg.standby.streaming && history_compare_with_leader(view) != HISTORY_DIVERGED)
         view->memory.clone_unproven = false;
     replay_update_stall(view);
     if (standby_streams_steadily(view) && !replay_is_broken(view))
@@ -188,8 +190,11 @@ static void record_plan_success(struct view *view, enum action action)
         view->requests.reload = false;
     if (action == ACT_CLONE || action == ACT_RECLONE) /* also one made during the final start */
         view->requests.reinit = false;
-    if (action == ACT_CLONE || action == ACT_RECLONE)
+    if (action == ACT_CLONE || action == ACT_RECLONE) {
+        view->memory.clone_repeated = view->memory.clone_unproven;
         view->memory.clone_unproven = true;
+        view->memory.rewind_failed = false;
+    }
     if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND) {
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
         view->memory.rewinds = action == ACT_REWIND ? view->memory.rewinds + 1 : 0;

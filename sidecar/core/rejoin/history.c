@@ -113,6 +113,8 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
     if (pg->held) /* admission.h decides */
         return HISTORY_UNKNOWN;
+    if (continues && pg->down.ends_prepared)
+        return HISTORY_DIVERGED;
     return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
 }
 
@@ -175,9 +177,10 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
     decision->needs_reinit = true;
     return set_decision(
         decision, disconnect ? ACT_FOLLOW : otherwise,
-        "cannot follow %s: timelines %s diverged and %s%s; %srun \"pgvigilctl reinit %s\"",
+        "cannot follow %s: timelines %s diverged and %s%s; %srun \"pgvigilctl reinit %s%s\"",
         view->dcs.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
-        history_no_space_text(view), why == rewind_is_off ? "turn it on, or " : "", view->self);
+        history_no_space_text(view), why == rewind_is_off ? "turn it on, or " : "", view->self,
+        view->memory.clone_unproven ? " --from-leader" : "");
 }
 
 const char *history_no_space_text(const struct view *view)
@@ -189,6 +192,11 @@ const char *history_no_space_text(const struct view *view)
 bool history_may_move_data_aside(const struct view *view)
 {
     return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
+}
+
+bool history_clones_are_futile(const struct view *view)
+{
+    return view->memory.clone_unproven && view->memory.clone_repeated;
 }
 
 static bool leader_is_ready(const struct view *view)
@@ -280,7 +288,7 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
                             view->dcs.leader);
     const char *outcome = rewind_failure_text(view);
     const char *why = failed || reused ? outcome : rewind_is_off;
-    if (verdict != HISTORY_DIVERGED)
+    if (verdict != HISTORY_DIVERGED || history_clones_are_futile(view))
         return decide_needs_reinit(view, decision, verdict, why);
     if (failed && view->policy.clone_on_rewind_failure)
         return set_decision(decision, ACT_RECLONE, "%s and the configuration allows a clone",

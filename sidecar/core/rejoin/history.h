@@ -44,6 +44,8 @@ bool history_rewind_failed(const struct view *view);
 
 /* May auto_reclone move the old data aside and clone? */
 bool history_may_move_data_aside(const struct view *view);
+/* Two clones in a row have not streamed, as when a replica method restores a diverged backup. */
+bool history_clones_are_futile(const struct view *view);
 
 /* Copies a member name into a field of a decision. */
 void copy_member_name(char to[LIMIT_NAME], const char *from);

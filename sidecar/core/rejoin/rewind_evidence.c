@@ -68,6 +68,8 @@ static bool may_keep_hint_bits(const struct rewind_evidence *evidence)
 
 const char *rewind_objection(const struct rewind_evidence *evidence)
 {
+    if (evidence->unflushed)
+        return "its recovery was stopped before the last common checkpoint, where replay would resume";
     if (may_keep_hint_bits(evidence))
         return "its hint bits may show the wrong outcome of a transaction that was open from before the "
                "last common checkpoint until the fork";

@@ -13,6 +13,7 @@ struct rewind_evidence {
     bool
         promoted_at_fork; /* so it took transactions for aborted that the source could still commit */
     /* The last common checkpoint; next_xid is 0 if it was not read. */
+    bool unflushed; /* this member's own last checkpoint or restartpoint was an earlier one */
     lsn_t redo;
     uint32_t next_xid;
     uint32_t oldest_running; /* at that checkpoint, or as last logged before the fork */

@@ -46,7 +46,7 @@ static bool repair_divergence(const struct view *view, struct decision *decision
         return set_decision(decision, ACT_REWIND,
                             "the local timeline has diverged from that of the remote primary");
     bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
-    if (!remote_can_be_copied(view, false) ||
+    if (!remote_can_be_copied(view, false) || history_clones_are_futile(view) ||
         (!removes && !(failed && history_may_move_data_aside(view))))
         return false;
     decision->keeps_data = !removes;

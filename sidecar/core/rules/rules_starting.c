@@ -49,8 +49,10 @@ bool decide_missing_wal(const struct view *view, struct decision *decision)
 static bool handle_start_that_cannot_finish(const struct view *view, struct decision *decision)
 {
     bool may_repair = view_other_leads(view) && !view->policy.pause;
+    /* Its first start has set the control file back to the backup's beginning, before the fork. */
+    bool refused = view->pg.in_backup && view->memory.clone_unproven && view->memory.rewind_failed;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
-        history_compare_with_leader(view) == HISTORY_DIVERGED)
+        (refused || history_compare_with_leader(view) == HISTORY_DIVERGED))
         return history_decide_repair(view, decision, HISTORY_DIVERGED);
     return (may_repair && history_decide_wal_missing(view, decision)) ||
            decide_missing_wal(view, decision) || decide_reused_timeline_number(view, decision);

@@ -430,6 +430,12 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
+    if (scan_result_in_backup(op->found)) { /* W4 */
+        op_fail(
+            op, ERR_INVALID,
+            "this copy is not consistent yet, so pg_rewind would miss some of its changed pages");
+        return;
+    }
     op_state(op, struct rewind)->wal.history = op->found->timeline;
     pg_ensure_version_known(op, survey); /* the parameters in the files depend on the version */
 }

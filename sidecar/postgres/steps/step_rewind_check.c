@@ -15,6 +15,7 @@ struct rewind_check {
     struct rewind_evidence evidence;
     struct rewound_wal wal;
     struct timeline source;
+    lsn_t own_checkpoint;
     uint64_t databases; /* a checksum of their directories' names */
 };
 
@@ -104,6 +105,7 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
 void pg_survey_before_rewind(struct pg_op *op, op_fn *then)
 {
     check_of(op)->then = then;
+    check_of(op)->own_checkpoint = op->found->control.checkpoint;
     check_of(op)->wal.segment_size = op->found->control.segment_size;
     run_job(op, survey_target, read_discarded_wal);
 }
@@ -150,6 +152,18 @@ static void on_running(struct pg_op *op, const char *line)
     rewind_evidence_add_running(&check_of(op)->evidence, line);
 }
 
+/* pg_rewind fetches no WAL from before the checkpoint's record. */
+static void after_running(struct pg_op *op, bool complete)
+{
+    if (complete)
+        read_source_wal(op, true);
+    else
+        read_common_wal(op, (struct waldump){ .start = check_of(op)->wal.checkpoint,
+                                              .filter = "--rmgr=Standby",
+                                              .record = on_running,
+                                              .done = read_source_wal });
+}
+
 static void read_running(struct pg_op *op, bool has_checkpoint)
 {
     const struct rewind_evidence *evidence = &check_of(op)->evidence;
@@ -157,7 +171,7 @@ static void read_running(struct pg_op *op, bool has_checkpoint)
         read_common_wal(op, (struct waldump){ .start = evidence->redo,
                                               .filter = "--rmgr=Standby",
                                               .record = on_running,
-                                              .done = read_source_wal });
+                                              .done = after_running });
     else
         read_source_wal(op, false);
 }
@@ -198,6 +212,7 @@ void pg_check_rewind(struct pg_op *op, const struct rewound_wal *wal, op_fn *the
     struct rewind_check *check = check_of(op);
     check->then = then;
     check->wal = *wal;
+    check->evidence.unflushed = check->own_checkpoint < wal->checkpoint;
     check->evidence.discarded_read &= op->step.lsn <= wal->fork.switch_at;
     run_job(op, survey_result, read_checkpoint);
 }

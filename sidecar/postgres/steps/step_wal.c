@@ -125,12 +125,16 @@ static void on_transaction(struct pg_op *op, const char *line)
 
 static void after_prepared_search(struct pg_op *op, bool complete)
 {
-    end_search(op,
-               complete && !op_state(op, struct prepared_search)->found ? FACT_TRUE : FACT_UNKNOWN);
+    const struct fork_check result = {
+        .continues_at = op->step.lsn,
+        .ends_prepared = !complete || op_state(op, struct prepared_search)->found
+    };
+    datadir_set_fork_check_result(op->scan, result);
+    op_done(op);
 }
 
 /* Replay removes a prepared transaction's state file without advancing the minimum recovery point. A
- * crashed standby that may have done so past the fork is not trimmed: it replays that, and is rewound. */
+ * crashed standby that may have done so past the fork has diverged, and cannot be trimmed. */
 static void rule_out_prepared(struct pg_op *op)
 {
     const struct scan_result *found = op->found;

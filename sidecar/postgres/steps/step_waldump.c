@@ -83,7 +83,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
     bool found_end = state->spec.end == UINT64_MAX && result->exit_code == 1 &&
                      strstr(result->output, "error in WAL record at") != NULL;
     if (!found_end && tool_check_result(result, "pg_waldump", &err) != ERR_OK) {
-        if (result->exit_code < 0) { /* this error is retried, and permits no clone */
+        if (result->exit_code < 0) { /* before pg_rewind, this error is retried */
             op_fail_with(op, ERR_UNREACHABLE, &err);
             return;
         }

@@ -81,3 +81,17 @@ def diverge(context: Context, postgresql: Config | None = None,
     standby.heal()
     writer.wait_writes(40)
     return cluster, old
+
+
+def up_with_third(context: Context, **options: Any) -> tuple[Node, Node, Node]:
+    """Returns the primary, the synchronous standby and another standby, which has no vote in etcd."""
+    cluster = context.make(ttl=5, data=3, **options)
+    cluster.start(cluster.voters)
+    primary = cluster.wait_healthy()
+    third = cluster.data[2]
+    cluster.start([third])
+    wait_for(f"{third} streams", lambda: third.name in streaming(primary), 120, 0.3)
+    context.load(pause=0.02)
+    standby = cluster.node(cluster.sync_standbys()[0])
+    assert third not in (standby, *cluster.voters)
+    return primary, standby, third

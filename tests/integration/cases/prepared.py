@@ -6,7 +6,7 @@ from lab import backup
 from lab.cluster import wait_for
 from scenarios import evidence, in_place
 from scenarios.members import roles
-from scenarios.rejoin import catch_up, diverge, up
+from scenarios.rejoin import catch_up, diverge, up_with_third
 
 from . import case
 
@@ -49,9 +49,7 @@ def after_rewind(context):
 @case("prepared-commit-discarded")
 def commit_discarded(context):
     """A standby crashes after it has replayed a COMMIT PREPARED that the failover discards."""
-    old, _ = up(context, ttl=5, data=3, dcs={"postgresql": SETTINGS})
-    new = context.cluster.node(context.cluster.sync_standbys()[0])
-    third = next(node for node in context.cluster.data if node not in (old, new))
+    old, new, third = up_with_third(context, dcs={"postgresql": SETTINGS})
     prepare(old, "earlier")
     prepare_and_checkpoint(old, "later")
     catch_up(old, third)

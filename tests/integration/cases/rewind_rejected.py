@@ -1,10 +1,12 @@
 """pg_rewind can succeed and leave a wrong copy. Such a member is cloned, and no other (W4).
 
 The rejoined member is read first, because a read on the leader can repair its pages."""
+import signal
+
 from lab.cluster import DATA, wait_for
 from scenarios import evidence
 from scenarios.members import streaming
-from scenarios.rejoin import catch_up, old_directories, up
+from scenarios.rejoin import PGDATA, catch_up, old_directories, up, up_with_third
 from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
 
 from . import case
@@ -32,9 +34,7 @@ def check_rejoined(node, leader, objection, dbname="postgres"):
 
 def standby_ahead(context, spans_checkpoint, killed=False):
     """A reader on the third member sees a DELETE whose commit the failover discards."""
-    old, _ = up(context, ttl=5, data=3)
-    new = context.cluster.node(context.cluster.sync_standbys()[0])
-    third = next(node for node in context.cluster.data if node not in (old, new))
+    old, new, third = up_with_third(context)
     old.sql(f"{TABLE}; create table junk ()")
     session, unfinished = old.connect(options=LOCAL), old.connect()
     context.more += [session.close, unfinished.close]
@@ -115,6 +115,61 @@ def site_open_transaction(context):
 @case("rewind-standby-site-short-transaction")
 def site_short_transaction(context):
     try_site(context, spans_checkpoint=False)
+
+
+@case("rewind-standby-recovery-unfinished")
+def recovery_unfinished(context):
+    """A crashed standby has lost a dirty page, and is stopped for its rewind before it has replayed that again."""
+    def edit(node, config):
+        if not node.witness:
+            config["postgresql"]["recovery_conf"] = {"restore_command": f"test ! -e {DATA}/slow-%f || sleep 600; false"}
+    old, new, third = up_with_third(context, edit=edit, dcs={"postgresql": {"parameters": {"bgwriter_lru_maxpages": 0}}})
+    old.sql("create table junk (); select pg_switch_wal()")
+    old.sql(TABLE)
+    segment = old.sql("select pg_walfile_name(pg_current_wal_lsn())")[0][0]
+    old.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("drop table junk", options=LOCAL)
+    catch_up(old, third)
+    third.exec("touch", f"{DATA}/slow-{segment}")
+    third.signal("^postgres: .*checkpointer", signal.SIGKILL)
+    wait_for("recovery waits", lambda: third.pids("^sleep 600"), 60, 0.2)
+    third.exec("rm", f"{DATA}/slow-{segment}")
+    fail_over(context, old, new)
+    check_rejoined(third, new, "its recovery was stopped")
+    old.start()
+    context.settle()
+
+
+@case("rewind-backup-unfinished")
+def backup_unfinished(context):
+    """A replica method restores a backup that began before the fork, and ended after it."""
+    def edit(node, config):
+        if not node.witness:
+            config["postgresql"].update(create_replica_methods=["copy", "basebackup"],
+                                        copy={"command": f"cp -aT {DATA}/base {PGDATA}", "no_params": True})
+    old, new = up(context, ttl=5, edit=edit, dcs={
+        "synchronous_mode_strict": True, "postgresql": {"remove_data_directory_on_rewind_failure": True}})
+    old.sql(TABLE)
+    session = old.connect()
+    context.more.append(session.close)
+    cursor = session.cursor()
+    cursor.execute("select pg_backup_start('spans the fork', true)")
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("delete from t", options=LOCAL)
+    old.sql("checkpoint", timeout=60)
+    old.exec("sh", "-c", f"cp -a {PGDATA} {DATA}/base; rm -r {DATA}/base/postmaster.pid {DATA}/base/pg_replslot/*")
+    cursor.execute("select labelfile from pg_backup_stop(false)")
+    old.exec("sh", "-c", f"cat >{DATA}/base/backup_label", stdin=cursor.fetchone()[0])
+    fail_over(context, old, new)
+    old.wipe("pg/data")
+    old.start()
+    wait_for("the alarm", lambda: "--from-leader" in old.alarms().get("reinit-required", ""), 90, 0.5)
+    new.ctl("reinit", old.name, "--force", "--from-leader")
+    check_rejoined(old, new, "not consistent yet")
+    context.settle()
 
 
 def lose_primary(context, **postgresql):

@@ -12,9 +12,11 @@ PARAMETERS = {"archive_mode": "on", "archive_command": "cp %p /shared/%f.part &&
 
 
 def rewind_without_fork_segment(context, at_boundary=False):
-    """The former primary has archived its side of the fork, and the leader has removed its own."""
+    """The former primary has archived its side of the fork, and the leader has removed its own.
+    The member waits there, with an alarm, until the archive delivers the leader's file too."""
     old, new = up(context, ttl=5, shared=True, dcs={
-        **ASYNC, "postgresql": {"use_slots": False, "auto_reclone": False, "parameters": PARAMETERS}})
+        **ASYNC, "maximum_lag_on_failover": 1 << 30,
+        "postgresql": {"use_slots": False, "auto_reclone": False, "parameters": PARAMETERS}})
     old.sql("create table t as select generate_series(1, 1000) n")
     context.writer.stop()
     if at_boundary:
@@ -34,17 +36,11 @@ def rewind_without_fork_segment(context, at_boundary=False):
         new.sql("checkpoint", timeout=60)
         return not new.sql("select 1 from pg_ls_waldir() where substr(name, 9, 16) = %s", first[8:])
     wait_for("the removal of the fork's segment", is_removed, 60, 0.5)
-    old.start()
-    wait_for("the missing WAL", lambda: "has already been removed" in old.logs(), 90, 0.5)
-    assert evidence.planned(old, "pg_rewind")
-    return old, new, first
-
-
-def follow_through_outage(context, old, new, first):
-    """The archive delivers the old timeline's file, and only later the new one's."""
-    old.exec("mv", f"/shared/{first}", "/shared/withheld")
+    new.exec("mv", f"/shared/{first}", "/shared/withheld")
     new.ctl("edit-config", "--force", "-s", "postgresql.recovery_conf.restore_command=cp /shared/%f %p")
-    wait_for("several attempts", lambda: old.logs().count(f"/shared/{first}") >= 3, 60, 0.5)
+    old.start()
+    wait_for("the alarm", lambda: "no longer has the WAL" in old.alarms().get("reinit-required", ""), 120, 0.5)
+    assert evidence.planned(old, "pg_rewind")
     assert f'restored log file "00000001{first[8:]}"' not in old.logs()
     old.exec("mv", "/shared/withheld", f"/shared/{first}")
     wait_for("streaming", lambda: old.name in streaming(new), 60, 0.5)
@@ -55,12 +51,9 @@ def follow_through_outage(context, old, new, first):
 
 @case("rewound-without-fork-segment")
 def without_fork_segment(context):
-    """The member waits at the fork, with an alarm, until it gets the new timeline's file."""
-    old, new, first = rewind_without_fork_segment(context)
-    wait_for("the alarm", lambda: "reinit-required" in old.alarms(), 90, 0.5)
-    follow_through_outage(context, old, new, first)
+    rewind_without_fork_segment(context)
 
 
 @case("rewound-at-segment-boundary")
 def at_segment_boundary(context):
-    follow_through_outage(context, *rewind_without_fork_segment(context, at_boundary=True))
+    rewind_without_fork_segment(context, at_boundary=True)

@@ -141,6 +141,9 @@ START_TEST(surplus_wal)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.continues_at = VIEW_LSN;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL:b");
+    view.pg.down.ends_prepared = true;
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    view.pg.down.ends_prepared = false;
     view.pg.in_backup = true; /* its files may be newer than the fork */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.in_backup = view.policy.use_rewind = false;
@@ -207,6 +210,21 @@ START_TEST(a_snapshot_of_the_leader_is_admitted_once_that_responds)
 END_TEST
 
 /* A standby can be unable to become consistent because it has diverged. */
+START_TEST(a_clone_that_begins_diverged_is_repeated_once)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.pg.state = PG_STARTING;
+    view.pg.position = VIEW_LSN + 1;
+    view.memory.rewind_failed = view.policy.clone_on_rewind_failure = true;
+    view.memory.clone_unproven = true;
+    DECIDES(&view, "starting", ACT_RECLONE);
+    view.memory.clone_repeated = true;
+    struct decision decision = DECIDES(&view, "starting", ACT_WAIT);
+    SAYS(decision, "--from-leader");
+}
+END_TEST
+
 START_TEST(diverged_while_starting)
 {
     struct view view;
@@ -543,6 +561,7 @@ int main(void)
     tcase_add_test(tests, a_held_member_does_not_lead_without_the_archives_later_timeline);
     tcase_add_test(tests, a_snapshot_of_the_leader_is_admitted_once_that_responds);
     tcase_add_test(tests, a_crashed_primary_that_loses_the_race_is_compared);
+    tcase_add_test(tests, a_clone_that_begins_diverged_is_repeated_once);
     tcase_add_loop_test(tests, diverged_while_starting, 0, 2);
     tcase_add_test(tests, mends);
     tcase_add_loop_test(tests, never_clones_for_an_unknown_history, 0, 2);
