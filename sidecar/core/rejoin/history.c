@@ -113,8 +113,9 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
     if (pg->held) /* admission.h decides */
         return HISTORY_UNKNOWN;
-    if (continues && pg->down.ends_prepared)
-        return HISTORY_DIVERGED;
+    /* pg_rewind needs it replayed: by crash recovery or, after a clean stop, by the standby. */
+    if (continues && pg->down.changes_files)
+        return pg->down.clean_stop ? HISTORY_SAME : HISTORY_DIVERGED;
     return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
 }
 

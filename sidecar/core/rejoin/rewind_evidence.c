@@ -4,6 +4,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
+
+bool record_type_needs_rewind(const char *line)
+{
+    static const char *const types[] = { "Database/",
+                                         "Tablespace/",
+                                         "RelMap/",
+                                         "Storage/CREATE",
+                                         "CLOG/TRUNCATE",
+                                         "MultiXact/TRUNCATE",
+                                         "CommitTs/TRUNCATE",
+                                         "Transaction/COMMIT_PREPARED",
+                                         "Transaction/ABORT_PREPARED" };
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+        if (text_starts_with(line, types[i]))
+            return true;
+    return false;
+}
+
 static uint32_t number_after(const char *text, const char *label)
 {
     const char *at = text != NULL ? strstr(text, label) : NULL;

@@ -109,7 +109,7 @@ struct walsender {
     /* With ends_by, for a held server: the source has every change that these files have (W3). */ \
     FIELD(bool, files_match)                                                                       \
     FIELD(bool, ends_early)    /* they are in doubt, and the WAL cannot be read up to the fork */  \
-    FIELD(bool, ends_prepared) /* replay past the fork may have removed a two-phase state file */  \
+    FIELD(bool, changes_files) /* replay past the fork may have done more than a trim undoes */    \
     FIELD(bool, at_checkpoint) /* the position is where the latest checkpoint record begins */     \
     FIELD(bool, just_promoted) /* the latest checkpoint is on an earlier timeline */               \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \

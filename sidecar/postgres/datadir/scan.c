@@ -441,6 +441,6 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.continues_at = scan->fork.continues_at;
     pg->down.files_match = scan->fork.files_match;
     pg->down.ends_early = scan->fork.ends_early;
-    pg->down.ends_prepared = scan->fork.ends_prepared;
+    pg->down.changes_files = scan->fork.changes_files;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

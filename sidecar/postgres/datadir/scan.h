@@ -60,7 +60,7 @@ void datadir_changed(struct datadir_scan *scan);
 void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to);
 struct fork_check {
     lsn_t ends_by, continues_at;
-    bool files_match, ends_early, ends_prepared;
+    bool files_match, ends_early, changes_files;
 };
 void datadir_set_fork_check_result(struct datadir_scan *scan, struct fork_check result);
 void datadir_forget_wal_checks(struct datadir_scan *scan);

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/rejoin/rewind_evidence.h"
 #include "sidecar/core/view/fact.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -114,37 +115,30 @@ static void record_search_timeout(struct pg_op *op)
         datadir_set_fork_check_result(op->scan, (struct fork_check){ .ends_by = LSN_NONE });
 }
 
-struct prepared_search {
-    bool found;
-};
-
-static void on_transaction(struct pg_op *op, const char *line)
+static void on_record_type(struct pg_op *op, const char *line)
 {
-    op_state(op, struct prepared_search)->found |= strstr(line, "_PREPARED ") != NULL;
+    op_state(op, struct fork_check)->changes_files |= record_type_needs_rewind(line);
 }
 
-static void after_prepared_search(struct pg_op *op, bool complete)
+static void after_record_types(struct pg_op *op, bool complete)
 {
-    const struct fork_check result = {
-        .continues_at = op->step.lsn,
-        .ends_prepared = !complete || op_state(op, struct prepared_search)->found
-    };
-    datadir_set_fork_check_result(op->scan, result);
+    struct fork_check *result = op_state(op, struct fork_check);
+    result->continues_at = op->step.lsn;
+    result->changes_files |= !complete;
+    datadir_set_fork_check_result(op->scan, *result);
     op_done(op);
 }
 
-/* Replay removes a prepared transaction's state file without advancing the minimum recovery point. A
- * crashed standby that may have done so past the fork has diverged, and cannot be trimmed. */
-static void rule_out_prepared(struct pg_op *op)
+/* A standby may have replayed any of its WAL past the fork before a crash, even an earlier one. */
+static void read_record_types(struct pg_op *op)
 {
     const struct scan_result *found = op->found;
-    if (found->last_run.held || found->last_run.clean_stop ||
-        found->control.max_prepared_transactions == 0)
+    if (found->last_run.held)
         end_search(op, FACT_TRUE);
     else
         pg_waldump(op, &(struct waldump){ found->timeline, found->control.segment_size,
-                                          op->step.lsn, UINT64_MAX, "--rmgr=Transaction",
-                                          on_transaction, after_prepared_search });
+                                          op->step.lsn, UINT64_MAX, "--stats=record",
+                                          on_record_type, after_record_types });
 }
 
 /* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */
@@ -153,7 +147,7 @@ static void after_search(struct pg_op *op, const struct tool_result *result)
     bool none = result->code == ERR_OK && result->exit_code == 1 &&
                 strstr(result->output, "could not find a valid record after") != NULL;
     if (result->code == ERR_OK && result->exit_code == 0)
-        rule_out_prepared(op);
+        read_record_types(op);
     else
         end_search(op, none ? FACT_FALSE : FACT_UNKNOWN);
 }

@@ -141,9 +141,11 @@ START_TEST(surplus_wal)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.continues_at = VIEW_LSN;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL:b");
-    view.pg.down.ends_prepared = true;
+    view.pg.down.changes_files = true;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.down.clean_stop = false;
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
-    view.pg.down.ends_prepared = false;
+    view.pg.down.changes_files = false;
     view.pg.in_backup = true; /* its files may be newer than the fork */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.in_backup = view.policy.use_rewind = false;

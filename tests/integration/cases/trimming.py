@@ -1,0 +1,81 @@
+"""A standby's WAL is not trimmed to the fork if its replay may have changed files that the control file does not cover."""
+from lab.cluster import wait_for
+from scenarios import evidence
+from scenarios.members import streaming
+from scenarios.rejoin import PGDATA, catch_up, timeline, up_with_third
+
+from . import case
+
+LOCAL = "-c synchronous_commit=local"
+COMMIT = "select pg_logical_emit_message(true, 'test', 'x')"
+DELAYED = "select 1 from pg_stat_activity where wait_event = 'RecoveryApplyDelay'"
+
+
+def configure(node, delay):
+    config = {**node.cluster.config_of(node), "tags": {"nosync": True}}
+    config["postgresql"]["recovery_conf"] = {"recovery_min_apply_delay": delay}
+    node.configure(config)
+
+
+def fork_after(context, statement, delay):
+    """From here on, only the third member gets WAL. It writes no page, so its minimum recovery point stays."""
+    old, new, third = up_with_third(context, dcs={"synchronous_mode_strict": True, "postgresql": {
+        "parameters": {"autovacuum": "off", "bgwriter_lru_maxpages": 0, "max_prepared_transactions": 5}}})
+    context.writer.stop()
+    old.sql(statement, timeout=60)
+    for node in (old, third):
+        node.sql("checkpoint", timeout=60)
+        old.sql(COMMIT)
+        catch_up(old, third)
+    configure(third, delay)
+    third.rest("/reload", "POST", {})
+    wait_for("the reload", lambda: third.sql("show recovery_min_apply_delay") == [(delay,)], 30, 0.2)
+    new.cut_wal(old)
+    return old, new, third
+
+
+def fail_over_and_return(old, new, third):
+    configure(third, "0")
+    old.kill()
+    wait_for("the promotion", lambda: timeline(new) == 2 and new.rest("/primary")[0] == 200, 60, 0.2)
+    new.heal()
+    third.start()
+    wait_for(f"{third} streams", lambda: third.name in streaming(new) and third.sql("select 1"), 120, 0.5)
+    catch_up(new, third)
+
+
+def crash_before_commit(context, statement, query):
+    old, new, third = fork_after(context, "create database app", "1h")
+    rows = old.sql(query, dbname="app")
+    old.sql(statement, options=LOCAL, timeout=60)
+    wait_for("replay up to the commit", lambda: third.sql(DELAYED), 30, 0.2)
+    third.kill()
+    fail_over_and_return(old, new, third)
+    assert third.sql(query, dbname="app") == rows
+    assert not evidence.planned(third, "trim WAL") and not context.writer.missing(third)
+
+
+@case("trim-dropped-database")
+def dropped_database(context):
+    crash_before_commit(context, "drop database app with (force)", "select current_database()")
+
+
+@case("trim-relation-map")
+def relation_map(context):
+    crash_before_commit(context, "vacuum full pg_shdescription", "select count(*) from pg_shdescription")
+
+
+@case("trim-after-unfinished-recovery")
+def after_unfinished_recovery(context):
+    """After its crash, the standby is stopped cleanly before it has replayed as far. The delay stands for a long recovery."""
+    old, new, third = fork_after(context, "begin; create table t (); prepare transaction 'open'", "1ms")
+    old.sql("commit prepared 'open'", options=LOCAL)
+    catch_up(old, third)
+    third.kill()
+    configure(third, "1h")
+    third.start()
+    wait_for("recovery waits", lambda: third.sql(DELAYED), 60, 0.3)
+    third.stop()
+    fail_over_and_return(old, new, third)
+    assert len(third.exec("ls", f"{PGDATA}/pg_twophase").split()) == 1
+    assert not context.writer.missing(third)
