@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "sidecar/core/rejoin/rewind_evidence.h"
 #include "sidecar/core/view/fact.h"
+#include "sidecar/postgres/slots/slot_files.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
@@ -212,6 +213,8 @@ static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, s
 {
     const struct fork_job *job = arg;
     enum err_code code = datadir_check_unused(paths, err);
+    if (code == ERR_OK)
+        code = slot_files_remove_past(paths->data, job->fork, err);
     if (code != ERR_OK)
         return code;
     return wal_trim(paths, controldata_timeline(&job->control), job->control.segment_size,

@@ -2,7 +2,8 @@
 from lab.cluster import wait_for
 from scenarios import evidence
 from scenarios.members import streaming
-from scenarios.rejoin import PGDATA, catch_up, timeline, up_with_third
+from scenarios.rejoin import ASYNC, PGDATA, catch_up, timeline, up_with_third
+from scenarios.slots import CDC, consume, patch, slots_of, wait_slot, wait_synchronized
 
 from . import case
 
@@ -79,3 +80,31 @@ def after_unfinished_recovery(context):
     fail_over_and_return(old, new, third)
     assert len(third.exec("ls", f"{PGDATA}/pg_twophase").split()) == 1
     assert not context.writer.missing(third)
+
+
+@case("trim-slot-past-the-fork")
+def slot_past_the_fork(context):
+    """The consumer of an asynchronous cluster has confirmed WAL that the failover discards."""
+    old, new, third = up_with_third(context, dcs={"postgresql": {
+        "parameters": {"autovacuum": "off", "bgwriter_lru_maxpages": 0, "wal_level": "logical"}}})
+    context.writer.stop()
+    patch(context.cluster, {**ASYNC, "maximum_lag_on_failover": 1 << 30, "slots": {"cdc": CDC, "idle": CDC}})
+    for node in (new, third):
+        wait_synchronized(node, "cdc")
+        wait_synchronized(node, "idle")
+    wait_for("asynchronous slots", lambda: old.sql("show synchronized_standby_slots") == [("",)], 30, 0.2)
+    old.sql(COMMIT)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("select pg_logical_emit_message(true, 'lost', repeat('x', 2 << 20))")
+    catch_up(old, third)
+    consume(old)
+    wait_slot(third, "cdc", slots_of(old)["cdc"])
+    third.kill()
+    fail_over_and_return(old, new, third)
+    assert evidence.planned(third, "trim WAL") and third.logs().count("whose position is in the discarded WAL") == 1
+    new.sql("insert into load values ('marker', 0, 0)")
+    wait_synchronized(third, "cdc")
+    wait_for("the switchover", lambda: new.ctl("switchover", "--force", "--candidate", third.name), 30, 1)
+    assert context.cluster.wait_leader(30, other_than=new) is third
+    assert ("marker", 0, 0) in consume(third)
