@@ -55,7 +55,7 @@ def stopped_in_pause(context):
 @case("advice-rewind-is-off")
 def rewind_is_off(context):
     cluster, old = diverge(context, {"use_pg_rewind": False})
-    wait_for("the advice", lambda: "use_pg_rewind is off; turn it on" in old.rest("/patroni")[1]["pgvigil"]["reason"], 40)
+    wait_for("the advice", lambda: "is off; turn it on" in old.rest("/patroni")[1]["pgvigil"]["reason"], 40)
     cluster.leader().ctl("edit-config", "--force", "-s", "postgresql.use_pg_rewind=true")
     context.settle()
     assert evidence.planned(old, "pg_rewind")

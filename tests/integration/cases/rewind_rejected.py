@@ -122,7 +122,7 @@ def recovery_unfinished(context):
     """A crashed standby has lost a dirty page, and is stopped for its rewind before it has replayed that again."""
     def edit(node, config):
         if not node.witness:
-            config["postgresql"]["recovery_conf"] = {"restore_command": f"test ! -e {DATA}/slow-%f || sleep 600; false"}
+            config["postgresql"]["recovery_conf"] = {"restore_command": f"test -e {DATA}/slow-%f && sleep 600; false"}
     old, new, third = up_with_third(context, edit=edit, dcs={"postgresql": {"parameters": {"bgwriter_lru_maxpages": 0}}})
     old.sql("create table junk (); select pg_switch_wal()")
     old.sql(TABLE)
@@ -214,7 +214,8 @@ def database_moved(context):
     new.sql("alter database app set tablespace space", timeout=60)
     for _ in range(2):
         old.start()
-        wait_for("the alarm", lambda: f"pgvigilctl reinit {old.name}" in old.alarms().get("reinit-required", ""), 90, 0.5)
+        wait_for("the alarm",
+                 lambda: f"pgvigilctl reinit {old.name}" in old.alarms().get("reinit-required", ""), 90, 0.5)
         old.kill()
     old.start()
     wait_for("the reinit", lambda: new.ctl("reinit", old.name, "--force"), 60, 1)

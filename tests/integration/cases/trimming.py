@@ -1,4 +1,4 @@
-"""A standby's WAL is not trimmed to the fork if its replay may have changed files that the control file does not cover."""
+"""A standby's WAL is not trimmed if its replay may have changed files that the control file does not cover."""
 from lab.cluster import wait_for
 from scenarios import evidence
 from scenarios.members import streaming
@@ -68,7 +68,8 @@ def relation_map(context):
 
 @case("trim-after-unfinished-recovery")
 def after_unfinished_recovery(context):
-    """After its crash, the standby is stopped cleanly before it has replayed as far. The delay stands for a long recovery."""
+    """After its crash, the standby is stopped cleanly before it has replayed as far.
+    The delay stands for a long recovery."""
     old, new, third = fork_after(context, "begin; create table t (); prepare transaction 'open'", "1ms")
     old.sql("commit prepared 'open'", options=LOCAL)
     catch_up(old, third)
