@@ -44,10 +44,13 @@ void rewind_evidence_add_discarded(struct rewind_evidence *evidence, const char 
 
 void rewind_evidence_add_checkpoint(struct rewind_evidence *evidence, const char *record)
 {
-    char redo[LSN_TEXT_MAX];
-    const char *at = strstr(record, "desc: CHECKPOINT_");
-    if (at == NULL || sscanf(at, "desc: %*s redo %17[^;]", redo) != 1 ||
-        !lsn_parse(redo, &evidence->redo))
+    char text[LSN_TEXT_MAX];
+    const char *redo = strstr(record, " redo ");
+    if (strstr(record, "desc: CHECKPOINT_") == NULL || redo == NULL)
+        return;
+    redo += strlen(" redo ");
+    (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(redo, ";"), redo);
+    if (!lsn_parse(text, &evidence->redo))
         return;
     evidence->next_xid = number_after(strstr(record, "; xid "), ":");
     evidence->oldest_running = number_after(record, "oldest running xid ");

@@ -123,7 +123,8 @@ def recovery_unfinished(context):
     def edit(node, config):
         if not node.witness:
             config["postgresql"]["recovery_conf"] = {"restore_command": f"test -e {DATA}/slow-%f && sleep 600; false"}
-    old, new, third = up_with_third(context, edit=edit, dcs={"postgresql": {"parameters": {"bgwriter_lru_maxpages": 0}}})
+    old, new, third = up_with_third(context, edit=edit, dcs={
+        "postgresql": {"parameters": {"bgwriter_lru_maxpages": 0}}})
     old.sql("create table junk (); select pg_switch_wal()")
     old.sql(TABLE)
     segment = old.sql("select pg_walfile_name(pg_current_wal_lsn())")[0][0]
