@@ -92,6 +92,8 @@ static void after_start_found(struct pg_op *op, enum err_code code, const struct
     if (code != ERR_NOT_FOUND && op_fail_if_error(op, code, err))
         return;
     *state = *(struct twophase_job *)op->job;
+    if (op->found->control.checkpoint == state->start.checkpoint)
+        state->start.next_xid = op->found->control.next_xid;
     if (code != ERR_OK)
         state->then(op);
     else if (state->has_wal)

@@ -3,10 +3,11 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from lab import backup
-from lab.cluster import wait_for
+from lab.cluster import DATA, wait_for
 from scenarios import evidence, in_place
+from scenarios.file_backup import clone_by_copy, copy_files, start_backup, stop_backup
 from scenarios.members import roles
-from scenarios.rejoin import catch_up, diverge, up_with_third
+from scenarios.rejoin import PGDATA, catch_up, diverge, up, up_with_third
 
 from . import case
 
@@ -87,6 +88,26 @@ def during_clone(context):
     assert primary.sql(copying)
     standby.signal("pg_basebackup", signal.SIGCONT)
     commit_both_on(context, standby)
+
+
+@case("prepared-backup-without-wal")
+def backup_without_wal(context):
+    """Only the backup's control file has its checkpoint."""
+    old, new = up(context, edit=clone_by_copy,
+                  dcs={"postgresql": {"parameters": {**SETTINGS["parameters"], "wal_keep_size": "512MB"}}})
+    prepare(old, "earlier")
+    cursor = start_backup(context, old)
+    old.exec("cp", f"{PGDATA}/global/pg_control", DATA)
+    prepare_and_checkpoint(old, "later")
+    copy_files(old)
+    stop_backup(old, cursor)
+    old.exec("sh", "-c", f"cd {DATA}; mv pg_control base/global; find base/pg_wal -type f -delete; touch base/copied")
+    old.ctl("switchover", "--force", "--candidate", new.name)
+    old.kill()
+    old.wipe("pg/data")
+    old.start()
+    commit_both_on(context, old)
+    old.exec("test", "-e", f"{PGDATA}/copied")
 
 
 @case("prepared-during-backup")
