@@ -29,9 +29,10 @@ struct controldata {
     uint32_t next_oid; /* the end of the OIDs that WAL had reserved at that checkpoint */
     uint64_t next_xid; /* with its epoch */
     lsn_t minimum_recovery_end;
-    uint32_t minimum_recovery_tli; /* 0: none */
-    bool in_backup;                /* recovery has not reached the end of a base backup yet */
-    uint64_t segment_size;         /* of WAL files, in bytes */
+    uint32_t minimum_recovery_tli;  /* 0: none */
+    bool in_backup;                 /* recovery has not reached the end of a base backup yet */
+    lsn_t backup_start, backup_end; /* a primary's backup has no end here, but a WAL record */
+    uint64_t segment_size;          /* of WAL files, in bytes */
     int64_t max_connections;
     int64_t max_worker_processes;
     int64_t max_wal_senders;
@@ -49,5 +50,8 @@ lsn_t controldata_wal_position(const struct controldata *control);
 uint32_t controldata_timeline(const struct controldata *control);
 /* Returns whether the state is "shut down" or "shut down in recovery". */
 bool controldata_is_shut_down(const struct controldata *control);
+/* A primary's backup ends on the timeline on which it began. Has recovery left that one without
+ * finding the end? `timeline_begin` is where controldata_timeline() begins. */
+bool controldata_missed_backup_end(const struct controldata *control, lsn_t timeline_begin);
 /* The first WAL segment that crash recovery needs; "" if the control file was not read. */
 void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX]);

@@ -131,7 +131,10 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
     control.minimum_recovery_end = read_lsn(&parser, "Minimum recovery ending location");
     control.minimum_recovery_tli =
         (uint32_t)read_number(&parser, "Min recovery ending loc's timeline");
-    control.in_backup = read_lsn(&parser, "Backup start location") != LSN_NONE;
+    control.backup_start = read_lsn(&parser, "Backup start location");
+    control.in_backup = control.backup_start != LSN_NONE;
+    if (control.in_backup)
+        control.backup_end = read_lsn(&parser, "Backup end location");
     control.segment_size = read_number(&parser, "Bytes per WAL segment");
     if (parser.code == ERR_OK && control.segment_size == 0)
         set_invalid_value(&parser, "Bytes per WAL segment", "0");
@@ -160,6 +163,12 @@ uint32_t controldata_timeline(const struct controldata *control)
 bool controldata_is_shut_down(const struct controldata *control)
 {
     return control->state == CONTROL_SHUT_DOWN || control->state == CONTROL_SHUT_DOWN_IN_RECOVERY;
+}
+
+bool controldata_missed_backup_end(const struct controldata *control, lsn_t timeline_begin)
+{
+    return control->in_backup && control->backup_end == LSN_NONE &&
+           control->backup_start < timeline_begin;
 }
 
 void controldata_redo_file(const struct controldata *control, char ret_name[WAL_NAME_MAX])

@@ -72,9 +72,7 @@ static void update_memory(struct machine *machine)
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
-    /* A WAL receiver also counts as streaming while it waits for WAL that does not exist. */
-    if (view->pg.standby.streaming && history_compare_with_leader(view) != HISTORY_DIVERGED)
-        view->memory.clone_unproven = false;
+    history_update_memory(view);
     replay_update_stall(view);
     if (standby_streams_steadily(view) && !replay_is_broken(view))
         view->memory.rewinds = 0;
@@ -191,7 +189,7 @@ static void record_plan_success(struct view *view, enum action action)
     if (action == ACT_CLONE || action == ACT_RECLONE) /* also one made during the final start */
         view->requests.reinit = false;
     if (action == ACT_CLONE || action == ACT_RECLONE) {
-        view->memory.clone_repeated = view->memory.clone_unproven;
+        view->memory.clones++;
         view->memory.clone_unproven = true;
         view->memory.rewind_failed = false;
     }

@@ -308,6 +308,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     text_copy(pg->standby.upstream_fault, sizeof(pg->standby.upstream_fault),
               postgres->upstream.fault);
     pg->standby.wal_missing = postgres->upstream.wal_missing;
+    pg->standby.backup_end_lost = postgres->upstream.backup_end_lost;
     pg->standby.archive = (probe->answered || pg->standby.wal_missing || pg->held) &&
                           conf_reads_archive(postgres->conf);
 }

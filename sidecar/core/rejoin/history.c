@@ -9,7 +9,7 @@
 /* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
  * number. */
 enum { REWINDS_MAX = 2 };
-enum { SEARCH_AGAIN_MS = 30000 };
+enum { CLONES_MAX = 2, SEARCH_AGAIN_MS = 30000 };
 
 static const char rewind_is_off[] = "use_pg_rewind is off";
 
@@ -104,13 +104,18 @@ static enum history_verdict verdict_past_fork(const struct view *view,
     return may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
 }
 
+static bool searched_at_other_fork(const struct view *view)
+{
+    lsn_t searched = view->pg.down.continues_at;
+    return searched != LSN_NONE && searched != history_fork_lsn(view);
+}
+
 /* Judges a stopped server whose control file shows a position before the leader's fork. Unless it
  * is a cleanly stopped primary, its WAL may continue further, which only a search can show. */
 static enum history_verdict verdict_stopped_before_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    lsn_t fork = history_fork_lsn(view);
-    bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
+    bool continues = pg->down.continues_at != LSN_NONE && !searched_at_other_fork(view);
     if (pg->held) /* admission.h decides */
         return HISTORY_UNKNOWN;
     /* pg_rewind needs it replayed: by crash recovery or, after a clean stop, by the standby. */
@@ -159,8 +164,8 @@ static bool wal_search_retry_is_due(const struct view *view)
 
 bool history_needs_wal_search(const struct view *view)
 {
-    return !view->pg.down.fork_checked && can_search_wal(view) && may_trim_wal(view) &&
-           history_compare_with_leader(view) == HISTORY_SAME;
+    return (!view->pg.down.fork_checked || searched_at_other_fork(view)) && can_search_wal(view) &&
+           may_trim_wal(view) && history_compare_with_leader(view) == HISTORY_SAME;
 }
 
 /* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected
@@ -195,9 +200,27 @@ bool history_may_move_data_aside(const struct view *view)
     return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
 }
 
+/* A WAL receiver also counts as streaming while it waits for WAL that does not exist, and a remote's
+ * history is not known meanwhile. Only replay shows that a clone fits the stream. */
+void history_update_memory(struct view *view)
+{
+    struct memory *memory = &view->memory;
+    const struct pg_standby_view *standby = &view->pg.standby;
+    if (!standby->streaming) {
+        memory->streams_from = LSN_NONE;
+        return;
+    }
+    if (memory->streams_from == LSN_NONE)
+        memory->streams_from = standby->replayed;
+    if (standby->replayed > memory->streams_from)
+        memory->clones = 0;
+    if (memory->clone_unproven && history_compare_with_leader(view) != HISTORY_DIVERGED)
+        memory->clone_unproven = false;
+}
+
 bool history_clones_are_futile(const struct view *view)
 {
-    return view->memory.clone_unproven && view->memory.clone_repeated;
+    return view->memory.clones >= CLONES_MAX;
 }
 
 static bool leader_is_ready(const struct view *view)

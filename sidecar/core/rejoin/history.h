@@ -44,6 +44,8 @@ bool history_rewind_failed(const struct view *view);
 
 /* May auto_reclone move the old data aside and clone? */
 bool history_may_move_data_aside(const struct view *view);
+/* Once per cycle. Notes that a clone has streamed. */
+void history_update_memory(struct view *view);
 /* Two clones in a row have not streamed, as when a replica method restores a diverged backup. */
 bool history_clones_are_futile(const struct view *view);
 

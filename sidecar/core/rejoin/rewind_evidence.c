@@ -8,15 +8,11 @@
 
 bool record_type_needs_rewind(const char *line)
 {
-    static const char *const types[] = { "Database/",
-                                         "Tablespace/",
-                                         "RelMap/",
-                                         "Storage/CREATE",
-                                         "CLOG/TRUNCATE",
-                                         "MultiXact/TRUNCATE",
-                                         "CommitTs/TRUNCATE",
-                                         "Transaction/COMMIT_PREPARED",
-                                         "Transaction/ABORT_PREPARED" };
+    static const char *const types[] = { "Database/",         "Tablespace/",
+                                         "RelMap/",           "Storage/CREATE",
+                                         "CLOG/TRUNCATE",     "MultiXact/TRUNCATE",
+                                         "CommitTs/TRUNCATE", "Transaction/COMMIT_PREPARED",
+                                         "Transaction/ABORT" };
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
         if (text_starts_with(line, types[i]))
             return true;
@@ -83,6 +79,9 @@ static bool may_keep_hint_bits(const struct rewind_evidence *evidence)
 {
     if (!rewind_evidence_needs_checkpoint(evidence))
         return false;
+    /* A shutdown checkpoint names no running transaction, even if some are prepared. */
+    if (evidence->may_prepare && !evidence->discarded_read && evidence->oldest_running == 0)
+        return true;
     return evidence->next_xid == 0 || precedes(evidence->oldest_commit, evidence->next_xid) ||
            (rewind_evidence_needs_running(evidence) &&
             precedes(evidence->oldest_running, evidence->next_xid));

@@ -5,7 +5,7 @@
 
 #include "cluster/lsn.h"
 
-/* Takes a line of --stats=record. True if replay of that type creates, replaces or removes a file without
+/* Takes a line of --stats=record. True if replay of that type changes a file without
  * advancing the minimum recovery point, so that the control file does not show it after a crash. */
 bool record_type_needs_rewind(const char *line);
 
@@ -13,6 +13,7 @@ bool record_type_needs_rewind(const char *line);
 struct rewind_evidence {
     /* This member's WAL past the fork. */
     bool was_standby, discarded_read;
+    bool may_prepare;       /* max_prepared_transactions is above 0 */
     uint32_t oldest_commit; /* or rollback of a prepared transaction */
     bool
         promoted_at_fork; /* so it took transactions for aborted that the source could still commit */

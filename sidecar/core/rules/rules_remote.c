@@ -161,8 +161,10 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
                                 const char *what)
 {
     decision->needs_reinit = true;
-    return set_decision(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"",
-                        what, history_no_space_text(view), view->self);
+    return set_decision(
+        decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s%s\"", what,
+        history_no_space_text(view), view->self,
+        history_clones_are_futile(view) && view->policy.remote_streams ? " --from-leader" : "");
 }
 
 bool decide_reused_timeline_number(const struct view *view, struct decision *decision)

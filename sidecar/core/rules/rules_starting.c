@@ -42,6 +42,18 @@ bool decide_missing_wal(const struct view *view, struct decision *decision)
         history_no_space_text(view), view->self);
 }
 
+static bool decide_lost_backup_end(const struct view *view, struct decision *decision)
+{
+    if (!view->pg.standby.backup_end_lost)
+        return false;
+    decision->needs_reinit = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "this copy cannot become consistent, because a failover has discarded the end of "
+        "its backup; run \"pgvigilctl reinit %s --from-leader\", and take a new backup",
+        view->self);
+}
+
 /*
  * Handles a standby that would wait forever for the WAL that it needs to become consistent after
  * pg_rewind or a base backup.
@@ -55,7 +67,8 @@ static bool handle_start_that_cannot_finish(const struct view *view, struct deci
         (refused || history_compare_with_leader(view) == HISTORY_DIVERGED))
         return history_decide_repair(view, decision, HISTORY_DIVERGED);
     return (may_repair && history_decide_wal_missing(view, decision)) ||
-           decide_missing_wal(view, decision) || decide_reused_timeline_number(view, decision);
+           decide_lost_backup_end(view, decision) || decide_missing_wal(view, decision) ||
+           decide_reused_timeline_number(view, decision);
 }
 
 /* Should a server that cannot be queried reload? That can fix a pg_hba.conf that rejects the probe.

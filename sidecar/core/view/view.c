@@ -10,7 +10,7 @@ void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_backoffs = memory->n_failed = 0;
-    memory->rewinds = 0;
+    memory->rewinds = memory->clones = 0;
     /* Keep a known replay stall, but time a new one from now. */
     memory->replay.since = (struct mono){ 0 };
 }

@@ -194,7 +194,8 @@ struct replay_memory {
     FIELD(enum admission, admission)                                                               \
     FIELD(lsn_t, admission_fork)                                                                   \
     FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
-    FIELD(bool, clone_repeated)    /* nor had its previous clone */                                \
+    FIELD(unsigned, clones)        /* since replay last advanced on a stream */                    \
+    FIELD(lsn_t, streams_from)     /* the replay position when the stream was first seen */        \
     FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
     FIELD(struct mono, started_at) /* start time of this process */                                \
     /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \

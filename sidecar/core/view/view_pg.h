@@ -139,6 +139,7 @@ struct pg_down_view {
     FIELD(enum upstream_check, upstream_check)                                                     \
     TEXT(upstream_fault, LIMIT_REASON) /* the reason for UPSTREAM_REFUSES */                       \
     FIELD(bool, wal_missing)           /* the upstream no longer has the WAL that comes next */    \
+    FIELD(bool, backup_end_lost)       /* a failover discarded it, so the start cannot finish */   \
     FIELD(bool, archive) /* a standby that does not stream reads WAL from an archive */            \
     /* the server runs without the restore_command that it may need */                             \
     FIELD(bool, archive_skipped)                                                                   \

@@ -170,7 +170,7 @@ struct files_job {
     struct pg_paths paths;
     struct controldata control;
     struct wal_end end;
-    bool has_label;
+    bool has_label, backup_end_lost;
     enum err_code code;
     struct err err;
 };
@@ -179,7 +179,12 @@ static void find_local_wal_end(void *arg)
 {
     struct files_job *job = arg;
     lsn_t start;
+    struct timeline history;
+    uint32_t tli = controldata_timeline(&job->control);
     job->has_label = wal_read_backup_start_lsn(&job->paths, &start, NULL) == ERR_OK;
+    job->backup_end_lost =
+        datadir_history(&job->paths, tli, &history, NULL) == ERR_OK &&
+        controldata_missed_backup_end(&job->control, timeline_span_of(&history, tli).begin);
     job->code = datadir_wal_end(&job->paths, &job->control, &job->end, &job->err);
 }
 
@@ -198,6 +203,7 @@ static void on_wal_end_found(void *arg)
     struct files_job *job = arg;
     struct upstream *upstream = job->upstream;
     upstream->work = source_free(upstream->work);
+    upstream->backup_end_lost = job->backup_end_lost;
     if (job->code == ERR_OK) {
         check_upstream_from(upstream, job->end.position, lacks_wal_for_consistency(job, upstream));
         upstream->changed_s = job->end.changed_s;

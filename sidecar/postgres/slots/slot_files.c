@@ -86,15 +86,19 @@ static enum err_code write_slot_dir(const char *data_dir, const struct slot_file
     return code == ERR_OK ? dir_rename(temporary, path, err) : code;
 }
 
-/* LSN_NONE for a physical slot, and for a file that cannot be read. */
+/* LSN_NONE for a physical slot, and for a file that cannot be read or is damaged. */
 static lsn_t read_confirmed_flush(const char *directory)
 {
     char path[LIMIT_PATH];
     auto_text struct text state = text_new(LIMIT_SLOT_STATE);
     lsn_t lsn = LSN_NONE;
-    if (file_read(path_join(path, directory, "state"), &state, NULL) == ERR_OK &&
-        state.len >= AT_CONFIRMED_FLUSH + sizeof(lsn))
-        memcpy(&lsn, state.data + AT_CONFIRMED_FLUSH, sizeof(lsn));
+    if (file_read(path_join(path, directory, "state"), &state, NULL) != ERR_OK ||
+        state.len < AT_CONFIRMED_FLUSH + sizeof(lsn))
+        return LSN_NONE;
+    struct slot_file file = { .len = state.len };
+    memcpy(file.bytes, state.data, state.len);
+    if (slot_file_is_intact(&file))
+        memcpy(&lsn, file.bytes + AT_CONFIRMED_FLUSH, sizeof(lsn));
     return lsn;
 }
 

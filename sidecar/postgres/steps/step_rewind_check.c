@@ -16,6 +16,7 @@ struct rewind_check {
     struct rewound_wal wal;
     struct timeline source;
     lsn_t own_checkpoint;
+    lsn_t promoted_at;  /* LSN_NONE if no transaction can have stayed open across the promotion */
     uint64_t databases; /* a checksum of their directories' names */
 };
 
@@ -89,10 +90,13 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
     if (op_fail_if_error(op, code, err))
         return;
     *check_of(op) = *(struct rewind_check *)op->job;
-    bool promoted_since =
-        fork != LSN_NONE && own->n > 0 && own->entries[own->n - 1].switch_at >= fork;
-    check_of(op)->evidence.was_standby |= promoted_since;
-    if (!check_of(op)->evidence.was_standby || !found->control_known || fork == LSN_NONE)
+    struct rewind_check *check = check_of(op);
+    lsn_t begin = own->n > 0 ? own->entries[own->n - 1].switch_at : LSN_NONE;
+    check->evidence.was_standby |= fork != LSN_NONE && begin >= fork;
+    check->evidence.may_prepare = found->control.max_prepared_transactions > 0;
+    check->promoted_at = check->evidence.may_prepare ? begin : LSN_NONE;
+    bool wanted = check->evidence.was_standby || check->promoted_at != LSN_NONE;
+    if (!wanted || !found->control_known || fork == LSN_NONE)
         after_discarded_wal(op, false);
     else if (end <= fork)
         after_discarded_wal(op, true);
@@ -213,6 +217,8 @@ void pg_check_rewind(struct pg_op *op, const struct rewound_wal *wal, op_fn *the
     check->then = then;
     check->wal = *wal;
     check->evidence.unflushed = check->own_checkpoint < wal->checkpoint;
+    /* Until its first checkpoint, a primary has the dirty pages of the standby that it was. */
+    check->evidence.was_standby |= check->promoted_at > wal->checkpoint;
     check->evidence.discarded_read &= op->step.lsn <= wal->fork.switch_at;
     run_job(op, survey_result, read_checkpoint);
 }

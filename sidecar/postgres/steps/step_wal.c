@@ -130,16 +130,25 @@ static void after_record_types(struct pg_op *op, bool complete)
     op_done(op);
 }
 
+static void record_types_timeout(struct pg_op *op)
+{
+    const struct fork_check result = { .continues_at = op->step.lsn, .changes_files = true };
+    if (op_deadline_passed(op))
+        datadir_set_fork_check_result(op->scan, result);
+}
+
 /* A standby may have replayed any of its WAL past the fork before a crash, even an earlier one. */
 static void read_record_types(struct pg_op *op)
 {
     const struct scan_result *found = op->found;
-    if (found->last_run.held)
+    if (found->last_run.held) {
         end_search(op, FACT_TRUE);
-    else
-        pg_waldump(op, &(struct waldump){ found->timeline, found->control.segment_size,
-                                          op->step.lsn, UINT64_MAX, "--stats=record",
-                                          on_record_type, after_record_types });
+        return;
+    }
+    op->cleanup = record_types_timeout;
+    pg_waldump(op, &(struct waldump){ found->timeline, found->control.segment_size, op->step.lsn,
+                                      UINT64_MAX, "--stats=record", on_record_type,
+                                      after_record_types });
 }
 
 /* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */

@@ -5,8 +5,9 @@ import signal
 
 from lab.cluster import DATA, wait_for
 from scenarios import evidence
+from scenarios.file_backup import clone_by_copy, copy_files, start_backup, stop_backup
 from scenarios.members import streaming
-from scenarios.rejoin import PGDATA, catch_up, old_directories, up, up_with_third
+from scenarios.rejoin import catch_up, old_directories, up, up_with_third
 from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
 
 from . import case
@@ -77,6 +78,45 @@ def short_commit(context):
     standby_ahead(context, spans_checkpoint=False)
 
 
+def two_failovers(context, commits):
+    """The second primary is lost before its first checkpoint has reached the third."""
+    first, second, third = up_with_third(context, dcs={"synchronous_mode_strict": True, "postgresql": {
+        "parameters": {"bgwriter_lru_maxpages": 0, "max_prepared_transactions": 5}}})
+    first.sql(TABLE)
+    first.sql("begin; delete from t; prepare transaction 'open'")
+    first.sql("checkpoint", timeout=60)
+    catch_up(first, second)
+    third.cut_wal(first)
+    assert second.signal("^postgres: .*checkpointer", signal.SIGSTOP)
+    fail_over(context, first, second)
+    third.heal()
+    wait_for(f"{third} is in /sync", lambda: context.cluster.sync_standbys() == [third.name], 60, 0.2)
+    first.start()
+    wait_for(f"{first} is back", lambda: first.rest("/patroni"), 60, 0.2)
+    for node in (first, third):
+        node.cut_wal(second)
+    second.sql("commit prepared 'open'" if commits else "create table lonely ()", options=LOCAL)
+    assert second.sql("select count(*) from t") == [(0 if commits else 1000,)]
+    second.signal("^postgres: .*checkpointer", signal.SIGCONT)
+    second.sql("checkpoint", timeout=60)
+    fail_over(context, second, third)
+    first.heal()
+    third.sql("rollback prepared 'open'", timeout=60)
+    second.start()
+    check_rejoined(second, third, "hint bits" if commits else None)
+    context.settle()
+
+
+@case("rewind-promoted-hint-bits")
+def promoted_hint_bits(context):
+    two_failovers(context, commits=True)
+
+
+@case("rewind-promoted-still-prepared")
+def promoted_still_prepared(context):
+    two_failovers(context, commits=False)
+
+
 def try_site(context, spans_checkpoint):
     """A standby cluster is promoted for a test, takes an open INSERT for aborted, and is demoted again."""
     cluster, a, b = two_sites(context)
@@ -143,33 +183,45 @@ def recovery_unfinished(context):
     context.settle()
 
 
-@case("rewind-backup-unfinished")
-def backup_unfinished(context):
-    """A replica method restores a backup that began before the fork, and ended after it."""
-    def edit(node, config):
-        if not node.witness:
-            config["postgresql"].update(create_replica_methods=["copy", "basebackup"],
-                                        copy={"command": f"cp -aT {DATA}/base {PGDATA}", "no_params": True})
-    old, new = up(context, ttl=5, edit=edit, dcs={
-        "synchronous_mode_strict": True, "postgresql": {"remove_data_directory_on_rewind_failure": True}})
-    old.sql(TABLE)
-    session = old.connect()
-    context.more.append(session.close)
-    cursor = session.cursor()
-    cursor.execute("select pg_backup_start('spans the fork', true)")
-    catch_up(old, new)
-    new.cut_wal(old)
-    old.sql("delete from t", options=LOCAL)
-    old.sql("checkpoint", timeout=60)
-    old.exec("sh", "-c", f"cp -a {PGDATA} {DATA}/base; rm -r {DATA}/base/postmaster.pid {DATA}/base/pg_replslot/*")
-    cursor.execute("select labelfile from pg_backup_stop(false)")
-    old.exec("sh", "-c", f"cat >{DATA}/base/backup_label", stdin=cursor.fetchone()[0])
+def restore_after_failover(context, old, new, cursor):
+    stop_backup(old, cursor)
     fail_over(context, old, new)
     old.wipe("pg/data")
     old.start()
     wait_for("the alarm", lambda: "--from-leader" in old.alarms().get("reinit-required", ""), 90, 0.5)
+
+
+@case("rewind-backup-unfinished")
+def backup_unfinished(context):
+    """A replica method restores a backup that began before the fork, and ended after it."""
+    old, new = up(context, ttl=5, edit=clone_by_copy, dcs={
+        "synchronous_mode_strict": True, "postgresql": {"remove_data_directory_on_rewind_failure": True}})
+    old.sql(TABLE)
+    cursor = start_backup(context, old)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("delete from t", options=LOCAL)
+    old.sql("checkpoint", timeout=60)
+    copy_files(old)
+    restore_after_failover(context, old, new, cursor)
     new.ctl("reinit", old.name, "--force", "--from-leader")
     check_rejoined(old, new, "not consistent yet")
+    context.settle()
+
+
+@case("rejoin-backup-end-lost")
+def backup_end_lost(context):
+    """All files of the backup are from before the fork, and its last WAL record is not."""
+    old, new = up(context, ttl=5, edit=clone_by_copy, dcs={
+        "synchronous_mode_strict": True, "postgresql": {"parameters": {"checkpoint_timeout": "30s"}}})
+    cursor = start_backup(context, old)
+    copy_files(old)
+    catch_up(old, new)
+    new.cut_wal(old)
+    restore_after_failover(context, old, new, cursor)
+    assert "discarded the end of its backup" in old.alarms()["reinit-required"]
+    new.ctl("reinit", old.name, "--force", "--from-leader")
+    context.cluster.wait_healthy()
     context.settle()
 
 

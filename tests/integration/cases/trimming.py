@@ -18,16 +18,17 @@ def configure(node, delay):
     node.configure(config)
 
 
-def fork_after(context, statement, delay):
+def fork_after(context, statement, delay, last=COMMIT):
     """From here on, only the third member gets WAL. It writes no page, so its minimum recovery point stays."""
     old, new, third = up_with_third(context, dcs={"synchronous_mode_strict": True, "postgresql": {
         "parameters": {"autovacuum": "off", "bgwriter_lru_maxpages": 0, "max_prepared_transactions": 5}}})
     context.writer.stop()
     old.sql(statement, timeout=60)
-    for node in (old, third):
+    for node, then in ((old, COMMIT), (third, last)):
         node.sql("checkpoint", timeout=60)
-        old.sql(COMMIT)
+        old.sql(then, timeout=60)
         catch_up(old, third)
+    catch_up(old, new)
     configure(third, delay)
     third.rest("/reload", "POST", {})
     wait_for("the reload", lambda: third.sql("show recovery_min_apply_delay") == [(delay,)], 30, 0.2)
@@ -64,6 +65,29 @@ def dropped_database(context):
 @case("trim-relation-map")
 def relation_map(context):
     crash_before_commit(context, "vacuum full pg_shdescription", "select count(*) from pg_shdescription")
+
+
+@case("trim-abort")
+def abort(context):
+    """A restartpoint has saved discarded rollbacks, and the new timeline uses their transaction IDs again."""
+    old, new, third = fork_after(context, "create table t (n int)", "1ms", last="checkpoint")
+    for _ in range(50):
+        old.sql("begin; select txid_current(); rollback")
+    end = old.sql("select pg_current_wal_insert_lsn()")[0][0]
+    wait_for("the flush", lambda: old.sql("select pg_current_wal_flush_lsn() >= %s", end)[0][0], 30, 0.2)
+    catch_up(old, third)
+    third.sql("checkpoint", timeout=60)
+    assert third.sql("select min_recovery_end_lsn < %s from pg_control_recovery()", end) == [(True,)]
+    third.kill()
+    fail_over_and_return(old, new, third)
+    third.configure(context.cluster.config_of(third))
+    third.rest("/reload", "POST", {})
+    new.sql("begin; insert into t values (1); prepare transaction 'open'", timeout=60)
+    wait_for("the switchover", lambda: new.ctl("switchover", "--force", "--candidate", third.name), 60, 1)
+    assert context.cluster.wait_leader(30, other_than=new) is third
+    third.sql("commit prepared 'open'", timeout=60)
+    assert third.sql("table t") == [(1,)]
+    assert not context.writer.missing(third)
 
 
 @case("trim-after-unfinished-recovery")

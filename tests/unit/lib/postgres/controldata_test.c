@@ -69,6 +69,26 @@ START_TEST(test_clean_primary)
 }
 END_TEST
 
+static bool missed_backup_end(const char *start, const char *end, lsn_t timeline_begin)
+{
+    char text[4096];
+    struct controldata control;
+    int n = snprintf(text, sizeof(text), "Backup start location: %s\nBackup end location: %s\n",
+                     start, end);
+    snprintf(text + n, sizeof(text) - (size_t)n, sample, "in archive recovery", "0/5000000", 3);
+    ck_assert_int_eq(controldata_parse(text, &control, NULL), ERR_OK);
+    return controldata_missed_backup_end(&control, timeline_begin);
+}
+
+START_TEST(only_a_primary_backup_has_to_end_on_its_timeline)
+{
+    ck_assert(!missed_backup_end("0/0", "0/0", 0x4000000));
+    ck_assert(missed_backup_end("0/3000028", "0/0", 0x4000000));
+    ck_assert(!missed_backup_end("0/3000028", "0/0", 0x3000028));
+    ck_assert(!missed_backup_end("0/3000028", "0/6000000", 0x4000000)); /* as after pg_rewind */
+}
+END_TEST
+
 /* "shut down in recovery / in archive recovery → minimum recovery end" */
 START_TEST(test_standby)
 {
@@ -139,6 +159,7 @@ int main(void)
     TCase *tcase = tcase_create("parse");
     tcase_add_test(tcase, test_clean_primary);
     tcase_add_test(tcase, test_standby);
+    tcase_add_test(tcase, only_a_primary_backup_has_to_end_on_its_timeline);
     tcase_add_test(tcase, test_crashed);
     tcase_add_test(tcase, test_nonsense);
     tcase_add_test(tcase, test_versions);

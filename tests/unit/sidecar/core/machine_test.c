@@ -216,6 +216,12 @@ START_TEST(a_clone_is_unproven_until_it_streams)
     view.pg.standby.streaming = true;
     observe();
     ck_assert(!view.memory.clone_unproven);
+    view.pg.standby.replayed = view.memory.streams_from = VIEW_LSN;
+    observe();
+    ck_assert_uint_eq(view.memory.clones, 1); /* the stream has brought nothing to replay */
+    view.pg.standby.replayed++;
+    observe();
+    ck_assert_uint_eq(view.memory.clones, 0);
 }
 END_TEST
 

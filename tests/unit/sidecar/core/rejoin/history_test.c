@@ -139,6 +139,8 @@ START_TEST(surplus_wal)
     PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.fork_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    view.pg.down.continues_at = VIEW_LSN + 50; /* the fork of an earlier leader */
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.continues_at = VIEW_LSN;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL:b");
     view.pg.down.changes_files = true;
@@ -221,7 +223,7 @@ START_TEST(a_clone_that_begins_diverged_is_repeated_once)
     view.memory.rewind_failed = view.policy.clone_on_rewind_failure = true;
     view.memory.clone_unproven = true;
     DECIDES(&view, "starting", ACT_RECLONE);
-    view.memory.clone_repeated = true;
+    view.memory.clones = 2;
     struct decision decision = DECIDES(&view, "starting", ACT_WAIT);
     SAYS(decision, "--from-leader");
 }

@@ -268,6 +268,8 @@ START_TEST(rewinds_against_the_remote)
     waits(&view, "diverged", true);
     view.policy.clone_on_divergence = true;
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.memory.clones = 2;
+    waits(&view, "reinit a --from-leader", true);
     diverged(&view);
     view.memory.rewind_failed = true;
     waits(&view, "reinit a", true);

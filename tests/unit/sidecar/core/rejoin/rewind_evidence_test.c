@@ -71,6 +71,16 @@ START_TEST(new_databases_need_wal_that_shows_no_file_copy)
 }
 END_TEST
 
+START_TEST(a_shutdown_checkpoint_does_not_rule_out_prepared_transactions)
+{
+    struct rewind_evidence evidence = { .was_standby = true, .may_prepare = true };
+    rewind_evidence_add_checkpoint(&evidence, CHECKPOINT(800, 0));
+    ck_assert_ptr_nonnull(rewind_objection(&evidence));
+    evidence.discarded_read = true;
+    ck_assert_ptr_null(rewind_objection(&evidence));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rewind_evidence");
@@ -81,6 +91,7 @@ int main(void)
     tcase_add_test(tests, new_databases_need_wal_that_shows_no_file_copy);
     tcase_add_test(tests,
                    a_promoted_standby_is_rejected_while_an_old_transaction_is_logged_as_running);
+    tcase_add_test(tests, a_shutdown_checkpoint_does_not_rule_out_prepared_transactions);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -288,6 +288,10 @@ START_TEST(starting_in_vain)
     view.dcs.leader_exists = false;
     decision = DECIDES(&view, "starting", ACT_WAIT);
     SAYS(decision, "PostgreSQL is starting");
+    view.pg.standby.backup_end_lost = true;
+    decision = DECIDES(&view, "starting", ACT_WAIT);
+    SAYS(decision, "--from-leader\", and take a new backup");
+    ck_assert(decision.needs_reinit);
 }
 END_TEST
 
