@@ -42,7 +42,7 @@ static const struct known_alarm {
     { "script-failed", "alarms", LEVEL_WARNING,
       "Correct the script, then run \"pgvigilctl reload\"" },
     { "reinit-required", "alarms", LEVEL_CRITICAL,
-      "Replace the member's data with \"pgvigilctl reinit MEMBER\"" },
+      "Unless the message names another way, replace the member's data with \"pgvigilctl reinit MEMBER\"" },
     { "replay-stalled", "lag", LEVEL_CRITICAL, "Correct the cause that the message names" },
     { "promotion-blocked", "alarms", LEVEL_CRITICAL,
       "Repair the source of WAL, or run \"pgvigilctl promote-cluster --accept-loss\"" },

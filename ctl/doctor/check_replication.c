@@ -60,6 +60,15 @@ void check_sync_standby(struct check *check)
             "only %" PRId64 " of %" PRId64 " standbys are synchronous", n, wanted);
 }
 
+static const char await_delay[] =
+    "It streams again when it has replayed its WAL. Wait, or lower its recovery_min_apply_delay.";
+
+static bool replays_with_delay(const json_t *member)
+{
+    return strstr(json_text_at_path(member, "status.pgvigil.reason"), "recovery_min_apply_delay") !=
+           NULL;
+}
+
 static void report_not_streaming(struct check *check, const json_t *standby)
 {
     auto_text struct text remedy = text_new(LIMIT_FILE), cause = text_new(LIMIT_REASON);
@@ -70,6 +79,8 @@ static void report_not_streaming(struct check *check, const json_t *standby)
              (text_equal(state, "stopped") || text_equal(state, "crashed")))
         text_addf(&remedy, "In a pause, start it with \"pgvigilctl restart %s\".",
                   name_of(standby));
+    else if (replays_with_delay(standby))
+        text_add(&remedy, await_delay);
     else
         text_addf(&remedy,
                   "See its PostgreSQL log. If it cannot catch up, run \"pgvigilctl reinit %s\".",
@@ -89,9 +100,11 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
     int64_t replay = json_int_at_path(link, "replay_lag"),
             flush = json_int_at_path(link, "flush_lag");
     int64_t failover_limit = json_int_at_path(details, "settings.maximum_lag_on_failover");
+    auto_text struct text cause = text_new(LIMIT_REASON);
+    const char *remedy =
+        "If the lag does not shrink, check the standby's disk and network, and queries that block replay.";
     const struct finding lagging = { LEVEL_WARNING, "lagging", name,
-                                     "If the lag does not shrink, check the standby's disk and "
-                                     "network, and queries that block replay." };
+                                     remedy_of_cause(standby, remedy, &cause) };
     if (json_true_at_path(standby, "status.xlog.paused"))
         check_add_finding(check,
                           (struct finding){ LEVEL_WARNING, "replay-paused", name,
@@ -128,9 +141,12 @@ void check_lag(struct check *check)
         json_at_path(check->primary, "status.replication_state") == NULL)
         check_add_finding(
             check,
-            (struct finding){ LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),
-                              "Check standby_cluster, the remote server's pg_hba.conf and slot, "
-                              "and this member's PostgreSQL log." },
+            (struct finding){
+                LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),
+                replays_with_delay(check->primary)
+                    ? await_delay
+                    : "Check standby_cluster, the remote server's pg_hba.conf and slot, "
+                      "and this member's PostgreSQL log." },
             "the standby leader %s receives no WAL", name_of(check->primary));
     json_array_foreach (check->members, i, member) {
         if (member == check->primary || json_true_at(member, "witness"))

@@ -191,6 +191,19 @@ static void judge_server(const struct operation_cycle *cycle, struct journal_ent
                                                     "PostgreSQL was not restarted; see the log")));
 }
 
+/* The rules restart no server that needs a new clone, so the request would wait until it expires. */
+static void refuse_if_clone_is_needed(const struct operation_cycle *cycle,
+                                      struct journal_entry *entry)
+{
+    struct journal *journal = cycle->journal;
+    mono_track_since(&entry->since, cycle->decision->needs_reinit && !cycle->run->running,
+                     journal->now);
+    if (!mono_true_for(entry->since, journal->now, CHECK_MS))
+        return;
+    cycle->view->requests.restart = false;
+    journal_end(journal, entry, OPERATION_FAILED, "%s", cycle->decision->reason);
+}
+
 static void await_restart(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     struct journal *journal = cycle->journal;
@@ -207,7 +220,9 @@ static void await_restart(const struct operation_cycle *cycle, struct journal_en
         journal_set_phase(journal, entry, "starting", "");
     else if (view->requests.restart || view->pg.state != PG_UP)
         journal_set_phase(journal, entry, "waiting", cycle->decision->reason);
-    if (!view->requests.restart)
+    if (view->requests.restart)
+        refuse_if_clone_is_needed(cycle, entry);
+    else
         judge_server(cycle, entry);
     if (entry->record.outcome != OPERATION_PENDING || !journal_has_expired(journal, entry))
         return;

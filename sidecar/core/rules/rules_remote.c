@@ -217,6 +217,10 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
                             "identifier %llu, expected %llu); correct standby_cluster.host",
                             (unsigned long long)view->remote.system_id,
                             (unsigned long long)view->pg.system_id);
+    if (view->pg.standby.replay_wait == REPLAY_DELAYED && view->policy.remote_streams)
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; replaying local WAL with recovery_min_apply_delay; "
+                            "streaming resumes at its end");
     if (view->pg.held && view->policy.remote_streams)
         return set_decision(
             decision, ACT_WAIT,

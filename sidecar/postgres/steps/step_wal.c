@@ -126,6 +126,9 @@ static void after_record_types(struct pg_op *op, bool complete)
     struct fork_check *result = op_state(op, struct fork_check);
     result->continues_at = op->step.lsn;
     result->changes_files |= !complete;
+    if (result->changes_files)
+        log_info(
+            "WAL: what this standby has past the leader's fork cannot be trimmed, and needs a rewind");
     datadir_set_fork_check_result(op->scan, *result);
     op_done(op);
 }

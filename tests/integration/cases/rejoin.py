@@ -226,6 +226,8 @@ def delayed_standby_restarted(context):
         return now() - began > 30
     wait_for("three checks of the upstream", outlasted, 60, 1)
     assert third.sql("select pg_last_wal_replay_lsn() <= %s", replayed) == [(True,)], "the delay is gone"
+    advice = primary.ctl("doctor", ok=None)
+    assert "recovery_min_apply_delay" in advice and "reinit" not in advice, advice
 
     config = cluster.config_of(third)
     del config["postgresql"]["recovery_conf"]

@@ -56,6 +56,8 @@ def stopped_in_pause(context):
 def rewind_is_off(context):
     cluster, old = diverge(context, {"use_pg_rewind": False})
     wait_for("the advice", lambda: "is off; turn it on" in old.rest("/patroni")[1]["pgvigil"]["reason"], 40)
+    for _ in range(2):
+        assert "is off; turn it on" in old.ctl("restart", "--force", old.name, ok=False)
     cluster.leader().ctl("edit-config", "--force", "-s", "postgresql.use_pg_rewind=true")
     context.settle()
     assert evidence.planned(old, "pg_rewind")

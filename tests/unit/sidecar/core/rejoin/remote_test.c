@@ -296,6 +296,9 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
 {
     struct view view;
     stuck(&view);
+    view.pg.standby.replay_wait = REPLAY_DELAYED;
+    waits(&view, "recovery_min_apply_delay", false);
+    stuck(&view);
     view.pg.standby.wal_missing = true;
     waits(&view, "no longer has the WAL", true);
     view.policy.clone_on_rewind_failure = true;
