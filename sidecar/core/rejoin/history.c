@@ -186,7 +186,7 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
         "cannot follow %s: timelines %s diverged and %s%s; %srun \"pgvigilctl reinit %s%s\"",
         view->dcs.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
         history_no_space_text(view), why == rewind_is_off ? "turn it on, or " : "", view->self,
-        view->memory.clone_unproven ? " --from-leader" : "");
+        view->memory.clone_unproven || history_clones_are_futile(view) ? " --from-leader" : "");
 }
 
 const char *history_no_space_text(const struct view *view)

@@ -102,6 +102,20 @@ static lsn_t read_confirmed_flush(const char *directory)
     return lsn;
 }
 
+/* A decoding snapshot is found by its LSN alone, which the new timeline uses again. */
+static enum err_code remove_snapshots_past(const char *data_dir, lsn_t fork, struct err *err)
+{
+    char snapshots[LIMIT_PATH], path[LIMIT_PATH], *dash;
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(path_join(snapshots, data_dir, "pg_logical/snapshots"));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+        lsn_t high = strtoull(name, &dash, 16);
+        if (*dash == '-' && (high << 32 | strtoull(dash + 1, NULL, 16)) >= fork)
+            code = file_remove(path_join(path, snapshots, name), err);
+    }
+    return code == ERR_OK && dir != NULL ? dir_fsync(snapshots, err) : code;
+}
+
 enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct err *err)
 {
     char slots[LIMIT_PATH], path[LIMIT_PATH];
@@ -115,7 +129,7 @@ enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct er
         (void)text_copy(removal.name, sizeof(removal.name), name);
         code = write_slot_dir(data_dir, &removal, err);
     }
-    return code;
+    return code == ERR_OK ? remove_snapshots_past(data_dir, fork, err) : code;
 }
 
 static const char *staged_snapshot_path(char buffer[LIMIT_PATH], const char *state_dir,

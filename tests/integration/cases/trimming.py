@@ -125,8 +125,10 @@ def slot_past_the_fork(context):
     catch_up(old, third)
     consume(old)
     wait_slot(third, "cdc", slots_of(old)["cdc"])
+    third.exec("touch", f"{PGDATA}/pg_logical/snapshots/1-28.snap")
     third.kill()
     fail_over_and_return(old, new, third)
+    assert "1-28.snap" not in third.exec("ls", f"{PGDATA}/pg_logical/snapshots")
     assert evidence.planned(third, "trim WAL") and third.logs().count("whose position is in the discarded WAL") == 1
     new.sql("insert into load values ('marker', 0, 0)")
     wait_synchronized(third, "cdc")
