@@ -117,7 +117,8 @@ def slot_past_the_fork(context):
     for node in (new, third):
         wait_synchronized(node, "cdc")
         wait_synchronized(node, "idle")
-    wait_for("asynchronous slots", lambda: old.sql("show synchronized_standby_slots") == [("",)], 30, 0.2)
+    waits = "select 1 from pg_settings where name = 'synchronized_standby_slots' and setting <> ''"
+    wait_for("asynchronous slots", lambda: not old.sql(waits), 30, 0.2)
     old.sql(COMMIT)
     catch_up(old, new)
     new.cut_wal(old)
