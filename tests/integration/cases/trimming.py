@@ -122,6 +122,7 @@ def slot_past_the_fork(context):
     old.sql(COMMIT)
     catch_up(old, new)
     new.cut_wal(old)
+    old.sql("select pg_log_standby_snapshot()")  # PostgreSQL 16 saves the copy when its restart_lsn moves
     old.sql("select pg_logical_emit_message(true, 'lost', repeat('x', 2 << 20))")
     catch_up(old, third)
     consume(old)
