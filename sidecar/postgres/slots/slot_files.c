@@ -113,7 +113,7 @@ static enum err_code remove_snapshots_past(const char *data_dir, lsn_t fork, str
         if (*dash == '-' && (high << 32 | strtoull(dash + 1, NULL, 16)) >= fork)
             code = file_remove(path_join(path, snapshots, name), err);
     }
-    return code == ERR_OK && dir != NULL ? dir_fsync(snapshots, err) : code;
+    return code;
 }
 
 enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct err *err)

@@ -91,7 +91,7 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
         return;
     *check_of(op) = *(struct rewind_check *)op->job;
     struct rewind_check *check = check_of(op);
-    lsn_t begin = own->n > 0 ? own->entries[own->n - 1].switch_at : LSN_NONE;
+    lsn_t begin = timeline_span_of(own, own->tli).begin;
     check->evidence.was_standby |= fork != LSN_NONE && begin >= fork;
     check->evidence.may_prepare = found->control.max_prepared_transactions > 0;
     check->promoted_at = check->evidence.may_prepare ? begin : LSN_NONE;
