@@ -86,6 +86,9 @@ START_TEST(rows_and_their_commits_can_be_trimmed)
     ck_assert(!record_type_needs_rewind("Heap/INSERT+INIT      1 ( 50.00)"));
     ck_assert(!record_type_needs_rewind("Transaction/COMMIT    1 ( 50.00)"));
     ck_assert(record_type_needs_rewind("Transaction/ABORT_PREPARED 1 ( 50.00)"));
+    ck_assert(record_type_needs_rewind("Transaction/PREPARE 1 ( 50.00)"));
+    ck_assert(record_type_needs_rewind("ReplicationOrigin/DROP 1 ( 50.00)"));
+    ck_assert(record_type_needs_rewind("XLOG/PARAMETER_CHANGE 1 ( 50.00)"));
     ck_assert(record_type_needs_rewind("custom128/UNKNOWN (0) 1 ( 50.00)"));
 }
 END_TEST
