@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 data:
   data.yml: |
     scope: "db"
@@ -425,8 +425,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
   annotations:
     pgvigil/revision: "a62e0da19edd8a64"
     pgvigil/restore: "none"
@@ -463,8 +463,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"a62e0da19edd8a64\",\"roles\":[]}"
 
@@ -478,8 +478,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -559,8 +559,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -576,8 +576,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
     pgvigil/members-of: "db"
 spec:
   clusterIP: None
@@ -602,8 +602,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: 1.0.0
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -625,8 +625,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 0.7.0
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: 1.0.0
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -647,8 +647,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -667,7 +667,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "1.0.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
@@ -714,7 +714,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:0.7.0
+          image: pgvigil/controller:1.0.0
           imagePullPolicy: Never
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -780,8 +780,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -800,7 +800,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "1.0.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
@@ -830,7 +830,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout a62e0da19edd8a64 --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -865,7 +865,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -888,8 +888,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
   annotations:
     pgvigil/revision: "a62e0da19edd8a64"
 spec:
@@ -912,7 +912,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "1.0.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
@@ -955,7 +955,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -977,7 +977,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.7.0
+          image: pgvigil/etcd:1.0.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1004,7 +1004,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1074,8 +1074,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.7.0"
-    helm.sh/chart: pgvigil-0.7.0
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
   annotations:
     pgvigil/revision: "a62e0da19edd8a64"
     pgvigil/replicas: "2"
@@ -1098,7 +1098,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "1.0.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
@@ -1133,7 +1133,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -1155,7 +1155,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.7.0
+          image: pgvigil/etcd:1.0.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1181,7 +1181,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:0.7.0
+          image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]

@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 0.6.0 to this tree, with TLS, backups, declared roles, slots and a pooler in use."""
+"""Upgrade from releases 0.2.0 to 0.7.0 to this tree, with TLS, backups, declared roles, slots and a pooler in use."""
 
 import json
 import re
@@ -259,3 +259,4 @@ add_cases(released.V0_3_0)
 add_cases(released.V0_4_0)
 add_cases(released.V0_5_0)
 add_cases(released.V0_6_0)
+add_cases(released.V0_7_0)

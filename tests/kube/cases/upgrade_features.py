@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 0.6.0, with TLS, backups, declared roles, slots and the pooler in use."""
+"""Upgrade from releases 0.2.0 to 0.7.0, with TLS, backups, declared roles, slots and the pooler in use."""
 
 import re
 
@@ -146,6 +146,12 @@ def upgrade_with_features(context, version):
 def upgrade_from_0_6_0(context):
     """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
     return upgrade_with_features(context, released.V0_6_0)
+
+
+@case("upgrade-from-0.7.0", own=True, **VALUES)
+def upgrade_from_0_7_0(context):
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    return upgrade_with_features(context, released.V0_7_0)
 
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)
