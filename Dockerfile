@@ -38,12 +38,16 @@ RUN [ -x /usr/local/bin/etcd ] || { \
         && rm -rf /root/go /root/.cache /var/lib/apt/lists/*; \
     }
 
+# As in the official image: LANG, translations, Debian's wrappers first in PATH, and no CA certificates.
+# Unlike it, this one has the older names of time zones.
 FROM base AS postgres
-RUN apt-get update \
-    && apt-get install -y -o Dpkg::Options::=--force-confold postgresql-17 ca-certificates tzdata \
+RUN echo 'path-include /usr/share/locale/*' >/etc/dpkg/dpkg.cfg.d/translations \
+    && apt-get update \
+    && apt-get install -y -o Dpkg::Options::=--force-confold postgresql-17 locales tzdata tzdata-legacy \
+    && echo 'en_US.UTF-8 UTF-8' >>/etc/locale.gen && locale-gen \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql/data
-ENV PATH=/usr/lib/postgresql/17/bin:$PATH PGDATA=/var/lib/postgresql/data/pgdata
+ENV LANG=en_US.utf8 PATH=$PATH:/usr/lib/postgresql/17/bin PGDATA=/var/lib/postgresql/data/pgdata
 USER postgres
 WORKDIR /var/lib/postgresql
 EXPOSE 5432
@@ -129,6 +133,11 @@ RUN for list in /etc/apt/sources.list /etc/apt/sources.list.d/debian.sources; do
 ENV PATH=/usr/lib/postgresql/$PG/bin:$PATH
 
 FROM servers AS node-setup
+# Clients send time zones such as Asia/Calcutta, and dumps name en_US.UTF-8. HAProxy is compose.yaml's direct route.
+RUN apt-get update \
+    && apt-get install -y locales tzdata-legacy haproxy \
+    && echo 'en_US.UTF-8 UTF-8' >>/etc/locale.gen && locale-gen \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 RUN install -d -o postgres -g postgres -m 0755 /etc/pgvigil /run/pgvigil \
     && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
 WORKDIR /var/lib/pgvigil

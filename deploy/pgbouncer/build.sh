@@ -21,7 +21,12 @@ apt-get "$@" update
 apt-get "$@" source pgbouncer
 
 cd pgbouncer-*/
-patch -p1 <"$here/tls-reload.patch"
+if patch -p1 --reverse --force --dry-run <"$here/tls-reload.patch" >/dev/null; then
+	echo "this source already has tls-reload.patch"
+elif ! patch -p1 --forward --batch <"$here/tls-reload.patch"; then
+	echo "tls-reload.patch does not fit ${PWD##*/}; update it, or empty the file if that source has another fix" >&2
+	exit 1
+fi
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_STRIP=-g dpkg-buildflags --export=sh)"
 ./configure --disable-debug --with-cares --with-pam --with-systemd
 make -j"$(nproc)" pgbouncer
