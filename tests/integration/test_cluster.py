@@ -7,7 +7,7 @@ import pytest
 
 import cases
 from cases import CASES, Skip
-from lab import faults, pace
+from lab import faults, pace, verdict
 from lab.cluster import PG
 from lab.cpu import CpuMeter
 from lab.engine_api import ENGINE_ERROR
@@ -22,7 +22,8 @@ for module in pkgutil.iter_modules(cases.__path__):
 # What a PostgreSQL other than 17 must pass: PG=15, 16 or 18 in the environment.
 MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
         "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart",
-        "other-major-refused", "prepared-after-rewind")
+        "other-major-refused", "prepared-after-rewind", "rewind-standby-hint-bits", "rewind-database-copied",
+        "held-with-archive", "leftover-files", "restore-undo")
 # With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
 MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.
@@ -52,6 +53,10 @@ OWN_STAGE = ("debian-package",)
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
 FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
              "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
+# The files about rejoining, and such cases in other files. Their copies are also compared page by page.
+REJOIN_FILES = ("former_primary", "leftovers", "prepared", "rejoin", "rewind_rejected", "rewound_wal", "standby_ahead",
+                "unsent_wal")
+REJOIN_PREFIXES = ("diverged-", "rewind-")
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
           "other_etcd": MAIN_ETCD, "timed": TIMED}
@@ -116,12 +121,15 @@ def context(case, lane, build, failure, record_property, pytestconfig):
     if cases.processes and case.name not in WITHOUT_CONTAINERS:
         pytest.skip("needs a container engine")
     meter = CpuMeter(lane.name, has_containers=not cases.processes)
-    pace.relaxed = not (option.timed or case.function.__module__.removeprefix("cases.") in FULL_RATE)
+    file = case.function.__module__.removeprefix("cases.")
+    pace.relaxed = not (option.timed or file in FULL_RATE)
     faults.injected = faults.Faults()
     lane.prepare()
     if case.demo:  # it creates its own
         lane.remove_network()
     context = cases.Context(case, lane.name, lane.number)
+    if file in REJOIN_FILES or case.name.startswith(REJOIN_PREFIXES):
+        context.comparison = verdict.compare
     yield context
     meter.stop()
     error = failure()

@@ -2,26 +2,30 @@
 import argparse
 import dataclasses
 import itertools
+import os
 import random
 import re
 import shutil
 import signal
 import sys
+import threading
 import time
 import traceback
 from pathlib import Path
 
-from lab import lanes, released
+from lab import lanes, pace, released
 from lab.cluster import IMAGE
 
 from .configuration import draw_configuration
 from .deployment import LATEST_RELEASE
 from .history import Finding
 from .kinds import KINDS
+from .returns import Tally
 from .schedule import SHORT_SCHEDULE, SHORT_SEED, draw_schedule, draw_upgrade
 from .trial import Trial
 
 ROUNDS = 8
+BUILDING = threading.Lock()
 KIND_OPTIONS = {re.sub(r"\W+", "-", name.lower()): name for name in sorted(KINDS) if KINDS[name].weight}
 
 
@@ -32,7 +36,7 @@ def positive(text: str) -> int:
 
 
 def release(text: str) -> released.Version:
-    versions = (released.V0_2_0, released.V0_3_0, released.V0_5_0, LATEST_RELEASE)
+    versions = (released.V0_2_0, released.V0_3_0, released.V0_5_0, released.V0_6_0, LATEST_RELEASE)
     for version in versions:
         if text == version.name or (text.startswith(version.tag) and version.commit.startswith(text)):
             return version
@@ -46,6 +50,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seeds", type=positive, help="run so many consecutive seeds (default: 1 with --seed)")
     parser.add_argument("--minutes", type=positive, help="start seeds for so long (default: 60 without --seed)")
     parser.add_argument("--rounds", type=positive, default=ROUNDS, help=f"rounds for each seed (default: {ROUNDS})")
+    parser.add_argument("--lanes", type=positive, default=os.environ.get("LANES") or "1",
+                        help="run so many seeds at once (default: LANES, or 1)")
     parser.add_argument("--short", action="store_true", help="one fixed, short seed, as in CI")
     parser.add_argument("--kind", action="append", default=[], choices=KIND_OPTIONS, metavar="KIND",
                         help="draw only this kind of step, such as node-lost; several take turns")
@@ -58,16 +64,18 @@ def parse_options() -> argparse.Namespace:
     if not (options.seeds or options.minutes):
         options.seeds, options.minutes = (1, None) if options.seed else (None, 60)
     if options.print:
-        options.seeds = options.seeds or 1
+        options.seeds, options.lanes = options.seeds or 1, 1
     options.seed = options.seed or random.randrange(1, 10**6)
     return options
 
 
-def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
+def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane, trials: list[Trial]) -> bool:
     configuration = draw_configuration(seed)
     if options.against:
         configuration = dataclasses.replace(configuration, upgrade=False)
     fixed = options.short and seed == SHORT_SEED
+    if fixed:
+        configuration = dataclasses.replace(configuration, standby_cluster=False)
     only = [KIND_OPTIONS[name] for name in options.kind]
     rounds = SHORT_SCHEDULE if fixed else draw_schedule(seed, configuration, options.rounds, only)
     if configuration.upgrade:
@@ -85,8 +93,10 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
     logs.mkdir(parents=True)
     (logs / "schedule.txt").write_text(schedule + "\n")
     version = LATEST_RELEASE if configuration.upgrade else options.against
-    image = released.node_image(IMAGE, version) if version else IMAGE
+    with BUILDING:
+        image = released.node_image(IMAGE, version) if version else IMAGE
     began, failure, trial = time.monotonic(), "", Trial(seed, configuration, lane, image, logs)
+    trials.append(trial)
     try:
         summary = trial.run(rounds, short=options.short)
         if fixed:
@@ -113,13 +123,36 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
 def main() -> int:
     options = parse_options()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the cluster is removed
-    lane, results = lanes.claim(), []
+    pace.relaxed = True
+    results: list[bool] = []
+    trials: list[Trial] = []
     deadline = time.monotonic() + 60 * options.minutes if options.minutes else float("inf")
-    for seed in itertools.islice(itertools.count(options.seed), options.seeds):
-        if time.monotonic() > deadline or (options.keep and False in results):
-            break
-        results.append(run_seed(seed, options, lane))
+    seeds, interrupted = itertools.islice(itertools.count(options.seed), options.seeds), threading.Event()
+
+    def run_lane(lane: lanes.Lane) -> None:
+        for seed in seeds:
+            if time.monotonic() > deadline or interrupted.is_set() or (options.keep and False in results):
+                break
+            try:
+                results.append(run_seed(seed, options, lane, trials))
+            except (Exception, SystemExit) as error:  # noqa: BLE001 (it would end only this thread)
+                print(f"FAIL seed-{seed}: {error}", flush=True)
+                results.append(False)
+                break
+
+    threads = [threading.Thread(target=run_lane, args=(lanes.claim(),), daemon=True) for _ in range(options.lanes)]
+    try:
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+    except KeyboardInterrupt:
+        interrupted.set()
+        results.append(False)
+        for trial in trials:
+            trial.close(keep=False)
     if not options.print:
+        print(sum((trial.tally for trial in trials), Tally()))
         print(f"{results.count(True)} passed, {results.count(False)} failed, 0 skipped")
     return int(False in results)
 

@@ -1,4 +1,4 @@
-"""Part of check 3: "pgvigilctl compare" runs all through the faults, and must find no difference."""
+"""Part of check 3: "pgvigilctl compare" runs during the faults, and must find no difference."""
 import threading
 
 from lab.docker import CommandFailed
@@ -15,6 +15,7 @@ class CompareWatch:
         self.site = site
         self.equal = 0
         self.damaged = False  # the round damages a file, so a difference is true
+        self.suspended = True  # its reads on the primary would repair the copies that a fork has left wrong
         self.different: list[object] = []
         self.ending = threading.Event()
         self.thread = threading.Thread(target=self._run, daemon=True)
@@ -34,7 +35,8 @@ class CompareWatch:
 
     def _run(self) -> None:
         while not self.ending.wait(INTERVAL_S):
-            self._compare()
+            if not self.suspended:
+                self._compare()
 
     def _compare(self) -> bool:
         """False if no member that runs has the subcommand."""

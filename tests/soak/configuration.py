@@ -4,6 +4,7 @@ import random
 from typing import Any
 
 LONG_DELAY_S = 3600
+SITE_SLOT = "second_site"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -27,6 +28,8 @@ class Configuration:
     upgrade: bool  # the cluster begins on the latest release
     subtransactions: bool  # its client forces checkpoints, so other seeds must cover the timed ones
     stuck_readers: bool
+    shared_buffers_mb: int  # a standby's hint bits reach the disk only on pages that are still dirty
+    standby_cluster: bool  # a second site of two members follows
 
     def __str__(self) -> str:
         return " ".join(f"{name}={value}" for name, value in dataclasses.asdict(self).items())
@@ -39,10 +42,14 @@ class Configuration:
                       "remove_data_directory_on_diverged_timelines": self.reclone == "remove"}
         if self.logical_slot:
             parameters["wal_level"] = "logical"
+        if self.standby_cluster:  # its clones and rewinds wait for a spread checkpoint
+            parameters["checkpoint_completion_target"] = 0
         if self.archive == "command":
             parameters.update(archive_mode="on", archive_command=ARCHIVE_COMMAND)
             postgresql["recovery_conf"] = {"restore_command": RESTORE_COMMAND}
-        return {"ttl": self.ttl, "failsafe_mode": self.failsafe, **mode_settings(self.mode), "postgresql": postgresql}
+        slots = {"slots": {SITE_SLOT: {"type": "physical", "cluster_type": "primary"}}} if self.standby_cluster else {}
+        return {"ttl": self.ttl, "failsafe_mode": self.failsafe, **mode_settings(self.mode), **slots,
+                "postgresql": postgresql}
 
 
 # The example of docs/backup/backup.md.
@@ -59,8 +66,8 @@ def mode_settings(mode: str) -> dict[str, Any]:
 
 def draw_configuration(seed: int) -> Configuration:
     dice = random.Random(f"configuration {seed}")
-    members = dice.choice([2, 2, 2, 3, 3, 3, 4])
-    last = dice.choice(["plain", "delayed", "delayed", "cascading"]) if members > 2 else "plain"
+    members = dice.choice([2, 3, 2, 3, 3, 3, 4])
+    last = dice.choice(["plain", "plain", "plain", "delayed", "delayed", "cascading"]) if members > 2 else "plain"
     return Configuration(
         mode=dice.choice(MODES),
         members=members,
@@ -69,16 +76,18 @@ def draw_configuration(seed: int) -> Configuration:
         archive=dice.choice(["none", "none", "command", "backups"]),
         logical_slot=dice.random() < 0.4,
         pooler=dice.random() < 0.3,
-        tls=dice.random() < 0.3,
+        tls=(tls := dice.random() < 0.3),
         dns=dice.random() < 0.3,
         rewind=dice.random() < 0.85,
         reclone=dice.choice(["none", "auto", "auto", "remove"]),
-        delay_s=dice.choice([10, 30, LONG_DELAY_S]) if last == "delayed" else 0,
+        delay_s=dice.choice([2, 5, LONG_DELAY_S]) if last == "delayed" else 0,
         cascade=last == "cascading",
         resizable_disks=(resizable_disks := dice.random() < 0.3),
         checkpoint_timeout_s=dice.choice([30, 30, 60, 300]),
         wal_mb_per_s=dice.choice([0.5, 3] if resizable_disks else [0.5, 3, 6, 6]),  # those disks are in memory
-        upgrade=dice.random() < 0.15,
+        upgrade=(upgrade := dice.random() < 0.15),
         subtransactions=dice.random() < 0.6,
         stuck_readers=dice.random() < 0.5,
+        shared_buffers_mb=dice.choice([2, 32, 32]),
+        standby_cluster=dice.random() < 0.7 and members == 2 and not (tls or upgrade),
     )

@@ -1,21 +1,24 @@
 """Check 3: the standbys, the logical consumer and a restore match the primary."""
 import contextlib
+import functools
 import os
+import random
 import subprocess
 from collections.abc import Iterator
 
 import psycopg2
 
-from lab import backup, copies
+from lab import backup, copies, verdict
 from lab.cluster import CLIENT_BIN, Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
+from . import transfers
 from .configuration import RESTORE_COMMAND
 from .consumer import Consumer
 from .deployment import Site
 from .history import Finding
 from .session import PASSWORD, USER, Session, query
-from .workload import Workload
+from .workload import finish_prepared
 
 BOUND_S = 180
 RESTORED = "/shared/restored"
@@ -39,11 +42,30 @@ def amcheck(name: str, node: Node) -> None:
         raise Finding(3, f"pg_amcheck fails on {name}: {(done.stdout + done.stderr)[-1000:]}")
 
 
-def check_copies(site: Site, workload: Workload) -> None:
-    members = [node for node in site.data if node is not site.delayed or not site.delay_s]
+def release_locks(primary: Node) -> None:
+    """A standby keeps the locks of a lost primary's transactions until it learns that all older ones have ended."""
+    def released() -> bool:
+        transfers.finish(primary, random.Random(0))
+        with Session(primary) as session:
+            finish_prepared(session)
+            session.query("select pg_log_standby_snapshot()")
+        return True
+    try:
+        wait_for("the end of the prepared transactions", released, 10, 0.5)
+    except Timeout as error:
+        raise copies.NotCompared(str(error)) from None
+
+
+def check_copies(site: Site) -> None:
+    members = [node for node in site.copies if site.follows_soon(node)]
     with comparing():
-        copies.insist(lambda: workload.primary, members, BOUND_S, Session)
-    site.log(f"{members} have equal contents" + (f"; {site.delayed} is delayed" if members != site.data else ""))
+        copies.insist(site.cluster.wait_leader, members, BOUND_S, Session,
+                      functools.partial(verdict.compare, before_rows=release_locks))
+    # Equal copies can all be wrong, if a wrong one was promoted.
+    total = wait_for("the accounts", lambda: query(site.cluster.wait_leader(), transfers.TOTAL), BOUND_S, 1)
+    if total != transfers.BALANCED:
+        raise Finding(3, f"the number and sum of the accounts are {total}, not {transfers.BALANCED}")
+    site.log(f"{members} have equal files and rows" + (f"; {site.delayed} is delayed" * (members != site.copies)))
 
 
 def check_consumer(consumer: Consumer, rows: set[int]) -> None:

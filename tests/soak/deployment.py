@@ -1,5 +1,6 @@
-"""The containers of one seed: members, pooler, name server, and a spare machine for restores."""
+"""The containers of one seed: members, standby cluster, pooler, name server, and a spare machine for restores."""
 import contextlib
+import dataclasses
 import json
 import re
 import shutil
@@ -17,8 +18,9 @@ from lab.docker import CommandFailed, docker, host_path, pid_of, run
 from lab.engine import create_network
 from lab.pooler import Pooler, accept_poolers
 from lab.proc import live_process
+from scenarios.standby_cluster import hosts, put_in_site_b
 
-from .configuration import LONG_DELAY_S, Configuration
+from .configuration import LONG_DELAY_S, SITE_SLOT, Configuration
 from .history import Round
 
 VOLUME = f"{DATA}/pg"
@@ -36,6 +38,8 @@ class Site:
         self.cluster = Cluster(lane.name, lane.number, data=configuration.members, edit=self._edit, image=image)
         self.data: list[Node] = self.cluster.data
         self.nodes: list[Node] = self.cluster.nodes
+        self.second_site = [Node(self.cluster, f"s{n}", 40 + n, False) for n in (1, 2) if configuration.standby_cluster]
+        self.copies = self.data + self.second_site
         self.pooler = Pooler(self.cluster) if configuration.pooler else None
         self.spare = Node(self.cluster, "spare", 30, False)
         self.delayed = self.data[-1] if configuration.delay_s else None
@@ -62,14 +66,14 @@ class Site:
 
     def log(self, text: str) -> None:
         line = f"{time.strftime('%H:%M:%S', time.gmtime())} {time.monotonic() - self.began:6.1f}  {text}"
-        print(f"     {line}", flush=True)
+        print(f"     {self.logs.name} {line}\n", end="", flush=True)
         with open(self.logs / "events.log", "a") as file:
             print(line, file=file)
 
     # --- configuration ---
 
     def host_of(self, node: Node) -> str:
-        return name_of(node) if self.configuration.dns else str(node.ip)
+        return name_of(node) if self.configuration.dns and node in self.nodes else str(node.ip)
 
     def _edit(self, node: Node, config: dict[str, Any]) -> None:
         wanted = self.configuration
@@ -84,9 +88,15 @@ class Site:
         if node.witness:
             return
         postgresql = config["postgresql"]
-        postgresql.update(connect_address=f"{self.host_of(node)}:5432", parameters={"unix_socket_directories": SOCKETS})
+        postgresql.update(connect_address=f"{self.host_of(node)}:5432", parameters={
+            "unix_socket_directories": SOCKETS, "shared_buffers": f"{wanted.shared_buffers_mb}MB"})
         postgresql["authentication"] = {key: {"username": role, "password_file": f"{tls.CERTS}/{role}.password"}
                                         for role, key in ROLES.items()}
+        if node in self.second_site:
+            plain = dataclasses.replace(wanted, archive="none", standby_cluster=False)
+            config["bootstrap"]["dcs"] = plain.dynamic_settings()
+            put_in_site_b(node, config, {"host": hosts(self.data), "port": 5432, "primary_slot_name": SITE_SLOT})
+            return
         if wanted.pooler:
             accept_poolers(node, config)
         if wanted.archive == "backups":
@@ -136,14 +146,14 @@ class Site:
         backup.configure(self.spare, REPOSITORY)
 
     def machines(self) -> list[Node]:
-        return [*self.nodes, self.pooler] if self.pooler else self.nodes
+        return [*self.nodes, *self.second_site, *([self.pooler] if self.pooler else [])]
 
     def create(self, node: Node) -> None:
         disk = self.configuration.resizable_disks and node in self.data
         self.cluster.docker_options = [*self.options, *(["-v", f"{node.volume}-pg:{VOLUME}"] if disk else [])]
         node.create()
         tls.put_files(node.container, self.authority.issue(f"DNS:{name_of(node)},IP:{node.ip}"))
-        if node in self.data:
+        if node in self.copies:
             self.write_passwords(node)
             backup.configure(node, REPOSITORY)
             stall.install([node])
@@ -207,7 +217,7 @@ class Site:
     def alarms(self) -> dict[tuple[str, str], str]:
         """{(member, code): message} of the members that respond."""
         found = {}
-        for node in self.nodes:
+        for node in self.nodes + self.second_site:
             with contextlib.suppress(OSError, KeyError, TypeError):
                 found.update({(node.name, code): message for code, message in node.alarms().items()})
         return found

@@ -1,6 +1,7 @@
 """Check 2: waits until the cluster is whole, and meanwhile does what its alarms tell an operator to do."""
 import contextlib
 import json
+import random
 import re
 import shlex
 import time
@@ -10,6 +11,7 @@ import psycopg2
 from lab.cluster import Node, wait_for
 from lab.docker import CommandFailed
 
+from . import transfers
 from .actions import attempt
 from .consumer import SLOT, Consumer
 from .deployment import Site
@@ -104,6 +106,9 @@ class Healing:
             require(work_mem == site.work_mem, f"work_mem is {work_mem} on {node}, not {site.work_mem}")
             if node is not primary and site.follows_soon(node):
                 self._require_standby(node, self.marker)
+        for node in site.second_site:
+            state_of(node)
+            self._require_standby(node, self.marker)
         self._require_synchronous(primary, {name for name, state in senders if state in ("sync", "quorum")})
         if self.consumer:
             self._require_slots(self.consumer, primary, self.marker)
@@ -152,9 +157,11 @@ class Healing:
         now = time.monotonic()
         self.alarms_since = {alarm: self.alarms_since.get(alarm, now) for alarm in alarms}
         for (member, code), message in alarms.items():
-            if now - self.alarms_since[member, code] < PATIENCE_S or len(self.remedies) >= MAXIMUM_REMEDIES:
+            patience_s = PATIENCE_S / 4 if code == "reinit-required" else PATIENCE_S
+            if now - self.alarms_since[member, code] < patience_s or len(self.remedies) >= MAXIMUM_REMEDIES:
                 continue
-            if remedy := self._remedy(self.site.cluster.node(member), code, message):
+            node = next(node for node in self.site.machines() if node.name == member)
+            if remedy := self._remedy(node, code, message):
                 self.site.log(f"alarm {code} on {member}: {message}")
                 self.site.log(f"remedy: {remedy}")
                 self.remedies.append(remedy)
@@ -175,11 +182,15 @@ class Healing:
             if argv[0] == "reinit":
                 now = time.monotonic()
                 self.site.round.events += [Event("reinit for an alarm", name, now, now) for name in argv[1:]]
-            return attempt(self.site, *argv, *(() if "--force" in argv else ("--force",)))
+            argv += [] if "--force" in argv else ["--force"]
+            if node in self.site.second_site:
+                return f"{' '.join(argv)} -> {node.ctl(*argv, ok=None).splitlines()[-1:]}"
+            return attempt(self.site, *argv)
         return None
 
     def _recreate_slot(self, primary: Node, message: str) -> str | None:
         """As docs/runbook.md says. Whether the slot should have survived is for check 3 to judge."""
+        transfers.finish(primary, random.Random(0))  # a new slot waits for them
         if "invalidated" in message:
             query(primary, "select pg_drop_replication_slot(%s)", SLOT)
             created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"

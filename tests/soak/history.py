@@ -52,6 +52,9 @@ class Round:
     replaced: set[str] = dataclasses.field(default_factory=set)
     undone: tuple[float, float] | None = None  # at the second time, all members returned to their state of the first
     restored_as: int | None = None  # they did so earlier, and the commits from this timeline on count
+    ahead: set[str] = dataclasses.field(default_factory=set)  # the standbys that had WAL past the fork
+    caught_up_with: str | None = None  # the standby that was ahead, until the successor fetched its WAL
+    discarded: set[str] = dataclasses.field(default_factory=set)  # types of WAL records
 
     def had(self, kinds: Iterable[str], node: str | None = None) -> bool:
         return any(event.kind in kinds and node in (None, event.node) for event in self.events)
@@ -106,9 +109,9 @@ def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_sin
 
 
 def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *, primary: str, may_rewind: bool,
-                      rewound: bool) -> str | None:
+                      rewound: bool, rejected: bool = False) -> str | None:
     """Why this member may have needed a new clone in this round; None if it cannot have.
-    rewound: pg_rewind has run on it."""
+    rewound: pg_rewind has run on it. rejected: the sidecar found that its result could be wrong (W4)."""
     if round_.had(("reinit", "volume lost"), node):
         return "it was asked for"
     if round_.had(("file damaged",), node):
@@ -117,6 +120,8 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
         return "a full disk releases slots"
     if not promoted_at:
         return None
+    if rewound and rejected:
+        return "the rewind was rejected"
     if not may_rewind and (node != primary or len(promoted_at) > 1):
         return "pg_rewind is off"
     _, *later = sorted(event.began for event in round_.events if event.disrupts) or [0]  # the first is the cause

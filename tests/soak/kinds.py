@@ -1,4 +1,4 @@
-"""What a schedule can contain: faults (faults.py, data_faults.py) and operator actions (actions.py)."""
+"""What a schedule can contain: faults (forks.py, faults.py, data_faults.py) and operator actions (actions.py)."""
 import contextlib
 import dataclasses
 import random
@@ -13,6 +13,7 @@ from .deployment import Site
 DATA_MEMBER = ("primary", "primary", "primary", "standby", "standby")
 ANY_MEMBER = (*DATA_MEMBER, "witness")
 CLUSTER = ("cluster",)  # the effect gets the witness, and ignores it
+FORK = "fork"  # the kind of most rounds
 
 # Applies a fault or action, yields a description of the details, and undoes it.
 Effect = Callable[[Site, Node, random.Random], Iterator[str]]

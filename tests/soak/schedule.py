@@ -3,9 +3,9 @@ import random
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import actions, data_faults, faults  # noqa: F401 (they fill KINDS)
+from . import actions, data_faults, faults, forks  # noqa: F401 (they fill KINDS)
 from .configuration import Configuration
-from .kinds import KINDS, Kind
+from .kinds import FORK, KINDS, Kind
 
 
 class Step(NamedTuple):
@@ -20,10 +20,14 @@ class Step(NamedTuple):
             f", for {self.duration_s:.1f} s" if self.duration_s else "")
 
 
+FORK_SHARE = 0.75
+# The other kinds know only one site.
+WITH_STANDBY_CLUSTER = (FORK, "switchover", "postmaster killed", "node lost", "restart")
+
 # CI's run: a small cluster with backups and a logical slot. Its rounds are fixed, so that new kinds add no time.
 SHORT_SEED = 67252
-SHORT_SCHEDULE = [[Step(0, "node lost", "primary", 6.6, 3872076246)],
-                  [Step(0, "reinit", "standby", 0, 80949793), Step(6.4, "partial partition", "primary", 35, 734406148)]]
+SHORT_SCHEDULE = [[Step(0, FORK, "cluster", 0, 4)],
+                  [Step(0, "reinit", "standby", 0, 80949793), Step(6.4, "partial partition", "primary", 25, 734406148)]]
 
 
 def long_s(ttl: int) -> int:
@@ -49,16 +53,20 @@ def draw_round(dice: random.Random, kinds: list[Kind], ttl: int) -> list[Step]:
 
 
 def draw_schedule(seed: int, configuration: Configuration, rounds: int, only: Sequence[str] = ()) -> list[list[Step]]:
-    """Each seed leaves out about half of the kinds, so that the others meet more often. `only`: these, in turn."""
+    """Most rounds are forks. For the rest, each seed uses about half of the kinds, so that these meet more often.
+    `only`: these kinds, in turn."""
     dice = random.Random(f"schedule {seed}")
-    possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)]
+    possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)
+                if not configuration.standby_cluster or kind.name in WITH_STANDBY_CLUSTER]
     if only:
         chosen = [KINDS[name] for name in only if KINDS[name] in possible]
         if not chosen:
             raise SystemExit(f"the configuration of seed {seed} allows none of these kinds; choose another seed")
         return [draw_round(dice, [chosen[n % len(chosen)]], configuration.ttl) for n in range(rounds)]
+    possible.remove(KINDS[FORK])
     kinds = dice.sample(possible, len(possible) // 2)
-    return [draw_round(dice, kinds, configuration.ttl) for _ in range(rounds)]
+    return [draw_round(dice, [KINDS[FORK]] if dice.random() < FORK_SHARE else kinds, configuration.ttl)
+            for _ in range(rounds)]
 
 
 def draw_upgrade(seed: int, machines: list[str]) -> list[list[Step]]:

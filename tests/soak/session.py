@@ -5,6 +5,7 @@ from lab import session
 
 USER, PASSWORD = "soak", "demo-soak"
 LOGIN = {"user": USER, "password": PASSWORD}
+LOCAL = "-c synchronous_commit=local"
 
 
 def parameters(node: Any) -> dict[str, Any]:

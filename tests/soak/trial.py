@@ -10,7 +10,7 @@ from lab import lanes
 from lab.cluster import Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
-from . import contents, doctor, history
+from . import contents, doctor, history, returns
 from .actions import edit_config
 from .compare import CompareWatch
 from .configuration import LONG_DELAY_S, Configuration
@@ -19,10 +19,12 @@ from .deployment import Site
 from .faults import NoSuchProcess
 from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
 from .history import Ack, Event, Finding, Round
-from .kinds import CLUSTER, KINDS
+from .kinds import CLUSTER, FORK, KINDS
 from .schedule import Step, long_s
 from .session import Session, query
-from .workload import SCHEMA, Workload, finish_prepared, ledger_of
+from .workload import SCHEMA, Load, Workload, ledger_of
+
+LEAD_IN_S = 2  # of load before a round's first step
 
 
 class Trial:
@@ -40,6 +42,7 @@ class Trial:
         self.short_wal: list[Event] = []
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
+        self.tally = returns.Tally()
         self.remedies = self.steps_taken = self.steps_skipped = 0
 
     def run(self, rounds: list[list[Step]], short: bool) -> str:
@@ -47,6 +50,7 @@ class Trial:
         for number, steps in enumerate(rounds, 1):
             self.site.log(f"round {number} of {len(rounds)}")
             self._play(steps)
+            self.tally.rounds += 1
             self._follow_up_mistakes()
         self._finish(short)
         scheduled = sum(map(len, rounds))
@@ -59,6 +63,12 @@ class Trial:
                 f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
 
     def close(self, keep: bool) -> None:
+        """An interrupt calls this from another thread."""
+        with self.lock:
+            if not self.aborted.is_set():
+                self._close(keep)
+
+    def _close(self, keep: bool) -> None:
         self.aborted.set()
         self.workload.ending.set()
         for thread in (self.consumer, self.doctor, self.compare):
@@ -82,8 +92,8 @@ class Trial:
         for node in late:
             site.start(node)
         wait_for("the schema", lambda: primary.sql(SCHEMA, timeout=60, options="-c synchronous_commit=local") == [], 60)
-        if site.pooler:
-            site.start(site.pooler)
+        for node in set(site.machines()) - set(site.nodes):
+            site.start(node)
         if self.configuration.logical_slot:
             edit_config(site, "-s", f"slots.{SLOT}={json.dumps(DECLARATION)}")
             created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
@@ -94,7 +104,7 @@ class Trial:
         self.copied_until = marker.sent
         if self.configuration.archive != "none":
             contents.take_base_backup(site, primary)
-        self.identities = {node: site.data_identity(node) for node in site.data}
+        self.identities = {node: site.data_identity(node) for node in site.copies}
         self.doctor = doctor.DoctorWatch(site, self.workload)
         self.compare = CompareWatch(site)
 
@@ -105,7 +115,12 @@ class Trial:
         site.round = Round(time.monotonic(), {site.mode})
         assert self.compare
         self.compare.damaged = any(step.kind == "file damaged" for step in steps)
+        self.compare.suspended = forks = any(step.kind == FORK for step in steps)
+        if steps:
+            self.workload.load = Load.LEDGER | Load.MIXED if forks else Load.ALL
+            time.sleep(LEAD_IN_S)
         unlogged = self._unlogged_state()
+        former, postmasters = self.workload.primary, {node: node.postmaster() for node in site.copies}
         pool = concurrent.futures.ThreadPoolExecutor(max(1, len(steps)))
         try:
             for future in [pool.submit(self._take, step, len(steps) == 1) for step in steps]:
@@ -113,6 +128,7 @@ class Trial:
         finally:
             pool.shutdown(wait=False)
         ended = time.monotonic()
+        self.workload.load &= ~Load.MIXED  # it would overwrite wrong pages
         if site.round.undone:
             self.workload.forget(*site.round.undone, site.round.restored_as)
         self._check_observations()
@@ -125,11 +141,30 @@ class Trial:
         self.remedies += len(healing.remedies)
         self._check_rows(healing.acks, healing.rows)
         self._check_unlogged(unlogged)
-        self._check_replacements(primary)
+        self.workload.load, self.compare.suspended = Load.NONE, True
+        replaced = self._find_replaced()
+        logs = {node: node.logs(since=f"{time.monotonic() - site.round.began:.0f}s") for node in site.copies}
+        if self._promotions():
+            self._count_returns(former, primary, postmasters, replaced, logs)
+        contents.check_copies(site)
+        self.workload.load = Load.LEDGER
+        self._check_replacements(primary, replaced, logs)
         self._check_slot(primary)
-        contents.check_copies(site, self.workload)
         site.schema_frozen = False
         self.copied_until = marker.sent
+
+    def _count_returns(self, former: Node, primary: Node, postmasters: dict[Node, int | None], replaced: list[Node],
+                       logs: dict[Node, str]) -> None:
+        site = self.site
+        self.tally.promotions += 1
+        self.tally.discarded |= site.round.discarded
+        for node in site.copies:
+            if node is not primary:
+                role = returns.role_of(node.name, site.round, former.name, node in site.second_site)
+                way = returns.way_of(logs[node], replaced=node in replaced, waits=not site.follows_soon(node),
+                                     restarted=node.postmaster() != postmasters[node])
+                self.tally.ways[role, way] += 1
+                site.log(f"{node}, a {role}, {way}")
 
     def _follow_up_mistakes(self) -> None:
         """A mistake that raises no alarm must not keep other settings from taking effect."""
@@ -196,6 +231,7 @@ class Trial:
     def _check_observations(self) -> None:
         assert self.doctor and self.compare
         self.compare.check()
+        self.workload.check()
         if text := history.two_primaries(list(self.workload.local_acks), self.site.thaws):
             raise Finding(1, text)
         if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
@@ -230,20 +266,23 @@ class Trial:
     def _promotions(self) -> list[float]:
         return history.promotions(list(self.workload.local_acks), self.site.round.began)
 
-    def _check_replacements(self, primary: Node) -> None:
+    def _find_replaced(self) -> list[Node]:
         before = self.identities
         self.identities = {node: wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
                            for node in before}
+        return [node for node in before if self.identities[node] != before[node]]
+
+    def _check_replacements(self, primary: Node, replaced: list[Node], logs: dict[Node, str]) -> None:
         if self.site.round.undone:  # every directory is a copy
-            self._note_short_wal([])
-            return
-        replaced = [node for node in before if self.identities[node] != before[node]]
-        self._note_short_wal(replaced)
+            replaced = []
+        self.short_wal += [Event("cloned or rewound", node.name, self.site.round.began, time.monotonic())
+                           for node in self.site.data if node in replaced or returns.REWOUND in logs[node]]
         for node in replaced:
             self.site.round.replaced.add(node.name)
-            output = node.logs(since=f"{time.monotonic() - self.site.round.began:.0f}s")
-            reason = history.reason_to_replace(node.name, self.site.round, self._promotions(), primary=primary.name,
-                                               may_rewind=self.configuration.rewind, rewound="pg_rewind: " in output)
+            reason = history.reason_to_replace(
+                node.name, self.site.round, self._promotions(), primary=primary.name,
+                may_rewind=self.configuration.rewind, rewound="pg_rewind: " in logs[node],
+                rejected=returns.REJECTED in logs[node])
             reason = reason or self._reason_for_delayed(node)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
@@ -253,13 +292,6 @@ class Trial:
                                                      kept=bool(kept)):
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
-
-    def _note_short_wal(self, replaced: list[Node]) -> None:
-        """Records the members that were cloned or rewound in this round."""
-        began = self.site.round.began
-        for node in self.site.data:
-            if node in replaced or "pg_rewind: Done!" in node.logs(since=f"{time.monotonic() - began:.0f}s"):
-                self.short_wal.append(Event("cloned or rewound", node.name, began, time.monotonic()))
 
     def _reason_for_delayed(self, node: Node) -> str | None:
         """docs/replication/slots.md: without an archive, it depends on WAL that not every member can keep."""
@@ -288,18 +320,16 @@ class Trial:
             site.delayed.configure(site.cluster.config_of(site.delayed))
             site.ctl("reload", "--force", site.delayed.name)
         site.log("final checks")
+        self.workload.check_ran()
         self._play([])
         assert self.doctor and self.compare
         self.doctor.check_ran()
-        self.workload.check_ran()
         self.compare.finish()
         self.doctor.stop()
         self.workload.stop()
         primary = self.workload.primary
-        with Session(primary) as session:
-            finish_prepared(session)
-        contents.check_copies(site, self.workload)
-        for node in site.data:
+        contents.release_locks(primary)
+        for node in site.copies:
             contents.amcheck(node.name, node)
         if self.consumer:
             contents.check_consumer(self.consumer, ledger_of(primary))

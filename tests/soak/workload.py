@@ -1,5 +1,6 @@
 """Clients like those of a production database. They choose a server by asking PostgreSQL, never the sidecar."""
 import contextlib
+import enum
 import functools
 import itertools
 import random
@@ -12,15 +13,17 @@ import psycopg2
 from lab.cluster import Node, Timeout, wait_for
 from lab.pooler import APP, APP_PASSWORD
 
+from . import statements, transfers
 from .deployment import Site
-from .history import Ack
-from .session import PASSWORD, USER, Session
+from .history import Ack, Finding
+from .session import LOCAL, PASSWORD, USER, Session
 
 BULK_ROWS = 1000
 SCHEMA = f"""
     create role {USER} superuser login password '{PASSWORD}';
     create role {APP} login password '{APP_PASSWORD}';
     create extension amcheck;
+    create extension pg_walinspect;
     create table ledger(id bigint primary key);
     grant insert on ledger to {APP};
     create publication ledger for table ledger;
@@ -33,16 +36,26 @@ SCHEMA = f"""
     create table probes(id bigint primary key);
     create table bulk(id int primary key, version int, filler text storage plain);
     create index on bulk(version);
-    insert into bulk select n, 0, repeat('x', 7000) from generate_series(1, {BULK_ROWS}) n"""
+    insert into bulk select n, 0, repeat('x', 7000) from generate_series(1, {BULK_ROWS}) n;
+    {statements.SCHEMA};
+    {transfers.SCHEMA}"""
 INSERT = ("insert into {} values (%s) returning pg_walfile_name(pg_current_wal_insert_lsn()),"
           " pg_current_wal_insert_lsn() - '0/0'")
+PREPARED = "select gid from pg_prepared_xacts where gid ^@ 'soak-'"
 # More than 64 subtransactions overflow the snapshot that a standby needs before it accepts connections.
 SUBTRANSACTIONS = """do $$ begin for step in 1..100 loop
     begin insert into steps values (%s, step); exception when unique_violation then null; end;
     end loop; end $$"""
-DDL = ("create table if not exists t{0} as select n, md5(n::text) from generate_series(1, 2000) n",
-       "create index if not exists t{0}_n on t{0}(n)", "alter table t{0} add if not exists c{1} int default {1}",
-       "vacuum full t{0}", "truncate t{0}", "drop table t{0}", "reindex table concurrently t{0}")
+MISTAKES = ("42601", "42703", "42883", "0A000", "25001")  # errors that no fault or other client can cause
+CORRUPTION = ("XX001", "XX002")
+
+
+class Load(enum.Flag):
+    NONE = 0
+    LEDGER = enum.auto()  # commits whose acknowledgements are checked
+    MIXED = enum.auto()  # statements.py
+    HEAVY = enum.auto()  # much WAL, forced restartpoints and blocked replay, which would slow or spoil a fork
+    ALL = LEDGER | MIXED | HEAVY
 
 
 class Workload:
@@ -53,6 +66,9 @@ class Workload:
         self.primary: Node = site.data[0]  # the member that acknowledged last
         self.ids = itertools.count(1)
         self.ending = threading.Event()
+        self.load = Load.LEDGER  # the clients that run; the others finish what they have begun
+        self.corruption: list[str] = []
+        self.mistakes: list[str] = []
         self.threads: list[threading.Thread] = []
         self.succeeded: set[str] = set()  # kinds of clients
         self.written_to: set[str] = set()  # members and the pooler, by the writers of the ledger
@@ -61,20 +77,29 @@ class Workload:
     def start(self) -> None:
         for node in self.site.data:
             self._spawn(self._write, functools.partial(Session, node))
-            self._spawn(self._write_locally, functools.partial(Session, node, options="-c synchronous_commit=local"))
-        for client in (self._write_bulk, self._change_schema, self._hold_transactions, self._prepare_transactions,
-                       self._write_unlogged):
+            self._spawn(self._write_locally, functools.partial(Session, node, options=LOCAL))
+        for client in (self._hold_transactions, self._prepare_transactions, self._write_unlogged):
             self._spawn(client, self._to_primary)
+        for _ in range(2):  # at "local", they go on while replication is cut
+            self._spawn(self._mix, functools.partial(self._to_primary, f"{LOCAL} -c lock_timeout=500"), Load.MIXED)
+        self._spawn(self._write_bulk, self._to_primary, Load.HEAVY)
         if self.site.configuration.subtransactions:
-            self._spawn(self._hold_subtransactions, self._to_primary)
+            self._spawn(self._hold_subtransactions, self._to_primary, Load.HEAVY)
         if self.site.configuration.stuck_readers:
-            self._spawn(self._block_replay, self._to_primary)
+            self._spawn(self._block_replay, self._to_primary, Load.HEAVY)
         if self.site.pooler:
             self._spawn(self._write, self.through_pooler)
+
+    def check(self) -> None:
+        if self.corruption:
+            raise Finding(3, self.corruption[0])
 
     def check_ran(self) -> None:
         """The clients ignore errors, so a mistake in one of them would go unnoticed."""
         assert all(thread.is_alive() for thread in self.threads), "a client has crashed"
+        assert not self.mistakes, self.mistakes[0]
+        if not self.succeeded >= self.errors.keys():
+            self.load = Load.ALL
         with contextlib.suppress(Timeout):
             wait_for("the clients", lambda: self.succeeded >= self.errors.keys(), 120, 0.5)
         failing = {name: error for name, error in list(self.errors.items()) if name not in self.succeeded}
@@ -100,29 +125,43 @@ class Workload:
         """The other clients wait for this. Their logins would otherwise starve a machine with few cores."""
         return bool(self.local_acks) and time.monotonic() - self.local_acks[-1].at < 1
 
-    def _to_primary(self) -> Session:
+    def _to_primary(self, options: str = "") -> Session:
         if not self.has_primary():
             raise psycopg2.OperationalError("no member is writable")
-        return Session(self.primary, target_session_attrs="read-write")
+        return Session(self.primary, target_session_attrs="read-write", options=options)
 
     def through_pooler(self) -> Session:
         return Session(self.site.pooler, user=APP, password=APP_PASSWORD)
 
-    def _spawn(self, client: Callable[[Session, random.Random], None], connect: Callable[[], Session]) -> None:
-        """Calls `client` again and again, on a new connection after each error."""
+    def _runs(self, load: Load) -> bool:
+        return load in self.load and not self.ending.is_set()
+
+    def _linger(self, seconds: float, load: Load) -> None:
+        """Waits, but only while that load runs."""
+        deadline = time.monotonic() + seconds
+        while self._runs(load) and time.monotonic() < deadline:
+            time.sleep(0.1)
+
+    def _spawn(self, client: Callable[[Session, random.Random], None], connect: Callable[[], Session],
+               load: Load = Load.LEDGER) -> None:
+        """Calls `client` again and again while its load runs, on a new connection after each error."""
         dice, name = random.Random(f"client {self.seed} {len(self.threads)}"), client.__name__
-        self.errors[name] = "no response"
 
         def run() -> None:
-            while not self.ending.is_set():
+            while not self.ending.wait(0.2):
+                if not self._runs(load):
+                    continue
+                self.errors.setdefault(name, "no response")
                 try:
                     with connect() as session:
-                        while not self.ending.is_set():
+                        while self._runs(load):
                             client(session, dice)
                             self.succeeded.add(name)
                 except psycopg2.Error as error:
                     self.errors[name] = str(error)
-                    self.ending.wait(0.5)
+                    if error.pgcode in CORRUPTION:
+                        self.corruption.append(f"a client of {self.primary} finds corrupt data: {error}")
+                    self.ending.wait(0.3)
         self.threads.append(threading.Thread(target=run, daemon=True))
         self.threads[-1].start()
 
@@ -137,13 +176,13 @@ class Workload:
 
     def _write(self, session: Session, _: random.Random) -> None:
         if self._is_writable(session):
-            while not self.ending.wait(0.05):
+            while not self.ending.wait(0.05) and self._runs(Load.LEDGER):
                 self.acks.append(self.insert(session))
                 self.written_to.add(session.node.name)
 
     def _write_locally(self, session: Session, _: random.Random) -> None:
         if self._is_writable(session):
-            while not self.ending.wait(0.05):
+            while not self.ending.wait(0.05) and self._runs(Load.LEDGER):
                 self.local_acks.append(self.insert(session, "unreplicated"))
                 self.primary = session.node
 
@@ -158,16 +197,20 @@ class Workload:
                        dice.choice("abcdefgh"), first, first + 30)
         self.ending.wait(began + 1 - time.monotonic())
 
-    def _change_schema(self, session: Session, dice: random.Random) -> None:
-        table = dice.randrange(4)
-        for statement in () if self.site.schema_frozen else (DDL[0], dice.choice(DDL)):
-            session.commit(statement.format(table, dice.randrange(8)))
-        self.ending.wait(3)
+    def _mix(self, session: Session, dice: random.Random) -> None:
+        statement = statements.draw(dice, ddl=not self.site.schema_frozen)
+        try:
+            session.query(statement, timeout=60)
+        except psycopg2.Error as error:
+            if error.pgcode in MISTAKES:
+                self.mistakes.append(f"{statement}: {error}")
+            raise
+        self.ending.wait(0.25 if Load.HEAVY in self.load else 0.03)
 
     def _hold_transactions(self, session: Session, dice: random.Random) -> None:
         session.query("begin isolation level repeatable read")
         ack = self.insert(session)
-        self.ending.wait(dice.uniform(1, 20))
+        self._linger(dice.uniform(1, 20), Load.LEDGER)
         session.commit("commit")
         self.acks.append(ack._replace(sent=time.monotonic(), at=time.monotonic()))
         self.ending.wait(5)
@@ -195,12 +238,12 @@ class Workload:
         session.query(SUBTRANSACTIONS, ack.row, timeout=60)
         if self._force_restartpoints(session):
             self.site.overflowed.set()
-        self.ending.wait(dice.uniform(5, 20))
+        self._linger(dice.uniform(5, 20), Load.HEAVY)
         self.site.overflowed.clear()
-        self.ending.wait(5)  # for a fault that has just seen the flag
+        self._linger(5, Load.HEAVY)  # for a fault that has just seen the flag
         session.commit("commit")
         self.acks.append(ack._replace(sent=time.monotonic(), at=time.monotonic()))
-        self.ending.wait(dice.uniform(5, 20))
+        self._linger(dice.uniform(5, 20), Load.HEAVY)
 
     def _write_unlogged(self, session: Session, _: random.Random) -> None:
         session.commit("insert into cache values (%s)", next(self.ids))
@@ -217,12 +260,12 @@ class Workload:
             try:
                 self.ending.wait(1)
                 session.commit("alter table dumped alter id set default 0")
-                self.ending.wait(dice.uniform(10, 50))
-                while not (self.has_primary() or self.ending.wait(1)):
-                    pass
+                self._linger(dice.uniform(10, 50), Load.HEAVY)
+                while self._runs(Load.LEDGER) and not self.has_primary():
+                    time.sleep(1)
             finally:
                 self.site.blocked = None
-        self.ending.wait(dice.uniform(20, 40))
+        self._linger(dice.uniform(20, 40), Load.HEAVY)
 
     def _prepare_transactions(self, session: Session, dice: random.Random) -> None:
         """Every prepared transaction is committed in the end, so an acknowledged PREPARE promises its row."""
@@ -231,19 +274,19 @@ class Workload:
         ack = self.insert(session)
         session.commit("prepare transaction %s", f"soak-{ack.row}")
         self.acks.append(ack._replace(at=time.monotonic()))
-        self.ending.wait(dice.uniform(0, 4))
+        self._linger(dice.uniform(0, 4), Load.LEDGER)
         finish_prepared(session)
         self.ending.wait(1)
 
 
 def finish_prepared(session: Session) -> None:
-    for name, in session.query("select gid from pg_prepared_xacts"):
+    for name, in session.query(PREPARED):
         session.commit("commit prepared %s", name)
 
 
 def read_ledger(session: Session) -> set[int]:
     """With the rows of prepared transactions. Those are read first, because they may commit meanwhile."""
-    prepared = {int(name.removeprefix("soak-")) for name, in session.query("select gid from pg_prepared_xacts")}
+    prepared = {int(name.removeprefix("soak-")) for name, in session.query(PREPARED)}
     return prepared | {row for row, in session.query("select id from ledger", timeout=60)}
 
 

@@ -32,6 +32,8 @@ STATE = """select case
     when not exists (select from pg_stat_wal_receiver) then 'does not stream'
     else 'standby' end"""
 
+Method = Callable[[Node, Sequence[Node], float, type[Session]], None]  # compare, or verdict.compare
+
 
 class Different(AssertionError):
     """A copy is wrong."""
@@ -109,7 +111,8 @@ class Comparison:
     def _difference(self, ours: Session, theirs: Session, table: str, follows: bool) -> str | None:
         versions = VERSIONS.format(table)
         digest = f"select count(*), sum(hash) from ({versions}) v"
-        if self._read(ours, digest) == self._read(theirs, digest):
+        # The copy comes first, because a read on the primary logs page images, which can repair it.
+        if self._read(theirs, digest) == self._read(ours, digest):
             return None
         suspects: set[object] | None = None
         for reading in range(READINGS):
@@ -137,13 +140,13 @@ def compare(primary: Node, standbys: Sequence[Node], timeout: float = 90, connec
 
 
 def insist(primary: Callable[[], Node], members: Sequence[Node], timeout: float,
-           connect: type[Session] = Session) -> None:
-    """Like compare, but tries again while a member is starting or the primary changes."""
+           connect: type[Session] = Session, method: Method = compare) -> None:
+    """Like `method`, but tries again while a member is starting or the primary changes."""
     deadline = time.monotonic() + timeout
     while True:
         leader = primary()
         try:
-            return compare(leader, [n for n in members if n is not leader], deadline - time.monotonic(), connect)
+            return method(leader, [n for n in members if n is not leader], deadline - time.monotonic(), connect)
         except NotCompared:
             if time.monotonic() + 2 > deadline:
                 raise
@@ -160,21 +163,21 @@ def _state(node: Node) -> str:
         return "accepts no login"
 
 
-def _compare_streaming(members: Sequence[Node], timeout: float) -> list[str]:
+def _compare_streaming(members: Sequence[Node], timeout: float, method: Method) -> list[str]:
     states = {node: _state(node) for node in members}
     primaries = [node for node in members if states[node] == "primary"]
     standbys = [node for node in members if states[node] == "standby"]
     reasons = [f"{node} {states[node]}" for node in members if node not in primaries + standbys]
     if len(primaries) != 1:
         return [*reasons, f"{len(primaries)} primaries were found"]
-    for standby in standbys:
-        compare(primaries[0], [standby], timeout)
+    if standbys:
+        method(primaries[0], standbys, timeout * len(standbys), Session)
     return reasons
 
 
-def compare_if_whole(members: Sequence[Node], timeout: float = 20) -> list[str]:
+def compare_if_whole(members: Sequence[Node], timeout: float = 20, method: Method = compare) -> list[str]:
     """Compares the standbys that stream. Returns why others were left out, or raises Different or NotCompared."""
     try:
-        return _compare_streaming(members, timeout)
+        return _compare_streaming(members, timeout, method)
     except NotCompared:  # a member may have stopped or changed its role meanwhile
-        return _compare_streaming(members, 4 * timeout)
+        return _compare_streaming(members, 4 * timeout, method)

@@ -5,7 +5,7 @@ import time
 
 from lab import pace
 from lab.cluster import Cluster, wait_for
-from lab.copies import compare_if_whole, insist
+from lab.copies import compare, compare_if_whole, insist
 from lab.processes import ProcessCluster
 from lab.writer import Writer
 from suite.speed import within
@@ -48,6 +48,7 @@ class Context:
         self.others = []  # nodes beside the cluster's, whose logs count too
         self.damaged = []  # members whose data the case leaves damaged on purpose
         self.incomparable = {}  # {member: why the case leaves it streaming, but impossible to compare}
+        self.comparison = compare
 
     def make(self, **options):
         """A cluster, not started."""
@@ -93,7 +94,8 @@ class Context:
             return []
         excused = dict.fromkeys(self.damaged, "was damaged on purpose") | self.incomparable
         sound = [node for node in self.cluster.data if node not in excused]
-        return [f"{node} {why}" for node, why in excused.items()] + compare_if_whole(sound)
+        left_out = compare_if_whole(sound, method=self.comparison)
+        return [f"{node} {why}" for node, why in excused.items()] + left_out
 
     def check_logs(self):
         """No sanitizer has anything to say in the log of a node."""
@@ -129,7 +131,7 @@ class Context:
 
     def compare_copies(self, timeout=90):
         """Every data member has the primary's contents. Unlike check_copies(), this waits for each of them."""
-        insist(self.cluster.wait_leader, self.cluster.data, timeout)
+        insist(self.cluster.wait_leader, self.cluster.data, timeout, method=self.comparison)
 
     def gap_since(self, since):
         return self.writer.gap(since)

@@ -1,0 +1,47 @@
+"""Counts how the members returned after a change of the primary, which shows what a run has covered."""
+import collections
+import dataclasses
+
+from .history import Round
+
+REJECTED = "pg_rewind is rejected"
+REWOUND = "pg_rewind: Done!"
+
+
+def role_of(member: str, round_: Round, former_primary: str, second_site: bool) -> str:
+    if member == former_primary:
+        return "former primary"
+    role = "standby cluster's member" if second_site else "standby"
+    if member == round_.caught_up_with:
+        return f"{role} that the successor caught up with"
+    return f"{role} past the fork" if member in round_.ahead else role
+
+
+def way_of(log: str, *, replaced: bool, restarted: bool, waits: bool) -> str:
+    if replaced:
+        return "was rewound, rejected and cloned" if REJECTED in log else "was cloned"
+    if REWOUND in log:
+        return "was rewound"
+    if waits:
+        return "kept its backlog"
+    return "followed without a rewind" if restarted else "followed without a restart"
+
+
+@dataclasses.dataclass
+class Tally:
+    rounds: int = 0  # that passed every check
+    promotions: int = 0  # rounds with at least one
+    ways: collections.Counter[tuple[str, str]] = dataclasses.field(default_factory=collections.Counter)
+    discarded: set[str] = dataclasses.field(default_factory=set)
+
+    def __add__(self, other: "Tally") -> "Tally":
+        return Tally(self.rounds + other.rounds, self.promotions + other.promotions, self.ways + other.ways,
+                     self.discarded | other.discarded)
+
+    def __str__(self) -> str:
+        managers = collections.Counter(name.partition("/")[0] for name in sorted(self.discarded))
+        return "\n".join([
+            f"{self.rounds} rounds were completed, {self.promotions} of them with a promotion. The members' returns:",
+            *(f"{count:5}  {role}: {way}" for (role, way), count in sorted(self.ways.items())),
+            f"The forks discarded {len(self.discarded)} types of WAL records: "
+            + (", ".join(f"{name} {count}" for name, count in managers.items()) or "none")])
