@@ -38,7 +38,8 @@ struct tool_run {
     struct tools *tools;    /* NULL: struct tools was freed */
     struct tool_call *call; /* NULL: the call was cancelled */
     struct text output;
-    size_t line_start;
+    char line[LINE_MAX_BYTES]; /* the beginning of the current line */
+    size_t line_len;
 };
 
 struct tools {
@@ -331,27 +332,27 @@ static void append_output(struct tool_run *run, const char *bytes, size_t len)
         memmove(output->data, output->data + drop, output->len - drop + 1);
         output->len -= drop;
         output->overflow = true;
-        run->line_start = run->line_start > drop ? run->line_start - drop : 0;
     }
     text_add_bytes(output, bytes, len);
+}
+
+static void end_line(struct tool_run *run)
+{
+    run->line[run->line_len] = '\0';
+    if (run->line_len > 0 && run->call != NULL && run->call->line != NULL)
+        run->call->line(run->call->arg, run->line);
+    run->line_len = 0;
 }
 
 static void on_output(void *arg, const char *bytes, size_t len)
 {
     struct tool_run *run = arg;
     append_output(run, bytes, len);
-    for (;;) {
-        const char *line = text_str(&run->output) + run->line_start;
-        size_t length = strcspn(line, "\r\n");
-        if (line[length] == '\0')
-            return;
-        run->line_start += length + 1;
-        if (length == 0 || run->call == NULL || run->call->line == NULL)
-            continue;
-        char copy[LINE_MAX_BYTES];
-        snprintf(copy, sizeof(copy), "%.*s", (int)length, line);
-        run->call->line(run->call->arg, copy);
-    }
+    for (size_t i = 0; i < len; i++)
+        if (bytes[i] == '\n' || bytes[i] == '\r')
+            end_line(run);
+        else if (run->line_len < sizeof(run->line) - 1)
+            run->line[run->line_len++] = bytes[i];
 }
 
 static bool requeue_if_refused(struct tools *tools, struct tool_call *call, enum err_code code)
@@ -372,6 +373,7 @@ static bool requeue_if_refused(struct tools *tools, struct tool_call *call, enum
 static void on_run_done(void *arg, enum err_code code, int wait_status)
 {
     struct tool_run *run = arg;
+    end_line(run);
     struct tools *tools = run->tools;
     struct tool_call *call = run->call;
     struct err err = { .code = ERR_OK };

@@ -29,7 +29,7 @@ struct tool_spec {
     const char *const *env;  /* "NAME=value" overrides; NULL-terminated, or NULL */
     bool inherits;           /* gets the postmaster's environment, not a tool's (env_filter.h) */
     struct mono deadline;    /* includes the time in the queue */
-    tool_line_fn *line;      /* called for each output line; may be NULL; must not free the call */
+    tool_line_fn *line;      /* gets each line's first kB; may be NULL; must not free the call */
     tool_done_fn *done;      /* called once, from the loop, and never after tool_call_free */
     void *arg;
 };

@@ -33,7 +33,7 @@ def check_rejoined(node, leader, objection, dbname="postgres"):
         assert not old_directories(node) and evidence.message("pg_rewind is rejected") not in node.logs()
 
 
-def standby_ahead(context, spans_checkpoint, killed=False):
+def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0):
     """A reader on the third member sees a DELETE whose commit the failover discards."""
     old, new, third = up_with_third(context)
     old.sql(f"{TABLE}; create table junk ()")
@@ -44,6 +44,9 @@ def standby_ahead(context, spans_checkpoint, killed=False):
         session.cursor().execute("delete from t")
     old.sql("checkpoint", timeout=60)
     session.cursor().execute("delete from t")
+    session.cursor().execute("""do $$ begin for n in 1..%s loop
+        begin insert into junk default values; exception when unique_violation then null; end;
+        end loop; end $$""", (subtransactions,))
     context.writer.wait_writes()
     catch_up(old, new)
     new.cut_wal(old)
@@ -71,6 +74,12 @@ def hint_bits(context):
 @case("rewind-standby-hint-bits-killed")
 def hint_bits_killed(context):
     standby_ahead(context, spans_checkpoint=True, killed=True)
+
+
+@case("rewind-standby-long-commit-record")
+def long_commit_record(context):
+    """pg_waldump prints over 100 kB for the discarded commit."""
+    standby_ahead(context, spans_checkpoint=True, killed=True, subtransactions=20000)
 
 
 @case("rewind-standby-short-commit")
