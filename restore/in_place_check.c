@@ -1,12 +1,12 @@
 #include "restore/in_place_check.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/dir.h"
 #include "base/file.h"
 #include "cluster/restored.h"
 #include "program/progress.h"
@@ -196,17 +196,15 @@ static struct controldata read_kept_control(const struct recovery *recovery)
         text_newf(LIMIT_PATH, "%s" ABANDONED_SUFFIX, recovery->options->old_data);
     struct controldata control, last = { .checkpoint = LSN_NONE };
     char path[LIMIT_PATH];
-    DIR *dir = opendir(text_str(&top));
-    if (dir == NULL)
-        return last;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
-        if (entry->d_name[0] != '.' &&
-            server_read_control(&recovery->server, path_join(path, text_str(&top), entry->d_name),
-                                &control, NULL) == ERR_OK &&
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(text_str(&top), &dir, NULL) != ERR_OK)
+        return last; /* the plan then says that the end is unchecked */
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
+        if (server_read_control(&recovery->server, path_join(path, text_str(&top), name), &control,
+                                NULL) == ERR_OK &&
             control.system_id == recovery->catalog.system_id &&
             control.checkpoint_tli == recovery->timeline && control.checkpoint > last.checkpoint)
             last = control;
-    (void)closedir(dir);
     return last;
 }
 

@@ -1,35 +1,31 @@
 #include "postgres/twophase.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/dir.h"
 #include "base/file.h"
 #include "base/limits.h"
 
 enum { NAME_DIGITS = 16 };
 
-static const char *next_state_file(DIR *dir)
+static const char *next_state_file(struct dir *dir)
 {
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
-        if (strlen(entry->d_name) == NAME_DIGITS &&
-            strspn(entry->d_name, "0123456789ABCDEF") == NAME_DIGITS)
-            return entry->d_name;
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        if (strlen(name) == NAME_DIGITS && strspn(name, "0123456789ABCDEF") == NAME_DIGITS)
+            return name;
     return NULL;
 }
 
-static bool has_state_files(const char *data)
+/* If the directory is unreadable, the removal reports that. */
+static bool may_have_state_files(const char *data)
 {
     char path[LIMIT_PATH];
-    DIR *dir = opendir(path_join(path, data, "pg_twophase"));
-    if (dir == NULL)
-        return false;
-    bool found = next_state_file(dir) != NULL;
-    (void)closedir(dir);
-    return found;
+    auto_dir struct dir dir = { 0 };
+    return dir_list_if_exists(path_join(path, data, "pg_twophase"), &dir, NULL) != ERR_OK ||
+           next_state_file(&dir) != NULL;
 }
 
 bool twophase_find_start(const char *data, struct twophase_start *ret_start)
@@ -37,7 +33,7 @@ bool twophase_find_start(const char *data, struct twophase_start *ret_start)
     char path[LIMIT_PATH], redo[LSN_TEXT_MAX], checkpoint[LSN_TEXT_MAX];
     char timeline[sizeof("00000001")];
     auto_text struct text label = text_new(LIMIT_FILE);
-    if (!has_state_files(data) ||
+    if (!may_have_state_files(data) ||
         file_read(path_join(path, data, "backup_label"), &label, NULL) != ERR_OK ||
         sscanf(text_str(&label), "START WAL LOCATION: %17s (file %8s%*s CHECKPOINT LOCATION: %17s",
                redo, timeline, checkpoint) != 3)
@@ -65,13 +61,10 @@ enum err_code twophase_remove_future_files(const char *data, const struct twopha
         return err_set(
             err, ERR_NOT_FOUND,
             "could not read the checkpoint of backup_label. If PostgreSQL now logs \"removing future two-phase state file\", this copy lacks a prepared transaction");
-    DIR *dir = opendir(path_join(directory, data, "pg_twophase"));
-    if (dir == NULL)
-        return err_set(err, ERR_SYSTEM, "could not open %s: %s", directory, strerror(errno));
-    enum err_code code = ERR_OK;
-    for (const char *name; code == ERR_OK && (name = next_state_file(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list(path_join(directory, data, "pg_twophase"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = next_state_file(&dir)) != NULL;)
         if (strtoull(name, NULL, 16) >= start->next_xid)
             code = file_remove(path_join(path, directory, name), err);
-    (void)closedir(dir);
     return code == ERR_OK ? dir_fsync(directory, err) : code;
 }

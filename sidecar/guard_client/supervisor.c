@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -47,28 +48,11 @@ static enum err_code ensure_guard(const struct supervisor *supervisor, struct er
     return guard_client_ensure_running(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
 }
 
-static enum err_code make_directories(const char *path, struct err *err)
-{
-    char part[LIMIT_PATH];
-    if (!text_copy(part, sizeof(part), path))
-        return err_set(err, ERR_LIMIT, "state_dir: path is too long: %s", path);
-    for (char *slash = strchr(part + 1, '/');; slash = strchr(slash + 1, '/')) {
-        if (slash != NULL)
-            *slash = '\0';
-        if (mkdir(part, 0700) != 0 && errno != EEXIST)
-            return err_errno(err, errno, "state_dir: could not create directory %s", part);
-        if (slash == NULL)
-            return ERR_OK;
-        *slash = '/';
-    }
-}
-
 static enum err_code start_own_guard(const struct supervisor *supervisor, const char *state_dir,
                                      struct err *err)
 {
-    enum err_code code = make_directories(state_dir, err);
-    if (code != ERR_OK)
-        return code;
+    if (dir_make_all(state_dir, 0700, err) != ERR_OK)
+        return err_wrap(err, "state_dir");
     if (guard_is_listening(supervisor->socket))
         log_info("guard: reconnecting to the running guard at %s", supervisor->socket);
     return ensure_guard(supervisor, err);

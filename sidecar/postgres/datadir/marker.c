@@ -71,17 +71,19 @@ static void add_link_target(struct text *lines, const char *link, const char *pr
 
 /* Appends the targets of the pg_wal and tablespace links. Another major version may share a
  * tablespace, so each gets this version's prefix. */
-static void add_linked_directories(struct text *lines, const char *data)
+static enum err_code add_linked_directories(struct text *lines, const char *data, struct err *err)
 {
     char path[LIMIT_PATH], link[LIMIT_PATH], prefix[32];
     auto_text struct text version = text_new(16);
     add_link_target(lines, path_join(link, data, "pg_wal"), "");
     if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) != ERR_OK)
-        return;
+        return ERR_OK;
     (void)snprintf(prefix, sizeof(prefix), "PG_%ld_", strtol(text_str(&version), NULL, 10));
-    auto_dir DIR *dir = opendir(path_join(path, data, "pg_tblspc"));
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(path_join(path, data, "pg_tblspc"), &dir, err);
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         add_link_target(lines, path_join(link, path, name), prefix);
+    return code;
 }
 
 /* Reports that the list of directories overflowed. A truncated path would name another
@@ -109,13 +111,14 @@ enum err_code marker_write(const struct pg_paths *paths, enum marker marker, con
     auto_text struct text links = text_new(LIMIT_FILE);
     text_add(&text, marker == MARKER_BOOTSTRAPPED ? bootstrapped : partial);
     add_directories_from_marker(&text, marker_path(path, paths));
-    if (owner != NULL)
-        add_linked_directories(&links, owner);
+    enum err_code code = owner != NULL ? add_linked_directories(&links, owner, err) : ERR_OK;
+    if (code != ERR_OK)
+        return code;
     if (strstr(text_str(&text), text_str(&links)) == NULL)
         text_add(&text, text_str(&links));
     if (text.overflow || links.overflow)
         return fail_too_many_links(err);
-    enum err_code code = dir_make_all(paths->state_dir, 0700, err);
+    code = dir_make_all(paths->state_dir, 0700, err);
     if (code == ERR_OK)
         code = file_remove(path_join(opts, paths->data, "postmaster.opts"), err);
     return code == ERR_OK ? file_replace(path, text_str(&text), text.len, 0600, err) : code;
@@ -133,10 +136,10 @@ static enum err_code remove_matching_entries(const char *directory, const char *
                                              int64_t since, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
     bool kept = false;
-    auto_dir DIR *dir = opendir(directory);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(directory, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         if (!text_starts_with(name, prefix) || strcmp(name, LOST_AND_FOUND) == 0)
             continue;
         if (file_time_ns(path_join(path, directory, name), STATX_BTIME) >= since)
@@ -175,11 +178,13 @@ enum err_code marker_clear_linked_directories(const struct pg_paths *paths, stru
     auto_text struct text recorded = text_new(LIMIT_FILE);
     auto_text struct text linked = text_new(LIMIT_FILE);
     add_directories_from_marker(&recorded, marker_path(path, paths));
-    add_linked_directories(&linked, paths->data);
+    enum err_code code = add_linked_directories(&linked, paths->data, err);
+    if (code != ERR_OK)
+        return code;
     if (linked.overflow)
         return fail_too_many_links(err);
     int64_t written = file_time_ns(path, STATX_MTIME);
-    enum err_code code = clear_listed_directories(&recorded, 0, err);
+    code = clear_listed_directories(&recorded, 0, err);
     return code == ERR_OK && written != 0 ? clear_listed_directories(&linked, written + 1, err)
                                           : code;
 }

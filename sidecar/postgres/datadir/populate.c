@@ -32,15 +32,15 @@ static bool is_ignored_entry(const struct pg_paths *paths, const char *name)
 
 enum err_code populate_check_empty(const struct pg_paths *paths, bool *ret_empty, struct err *err)
 {
-    auto_dir DIR *dir = opendir(paths->data);
-    if (dir == NULL && errno != ENOENT)
-        return err_errno(err, errno, "cannot open directory %s", paths->data);
-    errno = 0;
-    const char *name = dir_next(dir);
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = access(paths->data, F_OK) != 0 && errno == ENOENT
+                             ? ERR_OK
+                             : dir_list(paths->data, &dir, err);
+    if (code != ERR_OK)
+        return code;
+    const char *name = dir_next(&dir);
     while (name != NULL && is_ignored_entry(paths, name))
-        name = dir_next(dir);
-    if (name == NULL && errno != 0)
-        return err_errno(err, errno, "cannot read directory %s", paths->data);
+        name = dir_next(&dir);
     *ret_empty = name == NULL;
     return ERR_OK;
 }
@@ -60,11 +60,9 @@ static enum err_code remove_entry(const char *path, struct err *err)
 static enum err_code remove_contents(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(paths->data);
-    if (dir == NULL && errno != ENOENT)
-        return err_errno(err, errno, "cannot open directory %s", paths->data);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(paths->data, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (!is_ignored_entry(paths, name))
             code = remove_entry(path_join(path, paths->data, name), err);
     if (code == ERR_OK && !paths->fixed)
@@ -155,8 +153,10 @@ static enum err_code sync_new_data(const char *data, struct err *err)
     enum err_code code = dir_sync_filesystem(data, err);
     if (code == ERR_OK && path_is_link(path_join(link, data, "pg_wal")))
         code = dir_sync_filesystem(link, err);
-    auto_dir DIR *dir = opendir(path_join(path, data, "pg_tblspc"));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list_if_exists(path_join(path, data, "pg_tblspc"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         code = dir_sync_filesystem(path_join(link, path, name), err);
     return code;
 }
@@ -172,10 +172,10 @@ static enum err_code move_staged_entries(const struct pg_paths *paths, struct er
     struct stat staged;
     if (stat(paths->staging_data, &staged) == 0) /* it may allow group access */
         (void)chmod(paths->data, staged.st_mode & 0750);
-    auto_dir DIR *dir = opendir(paths->staging_data);
-    if (code == ERR_OK && dir == NULL)
-        return err_errno(err, errno, "cannot open directory %s", paths->staging_data);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list(paths->staging_data, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (!is_ignored_entry(paths, name))
             code = dir_rename(path_join(from, paths->staging_data, name),
                               path_join(to, paths->data, name), err);

@@ -72,8 +72,9 @@ static void free_job(void *arg)
 static void read_history(void *arg)
 {
     struct scan_job *job = arg;
-    job->newest_history = timelines_newest(job->paths.data);
-    job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
+    job->code = timelines_newest(job->paths.data, &job->newest_history, &job->err);
+    if (job->code == ERR_OK)
+        job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
 }
 
 /* Release 0.6.0 has its mark in postgresql.conf. Like standby.signal, the recovery.signal of a

@@ -35,11 +35,9 @@ static enum err_code check_created_by_pgvigil(const struct pg_paths *paths, stru
 static enum err_code remove_entries(const char *directory, const char *prefix, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(directory);
-    if (dir == NULL)
-        return errno == ENOENT ? ERR_OK : err_errno(err, errno, "cannot open %s", directory);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(directory, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (strcmp(name, LOST_AND_FOUND) != 0 && text_starts_with(name, prefix))
             code = dir_remove(path_join(path, directory, name), err);
     return code;
@@ -49,14 +47,14 @@ static enum err_code remove_entries(const char *directory, const char *prefix, s
 static enum err_code remove_tablespaces(const char *data, struct err *err)
 {
     char path[LIMIT_PATH], links[LIMIT_PATH], prefix[32];
-    enum err_code code = ERR_OK;
     auto_text struct text version = text_new(16);
     if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) != ERR_OK)
         return ERR_OK;
     (void)snprintf(prefix, sizeof(prefix), "PG_%.*s_", (int)strcspn(text_str(&version), "\n"),
                    text_str(&version));
-    auto_dir DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(path_join(links, data, "pg_tblspc"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (name[0] != '.')
             code = remove_entries(path_join(path, links, name), prefix, err);
     return code;
@@ -94,11 +92,12 @@ static void warn_about_kept_link(const char *directory, const char *name)
 static enum err_code remove_keeping_link_targets(const char *data, struct err *err)
 {
     char links[LIMIT_PATH];
-    auto_dir DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(path_join(links, data, "pg_tblspc"), &dir, err);
     warn_about_kept_link(data, "pg_wal");
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         warn_about_kept_link(links, name);
-    return dir_remove(data, err);
+    return code == ERR_OK ? dir_remove(data, err) : code;
 }
 
 /* Returns the path of the file "own", which exists while initdb or pg_basebackup fills

@@ -110,7 +110,9 @@ struct history_job {
 static void read_archived_history(void *arg)
 {
     struct history_job *job = arg;
-    uint32_t newest = timelines_newest(job->paths.data);
+    uint32_t newest;
+    if (timelines_newest(job->paths.data, &newest, NULL) != ERR_OK)
+        return;
     auto_free char *text = newest > job->own ? datadir_history_file(&job->paths, newest) : NULL;
     if (text != NULL && restore_mark_find(text).timeline > job->own)
         (void)timeline_parse(newest, text, &job->found.timeline, NULL);

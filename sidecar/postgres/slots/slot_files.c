@@ -106,9 +106,10 @@ static lsn_t read_confirmed_flush(const char *directory)
 static enum err_code remove_snapshots_past(const char *data_dir, lsn_t fork, struct err *err)
 {
     char snapshots[LIMIT_PATH], path[LIMIT_PATH], *dash;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(path_join(snapshots, data_dir, "pg_logical/snapshots"));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    enum err_code code =
+        dir_list_if_exists(path_join(snapshots, data_dir, "pg_logical/snapshots"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         lsn_t high = strtoull(name, &dash, 16);
         if (*dash == '-' && (high << 32 | strtoull(dash + 1, NULL, 16)) >= fork)
             code = file_remove(path_join(path, snapshots, name), err);
@@ -119,9 +120,9 @@ static enum err_code remove_snapshots_past(const char *data_dir, lsn_t fork, str
 enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct err *err)
 {
     char slots[LIMIT_PATH], path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(path_join(slots, data_dir, "pg_replslot"));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(path_join(slots, data_dir, "pg_replslot"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         struct slot_file removal = { .len = 0 };
         if (read_confirmed_flush(path_join(path, slots, name)) <= fork)
             continue;

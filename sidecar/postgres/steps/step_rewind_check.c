@@ -32,29 +32,36 @@ static void run_job(struct pg_op *op, op_job_fn *work, op_after_fn *after)
     op_work_with_job(op, job, free, work, after);
 }
 
-static uint64_t sum_databases_in(const char *directory, uint64_t tablespace)
+static enum err_code sum_databases_in(const char *directory, uint64_t tablespace, uint64_t *sum,
+                                      struct err *err)
 {
-    uint64_t sum = 0;
-    auto_dir DIR *dir = opendir(directory);
-    for (const char *name; (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(directory, &dir, err);
+    for (const char *name; (name = dir_next(&dir)) != NULL;) {
         uint64_t oid = strtoul(name, NULL, 10),
                  mixed = (tablespace << 32 | oid) * 0x9E3779B97F4A7C15;
-        sum += oid != 0 ? mixed ^ mixed >> 29 : 0;
+        *sum += oid != 0 ? mixed ^ mixed >> 29 : 0;
     }
-    return sum;
+    return code;
 }
 
-static uint64_t sum_databases(const struct pg_paths *paths)
+static enum err_code sum_databases(const struct pg_paths *paths, uint64_t *sum, struct err *err)
 {
     char links[LIMIT_PATH], link[LIMIT_PATH], path[LIMIT_PATH];
-    uint64_t sum = sum_databases_in(path_join(path, paths->data, "base"), 0);
-    auto_dir DIR *tablespaces = opendir(path_join(links, paths->data, "pg_tblspc"));
-    for (const char *oid; (oid = dir_next(tablespaces)) != NULL;) {
-        auto_dir DIR *versions = opendir(path_join(link, links, oid));
-        for (const char *version; (version = dir_next(versions)) != NULL;)
-            sum += sum_databases_in(path_join(path, link, version), strtoul(oid, NULL, 10));
+    auto_dir struct dir tablespaces = { 0 };
+    *sum = 0;
+    enum err_code code = sum_databases_in(path_join(path, paths->data, "base"), 0, sum, err);
+    if (code == ERR_OK)
+        code = dir_list_if_exists(path_join(links, paths->data, "pg_tblspc"), &tablespaces, err);
+    for (const char *oid; code == ERR_OK && (oid = dir_next(&tablespaces)) != NULL;) {
+        auto_dir struct dir versions = { 0 };
+        code = dir_list_if_exists(path_join(link, links, oid), &versions, err);
+        for (const char *version; code == ERR_OK && (version = dir_next(&versions)) != NULL;)
+            if (text_starts_with(version, "PG_"))
+                code = sum_databases_in(path_join(path, link, version), strtoul(oid, NULL, 10), sum,
+                                        err);
     }
-    return sum;
+    return code;
 }
 
 /* ---- before pg_rewind ---- */
@@ -73,12 +80,10 @@ static void after_discarded_wal(struct pg_op *op, bool complete)
 static enum err_code survey_target(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct rewind_check *job = arg;
-    (void)err;
-    job->databases = sum_databases(paths);
     job->evidence.was_standby = standby_signal_shows_standby(paths->data);
     /* The preparation of pg_rewind repeats this, and reports an error. */
     (void)wal_pin_restore(paths, job->wal.segment_size, LSN_NONE, UINT64_MAX, NULL);
-    return ERR_OK;
+    return sum_databases(paths, &job->databases, err);
 }
 
 /* A standby sets no hint bit for a commit past its minimum recovery point (SetHintBits). */
@@ -188,10 +193,12 @@ static void on_checkpoint(struct pg_op *op, const char *line)
 static enum err_code survey_result(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct rewind_check *job = arg;
-    (void)err;
-    job->evidence.databases_differ = sum_databases(paths) != job->databases;
-    rewound_wal_read_source_history(paths, job->wal.fork, &job->source);
-    return ERR_OK;
+    uint64_t databases;
+    enum err_code code = sum_databases(paths, &databases, err);
+    if (code != ERR_OK)
+        return code;
+    job->evidence.databases_differ = databases != job->databases;
+    return rewound_wal_read_source_history(paths, job->wal.fork, &job->source, err);
 }
 
 static void read_checkpoint(struct pg_op *op, enum err_code code, const struct err *err)

@@ -21,11 +21,13 @@ struct waldump_job {
     bool gap;     /* the wanted WAL goes on after them */
 };
 
-static bool has_segment_after(const char *wal, const struct waldump *spec, lsn_t position)
+static bool may_have_segment_after(const char *wal, const struct waldump *spec, lsn_t position)
 {
     struct wal_file file;
-    auto_dir DIR *dir = opendir(wal);
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(wal, &dir, NULL) != ERR_OK)
+        return true;
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         if (wal_file_parse(name, spec->segment_size, &file) && file.tli == spec->history.tli &&
             file.segment >= position / spec->segment_size &&
             wal_segment_matches_name(wal, name, spec->segment_size))
@@ -58,7 +60,8 @@ static enum err_code link_segments(const struct pg_paths *paths, void *arg, stru
         if (symlink(from, path_join(to, links, wal_file_name(file, size, name))) != 0)
             break;
     }
-    job->gap = open_ended ? has_segment_after(wal, spec, job->linked) : job->linked < spec->end;
+    job->gap =
+        open_ended ? may_have_segment_after(wal, spec, job->linked) : job->linked < spec->end;
     return ERR_OK;
 }
 

@@ -41,8 +41,10 @@ unsigned count_old_data_dirs(const struct pg_paths *paths)
     (void)text_copy(base, sizeof(base), slash + 1);
     slash[1] = '\0';
     unsigned count = 0;
-    auto_dir DIR *dir = opendir(parent);
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(parent, &dir, NULL) != ERR_OK)
+        return 0;
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         count += text_starts_with(name, base) && text_starts_with(name + strlen(base), ASIDE_INFIX);
     return count;
 }
@@ -76,8 +78,10 @@ static enum err_code move_entries(const char *from, const char *prefix, const ch
 {
     char source[LIMIT_PATH], target[LIMIT_PATH];
     enum err_code code = dir_make(to, 0700, err);
-    auto_dir DIR *dir = opendir(from);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list_if_exists(from, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (text_starts_with(name, prefix))
             code = tree_move(path_join(source, from, name), path_join(target, to, name), err);
     return code;
@@ -112,8 +116,10 @@ static enum err_code for_each_linked_dir(struct linked *linked, linked_fn *fn, s
     (void)file_read(path_join(path, linked->paths->data, "PG_VERSION"), &version, NULL);
     (void)snprintf(linked->prefix, sizeof(linked->prefix), "PG_%ld_",
                    strtol(text_str(&version), NULL, 10));
-    auto_dir DIR *dir = opendir(path_join(path, linked->paths->data, "pg_tblspc"));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list_if_exists(path_join(path, linked->paths->data, "pg_tblspc"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         path_join(linked->link, path, name);
         code = visit_link(linked, fn, err);
     }
@@ -254,11 +260,13 @@ enum err_code orphan_clear_wal(const struct pg_paths *paths, const char *directo
                                uint64_t system_id, struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_dir DIR *dir = opendir(directory);
-    if (dir == NULL)
+    auto_dir struct dir dir = { 0 };
+    if (file_is_absent(directory))
         return ERR_OK;
     enum err_code code = check_unused(directory, "/proc/[0-9]*/cwd/pg_wal", err);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    if (code == ERR_OK)
+        code = dir_list(directory, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (!belongs_to_wal(path_join(path, directory, name), name, system_id))
             code = err_set(
                 err, ERR_REFUSED,
@@ -266,8 +274,8 @@ enum err_code orphan_clear_wal(const struct pg_paths *paths, const char *directo
                 path);
     if (code == ERR_OK)
         code = spool_save(paths, directory, NULL, SPOOL_MOVE_ANY, err);
-    rewinddir(dir);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    dir_rewind(&dir);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         code = dir_remove(path_join(path, directory, name), err);
     return code;
 }

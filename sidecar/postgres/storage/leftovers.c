@@ -37,18 +37,11 @@ typedef enum err_code visit_fn(struct walk *walk, const char *path, const char *
 static enum err_code visit_entries(struct walk *walk, const char *directory, visit_fn *visit)
 {
     char path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(path_join(path, walk->data, directory));
-    while (dir != NULL && code == ERR_OK) {
-        errno = 0;
-        const char *name = dir_next(dir);
-        if (name == NULL)
-            break;
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list(path_join(path, walk->data, directory), &dir, walk->err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (name[strspn(name, "0123456789_PGinit")] == '\0')
             code = visit(walk, path_join(path, directory, name), name);
-    }
-    if (code == ERR_OK && (dir == NULL || errno != 0))
-        return err_errno(walk->err, errno, "could not read %s", directory);
     return code;
 }
 

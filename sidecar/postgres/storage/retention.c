@@ -1,10 +1,10 @@
 #include "sidecar/postgres/storage/retention.h"
 
-#include <dirent.h>
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/dir.h"
 #include "base/file.h"
 #include "base/list.h"
 #include "base/log.h"
@@ -190,19 +190,16 @@ static void check_space(const struct retention *retention, const struct measure_
 static void find_full_tablespace(struct measure_job *job)
 {
     char path[LIMIT_PATH], link[LIMIT_PATH];
-    DIR *dir = opendir(path_join(path, job->paths.data, "pg_tblspc"));
-    if (dir == NULL)
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(path_join(path, job->paths.data, "pg_tblspc"), &dir, NULL) != ERR_OK)
         return;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
-        if (entry->d_name[0] == '.')
-            continue;
-        struct volume volume = volume_measure(path_join(link, path, entry->d_name));
+    for (const char *name; (name = dir_next(&dir)) != NULL;) {
+        struct volume volume = volume_measure(path_join(link, path, name));
         if (space_is_low(volume, job->was_low) || space_lacks_inodes(volume, job->was_low)) {
             job->tablespace = volume;
-            (void)path_join(job->tablespace_link, "/pg_tblspc", entry->d_name);
+            (void)path_join(job->tablespace_link, "/pg_tblspc", name);
         }
     }
-    (void)closedir(dir);
 }
 
 static void measure_volumes(void *arg)

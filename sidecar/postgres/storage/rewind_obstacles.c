@@ -45,8 +45,10 @@ static enum err_code move_obstacles(const char *directory, const char *kept, str
     char path[LIMIT_PATH], to[LIMIT_PATH];
     struct stat st;
     enum err_code code = dir_make(kept, 0700, err);
-    auto_dir DIR *dir = opendir(directory);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list_if_exists(directory, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         if (is_postgres_directory(name) || lstat(path_join(path, directory, name), &st) != 0)
             continue;
         path_join(to, kept, name);
@@ -65,9 +67,13 @@ static enum err_code restore_originals(const char *kept, const char *directory, 
 {
     char from[LIMIT_PATH], path[LIMIT_PATH];
     struct stat st;
-    auto_dir DIR *dir = opendir(kept);
-    enum err_code code = dir == NULL ? ERR_OK : dir_make(directory, 0700, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    if (file_is_absent(kept))
+        return ERR_OK;
+    enum err_code code = dir_list(kept, &dir, err);
+    if (code == ERR_OK)
+        code = dir_make(directory, 0700, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         path_join(path, directory, name);
         if (lstat(path_join(from, kept, name), &st) == 0 && S_ISDIR(st.st_mode) &&
             file_exists(path)) {

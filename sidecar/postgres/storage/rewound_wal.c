@@ -29,14 +29,20 @@ static struct segment fork_segment(const struct pg_paths *paths, const struct re
 }
 
 /* The newest history file may only reserve a number. */
-void rewound_wal_read_source_history(const struct pg_paths *paths, struct timeline_entry fork,
-                                     struct timeline *ret_history)
+enum err_code rewound_wal_read_source_history(const struct pg_paths *paths,
+                                              struct timeline_entry fork,
+                                              struct timeline *ret_history, struct err *err)
 {
-    for (uint32_t tli = timelines_newest(paths->data); tli > fork.tli; tli--)
+    uint32_t newest;
+    enum err_code code = timelines_newest(paths->data, &newest, err);
+    if (code != ERR_OK)
+        return code;
+    for (uint32_t tli = newest; tli > fork.tli; tli--)
         if (datadir_history(paths, tli, ret_history, NULL) == ERR_OK &&
             timeline_span_of(ret_history, fork.tli).end >= fork.switch_at)
-            return;
+            return ERR_OK;
     *ret_history = (struct timeline){ .tli = fork.tli };
+    return ERR_OK;
 }
 
 /* Recovery tries this file before any of the old timeline. It is what a stream that broke at the
@@ -49,9 +55,9 @@ static enum err_code ensure_stand_in(const struct pg_paths *paths,
     struct timeline source;
     uint64_t size = rewound->segment_size, offset = rewound->fork.switch_at % size;
     lsn_t fork = rewound->fork.switch_at, end = fork - offset + size;
-    rewound_wal_read_source_history(paths, rewound->fork, &source);
-    if (timeline_span_of(&source, rewound->fork.tli).end != fork)
-        return ERR_OK;
+    enum err_code listed = rewound_wal_read_source_history(paths, rewound->fork, &source, err);
+    if (listed != ERR_OK || timeline_span_of(&source, rewound->fork.tli).end != fork)
+        return listed;
     const struct segment own =
         fork_segment(paths, rewound, datadir_segment_timeline(&rewound->history, end));
     const struct segment next =

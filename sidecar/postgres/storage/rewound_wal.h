@@ -16,8 +16,9 @@ struct rewound_wal {
 };
 
 /* Reads what pg_rewind has copied; the result is valid from the fork on. Blocks. */
-void rewound_wal_read_source_history(const struct pg_paths *paths, struct timeline_entry fork,
-                                     struct timeline *ret_history);
+enum err_code rewound_wal_read_source_history(const struct pg_paths *paths,
+                                              struct timeline_entry fork,
+                                              struct timeline *ret_history, struct err *err);
 
 /* Erases this member's WAL past the fork. If the source no longer had the new timeline's file, what
  * remains also gets that name, and stands in for it. Blocks. */

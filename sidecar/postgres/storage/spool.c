@@ -84,14 +84,14 @@ static const char *archive_status_path(char buffer[LIMIT_PATH], const char *wal,
     return path_join(buffer, wal, relative);
 }
 
-static DIR *open_archive_status(const char *wal)
+static enum err_code list_archive_status(const char *wal, struct dir *status, struct err *err)
 {
     char path[LIMIT_PATH];
-    return opendir(archive_status_path(path, wal, "", ""));
+    return dir_list_if_exists(path_join(path, wal, "archive_status"), status, err);
 }
 
 /* Reads the next name with this suffix that PostgreSQL's archiver accepts; false at the end. */
-static bool next_file(DIR *dir, const char *suffix, char ret_name[WAL_NAME_MAX])
+static bool next_file(struct dir *dir, const char *suffix, char ret_name[WAL_NAME_MAX])
 {
     for (const char *entry; (entry = dir_next(dir)) != NULL;) {
         size_t len = strlen(entry) - strnlen(entry, strlen(suffix));
@@ -132,18 +132,19 @@ void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                                .oldest_of_timeline = UINT64_MAX };
     struct stat st;
     /* Scan pg_wal before the spool, so that a file that is being saved is seen at least once. */
-    auto_dir DIR *status = open_archive_status(path_join(wal, paths->data, "pg_wal"));
-    scan.readable = status != NULL;
-    for (; next_file(status, ".ready", name); scan.ready++) {
+    auto_dir struct dir status = { 0 };
+    path_join(wal, paths->data, "pg_wal");
+    scan.readable = dir_list(path_join(path, wal, "archive_status"), &status, NULL) == ERR_OK;
+    for (; next_file(&status, ".ready", name); scan.ready++) {
         keep_lowest_name(scan.oldest_ready, name);
         update_oldest_segments(query, name, true, &scan);
     }
     if (scan.ready > 0 &&
         stat(archive_status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
         scan.oldest_ready_age_s = clock_wall().ms / 1000 - st.st_mtime;
-    auto_dir DIR *spool = opendir(spool_path(path, paths));
-    scan.readable &= spool != NULL || file_is_absent(path);
-    for (; next_file(spool, "", name); scan.spooled++) {
+    auto_dir struct dir spool = { 0 };
+    scan.readable &= dir_list_if_exists(spool_path(path, paths), &spool, NULL) == ERR_OK;
+    for (; next_file(&spool, "", name); scan.spooled++) {
         keep_lowest_name(strcmp(name, query->after) > 0 ? scan.next_spooled : first, name);
         update_oldest_segments(query, name, false, &scan);
     }
@@ -157,9 +158,12 @@ void wal_newest_complete_segment(const struct pg_paths *paths, char ret_name[WAL
     static const char *const suffixes[] = { ".ready", ".done" };
     char wal[LIMIT_PATH], name[WAL_NAME_MAX];
     ret_name[0] = '\0';
+    auto_dir struct dir status = { 0 };
+    if (list_archive_status(path_join(wal, paths->data, "pg_wal"), &status, NULL) != ERR_OK)
+        return;
     for (size_t i = 0; i < 2; i++) {
-        auto_dir DIR *status = open_archive_status(path_join(wal, paths->data, "pg_wal"));
-        while (next_file(status, suffixes[i], name))
+        dir_rewind(&status);
+        while (next_file(&status, suffixes[i], name))
             if (strlen(name) == SEGMENT_NAME_LEN && strcmp(name, ret_name) > 0)
                 memcpy(ret_name, name, sizeof(name));
     }
@@ -185,9 +189,9 @@ enum err_code wal_mark_done(const char *wal, const char *name, struct err *err)
     char next[WAL_NAME_MAX];
     if (name != NULL)
         return mark_done(wal, name, err);
-    enum err_code code = ERR_OK;
-    auto_dir DIR *status = open_archive_status(wal);
-    while (code == ERR_OK && next_file(status, ".ready", next))
+    auto_dir struct dir status = { 0 };
+    enum err_code code = list_archive_status(wal, &status, err);
+    while (code == ERR_OK && next_file(&status, ".ready", next))
         code = mark_done(wal, next, err);
     return code;
 }
@@ -218,8 +222,10 @@ void wal_mark_unmarked_done(const char *wal, const char *name)
 void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end)
 {
     struct wal_file file;
-    auto_dir DIR *dir = opendir(wal);
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(wal, &dir, NULL) != ERR_OK)
+        return; /* at worst, a segment is archived twice */
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         if (wal_file_parse(name, segment_size, &file) && file.segment < end)
             wal_mark_unmarked_done(wal, name);
 }
@@ -257,11 +263,11 @@ enum err_code spool_save(const struct pg_paths *paths, const char *wal, const ch
     /* The name may come from a scan during pg_rewind, which copies the source's .ready files. */
     if (name != NULL)
         return wal_is_ready(wal, name) ? save_to_spool(paths, wal, name, redo, err) : ERR_OK;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *status = open_archive_status(wal);
-    if (status == NULL && errno != ENOENT && errno != ENOTDIR)
-        return err_errno(err, errno, "cannot look for unarchived WAL in %s/archive_status", wal);
-    while (code == ERR_OK && next_file(status, ".ready", next))
+    auto_dir struct dir status = { 0 };
+    enum err_code code = list_archive_status(wal, &status, err);
+    if (code != ERR_OK)
+        return err_wrap(err, "cannot look for unarchived WAL");
+    while (code == ERR_OK && next_file(&status, ".ready", next))
         code = save_to_spool(paths, wal, next, redo, err);
     return code;
 }

@@ -12,15 +12,6 @@
 #include "base/file.h"
 #include "base/limits.h"
 
-const char *dir_next(DIR *dir)
-{
-    const struct dirent *entry;
-    while (dir != NULL && (entry = readdir(dir)) != NULL)
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            return entry->d_name;
-    return NULL;
-}
-
 bool path_is_link(const char *path)
 {
     struct stat st;
@@ -41,8 +32,10 @@ uint64_t tree_size(const char *path)
     if (lstat(path, &st) != 0)
         return 0;
     uint64_t size = (uint64_t)st.st_blocks * 512;
-    auto_dir DIR *dir = S_ISDIR(st.st_mode) ? opendir(path) : NULL;
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (!S_ISDIR(st.st_mode) || dir_list(path, &dir, NULL) != ERR_OK)
+        return size;
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         size += tree_size(path_join(child, path, name));
     return size;
 }
@@ -101,9 +94,13 @@ enum err_code tree_move(const char *from, const char *to, struct err *err)
     char source[LIMIT_PATH], target[LIMIT_PATH];
     if (dir_rename(from, to, NULL) == ERR_OK)
         return ERR_OK;
-    auto_dir DIR *dir = path_is_link(from) ? NULL : opendir(from);
-    enum err_code code = dir != NULL ? dir_make(to, 0700, err) : copy_entry(from, to, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    struct stat st;
+    bool is_directory = lstat(from, &st) == 0 && S_ISDIR(st.st_mode);
+    enum err_code code = is_directory ? dir_list(from, &dir, err) : copy_entry(from, to, err);
+    if (code == ERR_OK && is_directory)
+        code = dir_make(to, 0700, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         code = tree_move(path_join(source, from, name), path_join(target, to, name), err);
     if (code == ERR_OK && remove(from) != 0)
         return err_errno(err, errno, "could not remove %s", from);

@@ -55,8 +55,10 @@ void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, ls
 {
     char path[LIMIT_PATH];
     lsn_t found, named;
-    auto_dir DIR *dir = opendir(directory);
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(directory, &dir, NULL) != ERR_OK)
+        return; /* pg_waldump then fails too */
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         if (read_start_lsn(directory, name, segment_size, &found, &named) && found == LSN_NONE &&
             named > after)
             (void)unlink(path_join(path, directory, name));
@@ -83,11 +85,9 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
     char wal[LIMIT_PATH], path[LIMIT_PATH], last[WAL_NAME_MAX];
     const struct wal_file first = { tli, end / segment_size };
     struct wal_file file;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(path_join(wal, paths->data, "pg_wal"));
-    if (dir == NULL)
-        return err_set(err, ERR_SYSTEM, "could not open %s: %s", wal, strerror(errno));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list(path_join(wal, paths->data, "pg_wal"), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (wal_file_parse(name, segment_size, &file) && file.tli == tli &&
             file.segment > first.segment)
             code = file_remove(path_join(path, wal, name), err);
@@ -140,16 +140,20 @@ enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign
     return code;
 }
 
-uint32_t timelines_newest(const char *data)
+enum err_code timelines_newest(const char *data, uint32_t *ret_tli, struct err *err)
 {
     char path[LIMIT_PATH];
     struct wal_file file;
     uint32_t newest = 0;
-    auto_dir DIR *dir = opendir(path_join(path, data, "pg_wal"));
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(path_join(path, data, "pg_wal"), &dir, err);
+    if (code != ERR_OK)
+        return code;
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         if (strstr(name, ".history") != NULL && wal_file_parse(name, 1, &file) && file.tli > newest)
             newest = file.tli;
-    return newest;
+    *ret_tli = newest;
+    return ERR_OK;
 }
 
 static bool is_reservation_file(const char *path)
@@ -161,8 +165,8 @@ static bool is_reservation_file(const char *path)
 enum err_code timelines_release_unused(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    uint32_t tli = timelines_newest(data);
+    uint32_t tli = 0;
+    enum err_code code = timelines_newest(data, &tli, err);
     for (; code == ERR_OK && tli > 1 && is_reservation_file(wal_history_path(path, data, tli));
          tli--)
         code = file_remove(path, err);

@@ -64,9 +64,9 @@ enum err_code wal_clear_received_padding(const char *wal, uint64_t segment_size,
                                          struct err *err)
 {
     struct wal_file file;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(wal);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(wal, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (wal_file_parse(name, segment_size, &file) && file.segment < end &&
             !wal_is_marked(wal, name))
             code = wal_clear_padding(wal, name, segment_size, err);

@@ -36,8 +36,11 @@ void wal_pin(const struct pg_paths *paths)
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
     int error = mkdir(find_pin_directory(pins, paths), 0750) == 0 || errno == EEXIST ? 0 : errno;
-    auto_dir DIR *dir = opendir(path_join(wal, paths->data, "pg_wal"));
-    for (const char *name; (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    struct err err;
+    if (dir_list(path_join(wal, paths->data, "pg_wal"), &dir, &err) != ERR_OK)
+        log_warn("could not keep the WAL for pg_rewind: %s", err.text);
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
         if (is_segment_name(name) &&
             link(path_join(from, wal, name), path_join(to, pins, name)) != 0 && errno != EEXIST &&
             errno != ENOENT)
@@ -55,9 +58,9 @@ static enum err_code unlink_recycled_segments(const char *wal, uint64_t segment_
 {
     char path[LIMIT_PATH];
     struct stat st;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(wal);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(wal, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (is_segment_name(name) && stat(path_join(path, wal, name), &st) == 0 &&
             st.st_nlink > 1 && wal_segment_is_unused(wal, name, segment_size))
             code = file_remove(path, err);
@@ -69,12 +72,13 @@ enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_siz
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], pin[LIMIT_PATH], path[LIMIT_PATH];
     struct wal_file file;
-    auto_dir DIR *dir = opendir(find_pin_directory(pins, paths));
-    if (dir == NULL || segment_size == 0)
+    auto_dir struct dir dir = { 0 };
+    if (file_is_absent(find_pin_directory(pins, paths)) || segment_size == 0)
         return ERR_OK;
-    enum err_code code =
-        unlink_recycled_segments(path_join(wal, paths->data, "pg_wal"), segment_size, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    enum err_code code = dir_list_if_exists(pins, &dir, err);
+    if (code == ERR_OK)
+        code = unlink_recycled_segments(path_join(wal, paths->data, "pg_wal"), segment_size, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         bool wanted = wal_file_parse(name, segment_size, &file) &&
                       file.segment >= from / segment_size && file.segment < to / segment_size;
         if (wanted && !file_exists(path_join(path, wal, name)) &&

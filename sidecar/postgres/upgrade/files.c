@@ -135,8 +135,10 @@ enum err_code upgrade_files_remove(const struct pg_paths *paths, enum upgrade_st
         code = advance(paths, stage, STAGE_SPENT, err);
     if (code == ERR_OK && wal[0] != '\0')
         code = dir_remove(upgrade_path(path, wal, ""), err);
-    auto_dir DIR *dir = opendir(upgrade_path(top, paths->data, ""));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    if (code == ERR_OK)
+        code = dir_list_if_exists(upgrade_path(top, paths->data, ""), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (strcmp(name, markers[STAGE_SPENT]) != 0)
             code = dir_remove(path_join(path, top, name), err);
     return code == ERR_OK ? dir_remove(top, err) : code;
@@ -217,10 +219,10 @@ enum err_code upgrade_files_begin(const struct pg_paths *paths, struct err *err)
 static enum err_code return_slots(const struct pg_paths *paths, struct err *err)
 {
     char removed[LIMIT_PATH], slots[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(upgrade_path(removed, paths->data, "slots"));
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(upgrade_path(removed, paths->data, "slots"), &dir, err);
     path_join(slots, paths->data, "pg_replslot");
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         code = dir_rename(path_join(from, removed, name), path_join(to, slots, name), err);
     return code;
 }
@@ -269,9 +271,9 @@ static enum err_code abandon_old_data(const struct pg_paths *paths, int64_t id, 
 static enum err_code remove_abandoned(const char *directory, int64_t last, struct err *err)
 {
     char top[LIMIT_PATH], path[LIMIT_PATH], *end;
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(abandoned_path(top, directory, 0));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(abandoned_path(top, directory, 0), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         if (strtoll(name, &end, 10) <= last && *end == '\0')
             code = dir_remove(path_join(path, top, name), err);
     (void)rmdir(top);
@@ -290,9 +292,9 @@ enum err_code upgrade_files_remove_abandoned(const struct pg_paths *paths, int64
 enum err_code upgrade_files_mark_abandoned(const struct pg_paths *paths, struct err *err)
 {
     char kept[LIMIT_PATH], mark[LIMIT_PATH];
-    enum err_code code = ERR_OK;
-    auto_dir DIR *dir = opendir(abandoned_path(kept, paths->data, 0));
-    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
+    auto_dir struct dir dir = { 0 };
+    enum err_code code = dir_list_if_exists(abandoned_path(kept, paths->data, 0), &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
         int64_t id = strtoll(name, NULL, 10);
         if (id > 0 && file_exists_in(abandoned_path(kept, paths->data, id), "global") &&
             file_is_absent(path_join(mark, kept, ABANDONED_FILE)))
