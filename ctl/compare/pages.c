@@ -26,7 +26,7 @@ static struct text hashes_query(struct page_range range)
                                           range.slots.first + range.slots.count);
     return text_newf(
         SQL_MAX,
-        "SELECT hashtextextended(concat(t.ctid, t.xmin, ROW(t.%s)), 0) AS hash"
+        "SELECT hashtextextended(concat(t.ctid, t.xmin, ROW(t.%s)), 0) AS hash, t.xmin AS creator"
         " FROM ONLY %s t WHERE t.ctid >= format('(%%s,%%s)', s.slot / %d, s.slot %% %d)::tid"
         " AND t.ctid < format('(%%s,%%s)', %s / %d, %s %% %d)::tid OFFSET 0",
         in_place ? "oid" : "*", table, PAGE_SLOTS, PAGE_SLOTS, text_str(&end), PAGE_SLOTS,
@@ -45,33 +45,81 @@ static void restrict_query(const struct reader *leader, struct page_range range,
                      text_str(&query));
 }
 
-/* Both members are read at once. Equal digests need no wait for replay; the first slots of the
- * other slices are added to `slices`. */
-static enum err_code find_unequal_slices(struct reader readers[N_SIDES], struct page_range range,
-                                         struct text *slices, int64_t *rows, struct err *err)
+/* The columns of a slice's digest. */
+enum { FIRST_SLOT, SNAPSHOT, N_ROWS, DIGEST, N_OLD_ROWS };
+
+static int64_t number_at(const PGresult *digests, int slice, int column)
+{
+    return strtoll(PQgetvalue(digests, slice, column), NULL, 10);
+}
+
+/* Rows are old if they are from transactions before `xmin`; 0: none is. */
+static struct text digests_query(const struct reader *leader, struct page_range range,
+                                 uint32_t xmin)
 {
     auto_text struct text hashes = hashes_query(range);
-    auto_text struct text sql = text_newf(
+    struct text sql = text_newf(
         SQL_MAX,
-        "SELECT s.slot, d.* FROM generate_series(%" PRId64 "::int8, %" PRId64 ", %d) s(slot),"
-        " LATERAL (SELECT count(*), sum(hash) FROM (%s) h) d ORDER BY 1",
-        range.slots.first, range.slots.first + range.slots.count - 1, SLICE_SLOTS,
+        "SELECT s.slot, (SELECT pg_current_snapshot()::text), d.*"
+        " FROM generate_series(%" PRId64 "::int8, %" PRId64 ", %d) s(slot),"
+        " LATERAL (SELECT count(*), sum(hash),"
+        " count(*) FILTER (WHERE %u <> 0 AND age(creator) > age('%u'::xid)) AS older FROM (%s) h) d ORDER BY 1",
+        range.slots.first, range.slots.first + range.slots.count - 1, SLICE_SLOTS, xmin, xmin,
         text_str(&hashes));
-    restrict_query(&readers[SIDE_LEADER], range, "slot int8, count int8, digest numeric", &sql);
-    for (int side = 0; side < N_SIDES; side++)
-        reader_send(&readers[side], text_str(&sql), NULL);
+    restrict_query(leader, range,
+                   "slot int8, snapshot text, count int8, digest numeric, older int8", &sql);
+    return sql;
+}
+
+/* The standby is read first, because a read on the leader logs page images, which replace the
+ * standby's pages. Equal digests need no wait for replay; the first slots of the other slices are
+ * added to `slices`. */
+static enum err_code find_unequal_slices(struct reader readers[N_SIDES], struct page_range range,
+                                         PGresult **theirs, struct text *slices, int64_t *rows,
+                                         struct err *err)
+{
+    auto_text struct text sql = digests_query(&readers[SIDE_LEADER], range, 0);
     auto_result PGresult *ours = NULL;
-    auto_result PGresult *theirs = NULL;
-    enum err_code standby = reader_receive(&readers[SIDE_STANDBY], &theirs, err);
-    enum err_code leader = reader_receive(&readers[SIDE_LEADER], &ours, err);
+    enum err_code standby = reader_query(&readers[SIDE_STANDBY], text_str(&sql), NULL, theirs, err);
+    if (standby != ERR_OK && standby != ERR_SYSTEM)
+        return standby;
+    enum err_code leader = reader_query(&readers[SIDE_LEADER], text_str(&sql), NULL, &ours, err);
     if (leader == ERR_SYSTEM && standby != ERR_OK)
         return ERR_CONFLICT;
     if (leader != ERR_OK || standby != ERR_OK)
         return leader != ERR_OK ? leader : standby;
     for (int i = 0; i < PQntuples(ours); i++) {
-        *rows += strtoll(PQgetvalue(ours, i, 1), NULL, 10);
-        if (!text_equal(PQgetvalue(ours, i, 2), PQgetvalue(theirs, i, 2)))
-            text_addf(slices, "%s%s", slices->len > 0 ? "," : "", PQgetvalue(ours, i, 0));
+        *rows += number_at(ours, i, N_ROWS);
+        if (!text_equal(PQgetvalue(ours, i, DIGEST), PQgetvalue(*theirs, i, DIGEST)))
+            text_addf(slices, "%s%s", slices->len > 0 ? "," : "", PQgetvalue(ours, i, FIRST_SLOT));
+    }
+    return ERR_OK;
+}
+
+/* Finds the differences that such page images have removed since the standby's first reading. No
+ * commit can add rows of transactions that had ended by then, and without one no row can change. */
+static enum err_code count_overwritten(struct reader readers[N_SIDES], struct page_range range,
+                                       const PGresult *before, int64_t only_on[N_SIDES],
+                                       struct err *err)
+{
+    char *colon;
+    const char *snapshot = PQgetvalue(before, 0, SNAPSHOT); /* "xmin:xmax:" */
+    uint64_t xmin = strtoull(snapshot, &colon, 10);
+    auto_text struct text sql = digests_query(&readers[SIDE_LEADER], range, (uint32_t)xmin);
+    auto_result PGresult *after = NULL;
+    enum err_code code = reader_query(&readers[SIDE_STANDBY], text_str(&sql), NULL, &after, err);
+    if (code != ERR_OK)
+        return code;
+    bool no_commit = *colon == ':' && strtoull(colon + 1, NULL, 10) == xmin &&
+                     text_equal(snapshot, PQgetvalue(after, 0, SNAPSHOT));
+    for (int i = 0; i < PQntuples(after); i++) {
+        int64_t gained =
+            number_at(after, i, no_commit ? N_ROWS : N_OLD_ROWS) - number_at(before, i, N_ROWS);
+        if (gained > 0)
+            only_on[SIDE_LEADER] += gained;
+        else if (no_commit &&
+                 !text_equal(PQgetvalue(before, i, DIGEST), PQgetvalue(after, i, DIGEST)))
+            only_on[SIDE_STANDBY] += gained < 0 ? -gained : 1;
     }
     return ERR_OK;
 }
@@ -121,14 +169,19 @@ enum err_code pages_compare(struct reader readers[N_SIDES], struct page_range ra
 {
     auto_text struct text slices = text_new(SLICES_TEXT_MAX);
     struct row_counts found = { 0 };
+    auto_result PGresult *first_reading = NULL;
     struct mono began = clock_mono();
-    enum err_code code = find_unequal_slices(readers, range, &slices, &found.rows, err);
+    enum err_code code =
+        find_unequal_slices(readers, range, &first_reading, &slices, &found.rows, err);
     int64_t took_ms = mono_diff(clock_mono(), began);
     if (code == ERR_OK && slices.len > 0)
         code = compare_versions(readers, range, text_str(&slices), found.only_on, err);
     /* The text of a row also depends on the catalog, in which a name can change and change back. */
     if (code == ERR_OK && found.only_on[SIDE_LEADER] + found.only_on[SIDE_STANDBY] > 0)
         code = compare_versions(readers, range, text_str(&slices), found.only_on, err);
+    if (code == ERR_OK && slices.len > 0 &&
+        found.only_on[SIDE_LEADER] + found.only_on[SIDE_STANDBY] == 0)
+        code = count_overwritten(readers, range, first_reading, found.only_on, err);
     if (code != ERR_OK)
         return code;
     *ret_took_ms = took_ms;

@@ -69,7 +69,7 @@ void reader_close(struct reader *reader)
     reader->confinement = (struct confinement){ .replayed = false };
 }
 
-void reader_send(struct reader *reader, const char *sql, const char *const *parameters)
+static void reader_send(struct reader *reader, const char *sql, const char *const *parameters)
 {
     int count = 0;
     while (parameters != NULL && parameters[count] != NULL)
@@ -115,7 +115,7 @@ static enum err_code next_result(struct reader *reader, struct mono deadline, PG
     return ERR_OK;
 }
 
-enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct err *err)
+static enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct err *err)
 {
     struct mono deadline = mono_add(clock_mono(), reader->timeout_ms + RESPONSE_GRACE_MS);
     auto_result PGresult *rows = NULL;

@@ -38,10 +38,7 @@ void reader_close(struct reader *reader);
 /* The parameters of a statement, as text. */
 #define PARAMETERS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
-/* reader_receive() must follow, and reports a failure to send. If `parameters` is NULL, commands
- * that return no rows may precede the query. */
-void reader_send(struct reader *reader, const char *sql, const char *const *parameters);
-enum err_code reader_receive(struct reader *reader, PGresult **ret_rows, struct err *err);
+/* If `parameters` is NULL, commands that return no rows may precede the query. */
 enum err_code reader_query(struct reader *reader, const char *sql, const char *const *parameters,
                            PGresult **ret_rows, struct err *err);
 

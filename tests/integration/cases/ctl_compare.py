@@ -3,6 +3,7 @@ import concurrent.futures
 import os
 import subprocess
 
+from lab import verdict
 from lab.cluster import CLIENT_BIN, DATA, PASSWORDS, wait_for
 from lab.session import Session
 from scenarios.compare import DIFFERENT, EQUAL, FAILED, INCOMPLETE, compare, tables
@@ -88,6 +89,29 @@ def finds_losses(context):
     context.damaged.clear()
     context.settle()
     assert compare(primary)[0] == EQUAL
+
+
+@case("compare-standby-first")
+def standby_first(context):
+    """Outdated pages are reported although the comparison's own read on the leader replaces them."""
+    primary, standby = up(context, dcs={"postgresql": {"parameters": {"autovacuum": "off"}}})
+    primary.sql("create table grown as select generate_series(1, 100) n; create table shrunk as table grown")
+    files = [f"{DATA}/pg/data/{primary.sql('select pg_relation_filepath(%s)', name)[0][0]}"
+             for name in ("grown", "shrunk")]
+    verdict.compare_files(primary, [standby])  # it flushes both
+    standby.exec("cp", *files, DATA)
+    primary.sql("insert into grown select generate_series(1, 5); delete from shrunk where n <= 7")
+    verdict.compare_files(primary, [standby])
+    standby.stop()
+    standby.on_volume(";".join(f"cp {DATA}/{os.path.basename(file)} {file}" for file in files))
+    standby.start()
+    wait_for("the standby", lambda: compare(primary, "--table", "load")[0] == EQUAL, 60, 0.5)
+    for name, counts in (("grown", (5, 0)), ("shrunk", (0, 7))):
+        status, report = compare(primary, "--table", name)
+        assert status == DIFFERENT, report
+        row = tables(report, "different")[f"public.{name}"]
+        assert (row["only_on_leader"], row["only_on_member"]) == counts
+        context.writer.stop()
 
 
 @case("compare-under-writes")
