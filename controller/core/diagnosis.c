@@ -38,6 +38,12 @@ static bool may_give_up(const struct rollout_view *view, const struct pod *pod)
 static void advise_rescue(const struct rollout_view *view, const struct pod *next,
                           struct problem *problem)
 {
+    if (next != NULL && view->replicas < 2) {
+        problem_write(problem->remedy, KEEP_RUNNING
+                      "Do not delete the pod, which has the only copy. First " RETAIN
+                      ". Then bind the volumes to new claims; see docs/operate/volumes.md");
+        return;
+    }
     if (view->storage->shared_deleting[0] != '\0' || next == NULL) {
         problem_write(
             problem->remedy,
@@ -119,8 +125,9 @@ static void find_missing_members(struct diagnosis *diagnosis, const struct rollo
         (void)snprintf(problem->member, sizeof(problem->member), "%s-%d", view->set, i);
         diagnosis->n += absence_explain_data_member(view, i, problem);
     }
-    if (!stays_absent(view, &diagnosis->witness, view->storage->wanted[CLAIM_ETCD].size_bytes > 0,
-                      quorum_witness_pod(view->pods)))
+    bool has_witness =
+        view->storage->wanted[CLAIM_ETCD].size_bytes > 0 && !rollout_is_single_instance(view);
+    if (!stays_absent(view, &diagnosis->witness, has_witness, quorum_witness_pod(view->pods)))
         return;
     struct problem *problem = draft(diagnosis, PROBLEM_MEMBER_MISSING);
     (void)snprintf(problem->member, sizeof(problem->member), "%s-witness", view->set);
@@ -166,6 +173,34 @@ static void find_shared_zone(struct diagnosis *diagnosis, const struct rollout_v
     }
 }
 
+static void find_copies_in_one_zone(struct diagnosis *diagnosis, const struct rollout_view *view)
+{
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    if (primary == NULL || primary->zone[0] == '\0' || !sync_mode_is_active(&view->cluster->sync))
+        return;
+    const struct commit_rule rule = sync_state_commit_rule(&view->cluster->sync);
+    struct names beside = { .n = 0 };
+    for (size_t i = 0; i < rule.names.n; i++) {
+        const struct pod *pod = pods_named(view->pods, rule.names.name[i]);
+        if (pod != NULL && pod != primary && strcmp(pod->zone, primary->zone) == 0)
+            names_add(&beside, pod->name);
+    }
+    if (beside.n == 0 || (int)beside.n < rule.needed)
+        return;
+    char names[LIMIT_MEMBERS * LIMIT_NAME];
+    struct problem *problem = draft(diagnosis, PROBLEM_COPIES_IN_ONE_ZONE);
+    problem_write(
+        problem->message,
+        "the primary %s and enough standbys to confirm a commit (%s) are in %s, whose loss would allow no failover",
+        primary->name, names_join(&beside, names, sizeof(names)), primary->zone);
+    problem_write(problem->remedy, "Move a member to another zone");
+    if ((int)beside.n + 1 < view->replicas)
+        problem_write(problem->remedy, ", or raise settings.synchronous_node_count to %zu",
+                      beside.n + 1);
+    problem_write(problem->remedy, "; see \"Zones\" in docs/install/kubernetes.md");
+    diagnosis->n++;
+}
+
 static void find_old_image(struct diagnosis *diagnosis, const struct rollout_view *view)
 {
     diagnosis->old_image = major_upgrade_is_rolled_back(view);
@@ -203,6 +238,7 @@ void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input 
     find_routing_problem(diagnosis, input);
     find_old_image(diagnosis, input->view);
     find_shared_zone(diagnosis, input->view);
+    find_copies_in_one_zone(diagnosis, input->view);
     if (input->restore_skipped)
         add_skipped_restore(diagnosis);
     if (input->pods_known)

@@ -4,7 +4,7 @@
 
 enum {
     DIAGNOSIS_ROUTING_MS = 15000,
-    DIAGNOSIS_MAX = LIMIT_MEMBERS + 7,
+    DIAGNOSIS_MAX = LIMIT_MEMBERS + 8,
 };
 
 struct diagnosis_input {

@@ -146,6 +146,21 @@ static struct rollout_decision unless_it_loses_data(const struct rollout_view *v
     };
 }
 
+/* An interrupted rewind costs a clone. A pod that gets new claims is cloned anyway. */
+static struct rollout_decision unless_it_interrupts_rewind(const struct rollout_view *view,
+                                                           struct rollout_decision step)
+{
+    if (step.action != ROLLOUT_DELETE || step.pod->replacing || step.pod->refitting ||
+        !step.pod->has_running_container || !names_has(&view->rewinding, step.pod->name))
+        return step;
+    return (struct rollout_decision){
+        .action = ROLLOUT_WAIT,
+        .reason = names_has(&view->unchecked, step.pod->name)
+                      ? "waiting for the next member to report its state"
+                      : "the next member is being rewound; deleting its pod now would cost a clone"
+    };
+}
+
 static const struct pod *successor_of_cordoned_primary(const struct rollout_view *view)
 {
     const struct pod *primary = labels_primary(view->cluster, view->pods);
@@ -159,8 +174,9 @@ static const struct pod *successor_of_cordoned_primary(const struct rollout_view
 
 struct members_plan members_decide(const struct rollout_view *view)
 {
-    return (struct members_plan){ .step = unless_it_loses_data(
-                                      view, major_upgrade_review(view, decide_step(view))),
+    struct rollout_decision step = major_upgrade_review(view, decide_step(view));
+    step = unless_it_interrupts_rewind(view, unless_it_loses_data(view, step));
+    return (struct members_plan){ .step = step,
                                   .stops = stops_decide(view),
                                   .budget_exempt = budget_exempt_pod(view),
                                   .blocked = witness_blocked_pod(view),

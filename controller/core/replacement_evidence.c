@@ -138,13 +138,24 @@ static const char *check_availability(const struct rollout_view *view, const str
                : NULL;
 }
 
+/* Release 0.6.0 did not record the member, so it can be any. */
+static bool keeps_data_of_restore(const struct upgrade *record, const struct pod *pod)
+{
+    return restore_is_unfinished(record) &&
+           (record->restored.keeper[0] == '\0' || text_equal(record->restored.keeper, pod->name));
+}
+
 static const char *check_request(const struct rollout_view *view, const struct pod *pod)
 {
     const struct member *member = cluster_member(view->cluster, pod->name);
+    if (rollout_is_single_instance(view))
+        return "a single instance has the only copy; grow it to a cluster first";
     if (scale_in_is_surplus(view, pod->name) || view->replicas < 2)
         return "it is the only member, or is being removed; raise replicas";
     if (view->cluster->paused)
         return "the cluster is paused; run \"pgvigilctl resume\"";
+    if (keeps_data_of_restore(&view->cluster->upgrade, pod))
+        return "it keeps the data from before a restore in place; when the present data is right, run \"pgvigilctl restore --finish\"";
     if (pod->node_unreachable)
         return "its node is unreachable; follow the Event NodeLost";
     if (view->cluster->strict && view->replicas < 3 && member != NULL &&

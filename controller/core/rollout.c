@@ -12,6 +12,11 @@ bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod)
            strcmp(pod->revision, view->revision) != 0;
 }
 
+bool rollout_is_single_instance(const struct rollout_view *view)
+{
+    return view->chart_replicas == 1;
+}
+
 const struct pod *rollout_pod_at(const struct rollout_view *view, int ordinal)
 {
     for (size_t i = 0; i < view->pods->n; i++)
@@ -335,6 +340,34 @@ static const char *witness_wait_reason(const struct rollout_view *view)
                                           : replacement_wait_reason(view);
 }
 
+/* The chart alone is no proof, because a rollback can bring back its value beside other members. */
+static bool has_only_one_member(const struct rollout_view *view)
+{
+    int members = 0;
+    for (size_t i = 0; i < view->pods->n; i++)
+        members += view->pods->pod[i].component == COMPONENT_DATA ||
+                   view->pods->pod[i].component == COMPONENT_WITNESS;
+    return members == 1 && view->replicas + view->retained == 1 && !view->witness_exists &&
+           view->cluster->n_members == 1 && view->removal.registered.n <= 1;
+}
+
+static struct rollout_decision decide_for_outdated_primary(const struct rollout_view *view)
+{
+    const struct pod *successor = rollout_switchover_target(view, false);
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    if (successor != NULL)
+        return (struct rollout_decision){ .action = ROLLOUT_SWITCHOVER,
+                                          .pod = successor,
+                                          .reason = "the primary's pod is outdated" };
+    if (!rollout_is_single_instance(view) || !has_only_one_member(view))
+        return decide_wait("no standby can take over");
+    if (primary->cordoned)
+        return decide_wait("the single instance's node is cordoned");
+    return (struct rollout_decision){ .action = ROLLOUT_DELETE,
+                                      .pod = primary,
+                                      .reason = "the single instance is outdated" };
+}
+
 struct rollout_decision rollout_decide(const struct rollout_view *view)
 {
     if (!view->cluster->known || !view->set_known)
@@ -368,10 +401,5 @@ struct rollout_decision rollout_decide(const struct rollout_view *view)
         return (struct rollout_decision){ .action = ROLLOUT_DELETE,
                                           .pod = pod,
                                           .reason = "it is outdated" };
-    pod = rollout_switchover_target(view, false);
-    if (pod == NULL)
-        return decide_wait("no standby can take over");
-    return (struct rollout_decision){ .action = ROLLOUT_SWITCHOVER,
-                                      .pod = pod,
-                                      .reason = "the primary's pod is outdated" };
+    return decide_for_outdated_primary(view);
 }

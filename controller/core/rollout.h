@@ -67,6 +67,7 @@ struct rollout_view {
     struct mono deleted_until;
     /* Members whose PostgreSQL failed to start or runs on its fallback configuration. */
     struct names failed;
+    struct names rewinding;  /* members that report a rewind, or have yet to be asked */
     struct names unchecked;  /* members whose alarms have not been read since the last action */
     struct mono stuck_since; /* since when there is no primary or no bootstrap yet, or 0 */
     struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
@@ -141,6 +142,9 @@ struct rollout_decision rollout_decide(const struct rollout_view *view);
 /* Returns true for a data pod of an old revision that is not terminating. One that is not ready
  * and not the leader is called broken. */
 bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod);
+
+/* Returns true if the chart has the value singleInstance. Scaling the StatefulSet does not count. */
+bool rollout_is_single_instance(const struct rollout_view *view);
 
 /* Returns the data pod with that ordinal, or NULL. */
 const struct pod *rollout_pod_at(const struct rollout_view *view, int ordinal);

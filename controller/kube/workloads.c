@@ -210,13 +210,9 @@ struct http_call *workloads_record_superseded_image(struct workloads *workloads,
     return patch_if_unchanged(&workloads->data, body);
 }
 
-struct http_call *workloads_clean_up(struct workloads *workloads)
+static struct http_call *give_up_fields(const struct workload *workload)
 {
-    const json_t *set = workloads->data.object;
-    if (json_at_path(set, ANNOTATIONS SCALED_TO) != NULL &&
-        wanted_data_pods(set) == spec_replicas(set))
-        return scale(&workloads->data, spec_replicas(set), false);
-    const json_t *managers = json_at_path(set, "metadata.managedFields");
+    const json_t *managers = json_at_path(workload->object, "metadata.managedFields");
     auto_json json_t *others = json_array();
     size_t at;
     json_t *manager;
@@ -227,5 +223,16 @@ struct http_call *workloads_clean_up(struct workloads *workloads)
     if (json_array_size(others) == json_array_size(managers) || json_array_size(others) == 0)
         return NULL;
     auto_json json_t *body = json_pack("{s:{s:O}}", "metadata", "managedFields", others);
-    return patch_if_unchanged(&workloads->data, body);
+    return patch_if_unchanged(workload, body);
+}
+
+struct http_call *workloads_clean_up(struct workloads *workloads)
+{
+    const json_t *set = workloads->data.object;
+    if (json_at_path(set, ANNOTATIONS SCALED_TO) != NULL &&
+        wanted_data_pods(set) == spec_replicas(set))
+        return scale(&workloads->data, spec_replicas(set), false);
+    struct http_call *call = give_up_fields(&workloads->data);
+    /* The chart sets the witness's replicas for a hibernation. */
+    return call != NULL ? call : give_up_fields(&workloads->witness);
 }

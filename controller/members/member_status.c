@@ -30,6 +30,15 @@ static bool has_rollout_blocking_alarm(const json_t *status)
     return false;
 }
 
+/* Every release has these names. A member that cannot reach its leader is in none of the steps, and
+ * a new pod may be its repair. */
+static bool is_rewinding(const json_t *status)
+{
+    const char *step = json_text_at_path(status, "pgvigil.step");
+    return text_equal(step, "crash recovery") || text_equal(step, "await leader's checkpoint") ||
+           text_equal(step, "pg_rewind");
+}
+
 static struct volume read_volume(const json_t *volume)
 {
     json_int_t size = json_int_at(volume, "size"), available = json_int_at(volume, "free");
@@ -54,6 +63,7 @@ static enum archive_state read_archive(const json_t *body)
 struct member_report member_report_from_json(const json_t *body)
 {
     struct member_report report = { .failed = has_rollout_blocking_alarm(body),
+                                    .rewinding = is_rewinding(body),
                                     .major = (int)(json_int_at(body, "server_version") / 10000),
                                     .archive = read_archive(body) };
     const json_t *volumes = json_at_path(body, "details.volumes");
@@ -75,6 +85,7 @@ static void on_status(void *arg, const struct http_result *result)
         log_debug("fleet: cannot read the status of pod %s (status %d): %s", reading->pod_uid,
                   result->status, result->error);
     }
+    reading->asked = true;
     reading->call = http_call_free(reading->call);
 }
 
@@ -109,6 +120,7 @@ void member_status_forget_alarms(struct member_status *status)
     for (int i = 0; i < LIMIT_MEMBERS; i++) {
         struct member_reading *reading = &status->readings[i];
         reading->call = http_call_free(reading->call);
+        reading->asked = false;
         reading->sent = reading->alarms_valid_until = (struct mono){ 0 };
     }
 }
@@ -117,7 +129,7 @@ void member_status_fill_view(const struct member_status *status, struct rollout_
                              struct storage_view *storage)
 {
     static const struct member_report unknown = { .archive = ARCHIVE_UNKNOWN };
-    view->failed.n = view->unchecked.n = 0;
+    view->failed.n = view->rewinding.n = view->unchecked.n = 0;
     view->leader_major = 0;
     for (int i = 0; i < LIMIT_MEMBERS; i++) {
         const struct member_reading *reading = &status->readings[i];
@@ -132,6 +144,8 @@ void member_status_fill_view(const struct member_status *status, struct rollout_
             continue;
         if (strcmp(pod->name, view->cluster->leader) == 0)
             view->leader_major = report->major;
+        if (report->rewinding || !reading->asked)
+            names_add(&view->rewinding, pod->name);
         if (!valid || !mono_before(view->now, reading->alarms_valid_until))
             names_add(&view->unchecked, pod->name);
         else if (report->failed)

@@ -21,6 +21,7 @@ static const struct {
     [PROBLEM_OLD_IMAGE] = { "UpgradeIrreversible", "upgrade-irreversible", true },
     [PROBLEM_WATCH] = { "WatchFailing", "watch-failing", false },
     [PROBLEM_SHARED_ZONE] = { "VotersShareZone", "voters-share-zone", false },
+    [PROBLEM_COPIES_IN_ONE_ZONE] = { "CopiesShareZone", "copies-share-zone", false },
     [PROBLEM_RESTORE_SKIPPED] = { "RestoreIgnored", "restore-ignored", false },
 };
 

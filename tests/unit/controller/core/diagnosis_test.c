@@ -175,6 +175,34 @@ START_TEST(wrong_routing_and_a_failing_watch_are_reported)
 }
 END_TEST
 
+START_TEST(a_single_instance_needs_no_witness_and_keeps_its_pod_on_a_deleted_claim)
+{
+    shrink_to_single_instance();
+    ck_assert_uint_eq(problems_after(3600000), 0);
+    data_0->deleting = true;
+    expect(PROBLEM_CLAIM_DELETED, "patch pv");
+    ck_assert_ptr_null(strstr(diagnosis.problems[0].remedy, "rolling restart"));
+    view.revision[0] = 'n';
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+}
+END_TEST
+
+START_TEST(a_zone_that_confirms_commits_by_itself_is_reported)
+{
+    install(3);
+    view.storage = &storage;
+    db[0].zone[0] = db[2].zone[0] = 'a';
+    db[1].zone[0] = 'b';
+    ck_assert_uint_eq(problems_after(0), 0);
+    set_roles(0, 2);
+    expect(PROBLEM_COPIES_IN_ONE_ZONE, "synchronous_node_count to 2");
+    names_add(&cluster.sync.standbys, "db-1");
+    ck_assert_uint_eq(problems_after(0), 0);
+    cluster.sync.quorum = 1;
+    expect(PROBLEM_COPIES_IN_ONE_ZONE, "synchronous_node_count to 2");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("diagnosis");
@@ -189,6 +217,8 @@ int main(void)
     tcase_add_test(tcase, claims_and_the_statefulset_are_explained);
     tcase_add_test(tcase, a_missing_witness_is_explained_unless_it_waits_at_its_gate);
     tcase_add_test(tcase, wrong_routing_and_a_failing_watch_are_reported);
+    tcase_add_test(tcase, a_single_instance_needs_no_witness_and_keeps_its_pod_on_a_deleted_claim);
+    tcase_add_test(tcase, a_zone_that_confirms_commits_by_itself_is_reported);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

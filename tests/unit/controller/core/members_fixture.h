@@ -77,6 +77,14 @@ static inline void install(int replicas)
     ck_assert_int_eq(after(ROLLOUT_HEALTHY_MS).step.action, ROLLOUT_DONE);
 }
 
+static inline void shrink_to_single_instance(void)
+{
+    pods.n = cluster.n_members = 1;
+    cluster.sync.standbys.n = 0;
+    view.replicas = view.chart_replicas = 1;
+    view.witness_exists = false;
+}
+
 static inline void terminate(struct pod *pod)
 {
     pod->deleting = true;

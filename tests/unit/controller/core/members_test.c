@@ -510,6 +510,37 @@ START_TEST(a_vote_that_etcd_does_not_confirm_delays_a_rollout_for_a_while)
 }
 END_TEST
 
+START_TEST(a_rollout_waits_for_a_rewind)
+{
+    install(2);
+    view.revision[0] = 'n';
+    db[1].ready = false;
+    names_add(&view.rewinding, "db-1");
+    ck_assert_int_eq(after(3600000).step.action, ROLLOUT_WAIT);
+    view.rewinding.n = 0;
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+}
+END_TEST
+
+START_TEST(only_a_single_instance_loses_its_primary_to_a_rollout)
+{
+    install(2);
+    shrink_to_single_instance();
+    ck_assert_int_eq(action(), ROLLOUT_DONE);
+    view.revision[0] = 'n';
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    view.chart_replicas = 2; /* kubectl scale */
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    view.chart_replicas = 1;
+    db[0].cordoned = true;
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    db[0].cordoned = false;
+    names_add(&view.removal.registered, "db-0");
+    names_add(&view.removal.registered, "db-1");
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("members");
@@ -552,6 +583,8 @@ int main(void)
     tcase_add_test(tcase, an_asynchronous_scale_in_keeps_the_last_leader);
     tcase_add_test(tcase, a_witness_at_zero_is_started_unless_the_cluster_is_being_stopped);
     tcase_add_test(tcase, a_vote_that_etcd_does_not_confirm_delays_a_rollout_for_a_while);
+    tcase_add_test(tcase, a_rollout_waits_for_a_rewind);
+    tcase_add_test(tcase, only_a_single_instance_loses_its_primary_to_a_rollout);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

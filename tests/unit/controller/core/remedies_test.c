@@ -184,7 +184,7 @@ START_TEST(only_voters_in_one_known_zone_are_reported)
     SET_TEXT(db[1].zone, zones[_i][1]);
     SET_TEXT(witness->zone, zones[_i][2]);
     diagnosis_update(&diagnosis, &(struct diagnosis_input){ .view = &view, .routed = true });
-    ck_assert_uint_eq(diagnosis.n, _i < 4);
+    ck_assert_uint_eq(diagnosis.n, _i == 0 || _i == 3 ? 2 : _i < 4); /* 2: both copies, too */
     ck_assert(_i >= 4 || diagnosis.problems[0].kind == PROBLEM_SHARED_ZONE);
 }
 END_TEST

@@ -447,6 +447,19 @@ START_TEST(the_last_primary_keeps_a_claim_that_somebody_else_has_deleted)
 }
 END_TEST
 
+START_TEST(the_member_that_keeps_a_restores_original_is_replaced_only_after_the_finish)
+{
+    install_with_claims(2);
+    standby_claims[CLAIM_DATA].replace = true;
+    cluster.upgrade.restored = (struct last_restore){ .id = 7, .keeper = "db-0" };
+    ck_assert(replaces(REPLACEMENT_HOLD_POD));
+    cluster.upgrade.restored = (struct last_restore){ .id = 7, .keeper = "db-1" };
+    ck_assert(replaces(REPLACEMENT_REFUSE));
+    cluster.upgrade.restored.finished = 7;
+    ck_assert(replaces(REPLACEMENT_HOLD_POD));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replacement");
@@ -481,6 +494,8 @@ int main(void)
     tcase_add_loop_test(tcase, the_next_request_waits_until_the_replaced_member_has_joined, 0, 4);
     tcase_add_test(tcase, a_replaced_member_that_leads_has_joined);
     tcase_add_test(tcase, the_last_primary_keeps_a_claim_that_somebody_else_has_deleted);
+    tcase_add_test(tcase,
+                   the_member_that_keeps_a_restores_original_is_replaced_only_after_the_finish);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

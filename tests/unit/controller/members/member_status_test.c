@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/plan/plan.h"
 #include "tests/unit/support/kube_world.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
@@ -142,6 +143,26 @@ START_TEST(usage_needs_the_size_and_the_free_space)
 }
 END_TEST
 
+START_TEST(the_steps_of_a_rewind_are_recognized)
+{
+    static const enum step_kind steps[] = { STEP_REACH_LEADER, STEP_RECOVER, STEP_AWAIT_CHECKPOINT,
+                                            STEP_REWIND };
+    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+        auto_json json_t *json = json_pack("{s:{s:s}}", "pgvigil", "step", step_name(steps[i]));
+        ck_assert(member_report_from_json(json).rewinding == (i > 0));
+    }
+}
+END_TEST
+
+START_TEST(a_member_may_be_rewinding_until_it_has_been_asked)
+{
+    ck_assert(!is_reported() && names_has(&view.rewinding, "db-1"));
+    body = "unavailable";
+    poll_after(0);
+    ck_assert(!is_reported() && view.rewinding.n == 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("member_status");
@@ -155,6 +176,8 @@ int main(void)
     tcase_add_test(tcase, an_action_outdates_only_the_alarms);
     tcase_add_loop_test(tcase, only_a_standby_can_have_archived_everything, 0, 5);
     tcase_add_test(tcase, usage_needs_the_size_and_the_free_space);
+    tcase_add_test(tcase, the_steps_of_a_rewind_are_recognized);
+    tcase_add_test(tcase, a_member_may_be_rewinding_until_it_has_been_asked);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
