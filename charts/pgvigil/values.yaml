@@ -29,6 +29,13 @@ synchronousMode: "on"
 # Number of data pods: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2
 
+# One data pod without a witness or failover, for development and CI. It can grow to a cluster, but a cluster cannot
+# shrink to it; see docs/install/single-instance.md.
+singleInstance: false
+
+# Stops every pod, and keeps the volumes, Secrets and Services.
+hibernate: false
+
 # Lifetime of the leader lease: fast (3 s), default (10 s), calm (30 s), or seconds from 3 to 3600. A shorter one
 # detects a lost node sooner; a longer one tolerates longer network or etcd outages.
 ttl: default
@@ -423,6 +430,8 @@ networkPolicy:
 monitoring:
   # Runs postgres_exporter in each data pod, on port 9187. A change replaces the data pods.
   postgres: false
+  # Further options of the exporter, such as --collector.stat_statements.
+  postgresArgs: []
   postgresResources:
     requests: {cpu: 10m, memory: 32Mi}
     limits: {memory: 256Mi}

@@ -428,7 +428,7 @@ metadata:
     app.kubernetes.io/version: "1.0.0"
     helm.sh/chart: pgvigil-1.0.0
   annotations:
-    pgvigil/revision: "a62e0da19edd8a64"
+    pgvigil/revision: "75340ab079f42986"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -453,6 +453,25 @@ data:
     ttl: 10
 
 ---
+# Source: pgvigil/templates/layout.yaml
+# Argo CD applies this first, so a changed singleInstance fails before it reaches a pod. Never add a key.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: db-layout
+  labels: 
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/instance: db
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "1.0.0"
+    helm.sh/chart: pgvigil-1.0.0
+  annotations:
+    argocd.argoproj.io/sync-wave: "-1"
+immutable: true
+data:
+  singleInstance: "false"
+
+---
 # Source: pgvigil/templates/roles.yaml
 # The controller adds the passwords and writes the result to the Secret of the same name.
 apiVersion: v1
@@ -466,7 +485,7 @@ metadata:
     app.kubernetes.io/version: "1.0.0"
     helm.sh/chart: pgvigil-1.0.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"a62e0da19edd8a64\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"75340ab079f42986\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -829,7 +848,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout a62e0da19edd8a64 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 75340ab079f42986 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.0.0
           imagePullPolicy: Never
           securityContext: 
@@ -891,7 +910,7 @@ metadata:
     app.kubernetes.io/version: "1.0.0"
     helm.sh/chart: pgvigil-1.0.0
   annotations:
-    pgvigil/revision: "a62e0da19edd8a64"
+    pgvigil/revision: "75340ab079f42986"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1077,7 +1096,7 @@ metadata:
     app.kubernetes.io/version: "1.0.0"
     helm.sh/chart: pgvigil-1.0.0
   annotations:
-    pgvigil/revision: "a62e0da19edd8a64"
+    pgvigil/revision: "75340ab079f42986"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:

@@ -12,6 +12,19 @@
 {{- toJson $roles }}
 {{- end }}
 
+{{/* The exporter refuses a repeated option, so one of monitoring.postgresArgs replaces the chart's of that name. */}}
+{{- define "pgvigil.exporterArgs" -}}
+{{- $given := .Values.monitoring.postgresArgs | default list }}
+{{- $names := list }}
+{{- range $given }}{{ $names = append $names (regexReplaceAll "^--(no-)?|=.*" . "") }}{{ end }}
+{{- $own := list }}
+{{- range list "--log.format=json" "--collector.database_wraparound" "--collector.stat_checkpointer" "--no-collector.wal"
+    "--no-collector.stat_user_tables" "--no-collector.statio_user_tables" }}
+{{- if not (has (regexReplaceAll "^--(no-)?|=.*" . "") $names) }}{{ $own = append $own . }}{{ end }}
+{{- end }}
+{{- toYaml (concat $own $given) }}
+{{- end }}
+
 {{/* It gets no Unix socket, which would admit it as the superuser. The script restarts it after a crash, so that
      the pod's readiness does not depend on it. Its own password options are read only once, and log a password that has a
      space. */}}
@@ -32,12 +45,7 @@
         sleep 5 & wait $!
       done
     - prometheus-postgres-exporter
-    - --log.format=json
-    - --collector.database_wraparound
-    - --collector.stat_checkpointer
-    - --no-collector.wal
-    - --no-collector.stat_user_tables
-    - --no-collector.statio_user_tables
+    {{- include "pgvigil.exporterArgs" . | nindent 4 }}
   env:
     - name: DATA_SOURCE_NAME
       value: postgresql://postgres_exporter@127.0.0.1:5432/postgres?sslmode=disable&connect_timeout=5&statement_timeout=8000

@@ -135,6 +135,7 @@ service/{{ .Release.Namespace }}
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
 {{- if include "pgvigil.pooler" . }}{{ $_ := set $own "pooler_pause_timeout" (.Values.pooler.pauseTimeout | default 2 | int) }}{{ end -}}
 {{- if include "pgvigil.standby" . }}{{ $_ := set $own "standby_cluster" (include "pgvigil.standbySection" . | fromJson) }}{{ end -}}
+{{- if .Values.singleInstance }}{{ $_ := set $own "failsafe_mode" true }}{{ end -}}
 {{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
 {{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}
 {{- if eq (toString .Values.synchronousMode) "strict" -}}
@@ -180,7 +181,7 @@ etcd3:
 {{- $domain := include "pgvigil.domain" . -}}
 data_dir: /var/lib/etcd/data
 members:
-{{- range $name := list (printf "%s-0" (include "pgvigil.fullname" .)) (printf "%s-1" (include "pgvigil.fullname" .)) (printf "%s-witness" (include "pgvigil.fullname" .)) }}
+{{- range $name := include "pgvigil.voters" . | splitList " " }}
   - name: {{ $name }}
     peer_url: {{ $scheme }}://{{ $name }}.{{ $domain }}:2380
     client_url: {{ $scheme }}://{{ $name }}.{{ $domain }}:2379
@@ -225,8 +226,16 @@ affinity:
     {{- end }}
     {{- $soft := ternary (list $apart) list (eq $kind "preferred") }}
     {{- with .avoid }}{{ $soft = append $soft . }}{{ end }}
-    {{- if or $soft $voters }}
+    {{- /* The spread counts the witness, so every zone would suit a third data pod equally. */}}
+    {{- $copies := and .root.Values.spreadOver (eq .part "data") }}
+    {{- if or $soft $voters $copies }}
     preferredDuringSchedulingIgnoredDuringExecution:
+      {{- if $copies }}
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: {{ .root.Values.spreadOver }}
+          labelSelector: {{ $apart | nindent 12 }}
+      {{- end }}
       {{- if $voters }}
       - weight: 50
         podAffinityTerm:

@@ -35,7 +35,7 @@
 {{- define "pgvigil.poolerConfig" -}}
 scope: {{ include "pgvigil.fullname" . | quote }}
 members:
-{{- range $ordinal := until (min 2 (int .Values.replicas) | int) }}
+{{- range $ordinal := until (min 2 (include "pgvigil.dataPods" .) | int) }}
   - {{ include "pgvigil.scheme" $ }}://{{ include "pgvigil.fullname" $ }}-{{ $ordinal }}.{{ include "pgvigil.domain" $ }}:8008
 {{- end }}
 password_file: /etc/pgvigil/pooler-password/password

@@ -104,6 +104,9 @@
 {{- include "pgvigil.refuseLabels" . }}
 {{- include "pgvigil.refuseContainers" . }}
 {{- include "pgvigil.refuseMounts" . }}
+{{- include "pgvigil.refuseSingleInstance" . }}
+{{- include "pgvigil.refuseLayoutChange" . }}
+{{- include "pgvigil.refuseHibernation" . }}
 {{- include "pgvigil.refuseStrict" . }}
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}

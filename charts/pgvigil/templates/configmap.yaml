@@ -6,7 +6,7 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 data:
   data.yml: | {{- include "pgvigil.dataConfig" . | nindent 4 }}
-  {{- if not (include "pgvigil.external" .) }}
+  {{- if include "pgvigil.hasWitness" . }}
   witness.yml: | {{- include "pgvigil.witnessConfigWithTtl" . | nindent 4 }}
   {{- end }}
   {{- if include "pgvigil.hasBootstrapScript" . }}

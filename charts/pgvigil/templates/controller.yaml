@@ -6,7 +6,7 @@ metadata:
   name: {{ $name }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
-  replicas: {{ if include "pgvigil.laptop" . }}1{{ else }}{{ .Values.controller.replicas }}{{ end }}
+  replicas: {{ if .Values.hibernate }}0{{ else if or .Values.singleInstance (include "pgvigil.laptop" .) }}1{{ else }}{{ .Values.controller.replicas }}{{ end }}
   revisionHistoryLimit: 2
   # Where there are as many nodes as controllers one more would find none.
   strategy:
@@ -74,7 +74,7 @@ spec:
             - {name: PGVIGIL_NAMESPACE, value: {{ include "pgvigil.folder" . }}}
             {{- else }}
             - name: PGVIGIL_ETCD3_HOSTS
-              value: {{ range $i, $member := list "0" "1" "witness" }}{{ if $i }},{{ end }}{{ include "pgvigil.fullname" $ }}-{{ $member }}.{{ include "pgvigil.domain" $ }}:2379{{ end }}
+              value: {{ range $i, $member := include "pgvigil.voters" . | splitList " " }}{{ if $i }},{{ end }}{{ $member }}.{{ include "pgvigil.domain" $ }}:2379{{ end }}
             {{- end }}
             {{- if include "pgvigil.external" . }}
             - {name: PGVIGIL_ETCD3_PROTOCOL, value: {{ ternary "https" "http" (ne .Values.etcd.external.secret "") }}}

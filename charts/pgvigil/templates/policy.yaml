@@ -1,7 +1,7 @@
 {{- if include "pgvigil.enabled" . }}
 {{- $members := dict "root" . "components" (list "data" "witness") }}
 {{- $controller := dict "root" . "components" (list "controller") }}
-{{- if .Values.podDisruptionBudget.enabled }}
+{{- if and .Values.podDisruptionBudget.enabled (not .Values.singleInstance) }}
 # One member may go at a time. The controller exempts a second one if that is safe and a node holds both. Pods that
 # a scale-in removes do not count as available.
 apiVersion: policy/v1

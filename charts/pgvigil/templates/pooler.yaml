@@ -3,7 +3,7 @@
 {{- $pooler := .Values.pooler }}
 {{- $service := $pooler.service | default dict }}
 {{- $selector := include "pgvigil.components" (dict "root" . "components" (list "pooler")) }}
-{{- $replicas := ternary 1 ($pooler.replicas | default 2 | int) (eq .Values.topology "laptop") }}
+{{- $replicas := ternary 1 ($pooler.replicas | default 2 | int) (or (not (empty .Values.singleInstance)) (eq .Values.topology "laptop")) }}
 {{- $drain := ternary 90 (int $pooler.drainTimeout) (kindIs "invalid" $pooler.drainTimeout) }}
 {{- $grace := add (include "pgvigil.poolerStopDelay" .) $drain ($pooler.stopTimeout | default 20) 5 }}
 apiVersion: v1
@@ -45,7 +45,7 @@ metadata:
   name: {{ $name }}
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
-  replicas: {{ $replicas }}
+  replicas: {{ if .Values.hibernate }}0{{ else }}{{ $replicas }}{{ end }}
   revisionHistoryLimit: 2
   # A pooler waits for the primary, and a restore can take hours.
   progressDeadlineSeconds: 86400

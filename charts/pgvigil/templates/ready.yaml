@@ -7,7 +7,7 @@ metadata:
   name: {{ include "pgvigil.fullname" . }}-ready
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 spec:
-  replicas: 1
+  replicas: {{ if .Values.hibernate }}0{{ else }}1{{ end }}
   revisionHistoryLimit: 0
   # A restore can take hours; the caller has its own timeout.
   progressDeadlineSeconds: 86400

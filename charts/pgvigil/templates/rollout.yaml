@@ -1,5 +1,5 @@
 {{- if include "pgvigil.enabled" . }}
-{{- if .Values.rolloutHook.enabled }}
+{{- if and .Values.rolloutHook.enabled (not .Values.hibernate) }}
 # After an upgrade or a rollback: waits until the controller has rolled the pods to what the chart says now.
 apiVersion: batch/v1
 kind: Job

@@ -73,7 +73,7 @@ spec:
   ipFamilyPolicy: PreferDualStack
   selector:
     {{- include "pgvigil.selector" . | nindent 4 }}
-    {{ include "pgvigil.role" (dict "root" . "role" "replica") }}
+    {{ include "pgvigil.role" (dict "root" . "role" (ternary "replica" "primary" (empty .Values.singleInstance))) }}
   ports:
     - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432{{ with $replicas.nodePort }}, nodePort: {{ . }}{{ end }}}
 {{ end -}}

@@ -7,14 +7,14 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
-    pgvigil/replicas: {{ .Values.replicas | quote }}
+    pgvigil/replicas: {{ include "pgvigil.dataPods" . | quote }}
     pgvigil/storage: {{ include "pgvigil.wantedVolumes" . | quote }}
     {{- if (.Values.upgrade).from }}
     pgvigil/upgrade: {{ include "pgvigil.upgradeRequest" . | quote }}
     {{- end }}
 spec:
   serviceName: {{ include "pgvigil.fullname" . }}
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if .Values.hibernate }}0{{ else }}{{ include "pgvigil.dataPods" . }}{{ end }}
   podManagementPolicy: Parallel
   # The controller rolls: standbys first, the primary after a switchover.
   updateStrategy: {type: OnDelete}

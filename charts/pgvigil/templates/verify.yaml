@@ -17,6 +17,9 @@ metadata:
     app.kubernetes.io/component: verify
 spec:
   schedule: {{ quote $verify.schedule }}
+  {{- if .Values.hibernate }}
+  suspend: true
+  {{- end }}
   timeZone: Etc/UTC
   concurrencyPolicy: Forbid
   successfulJobsHistoryLimit: 1

@@ -1,5 +1,5 @@
 {{- if include "pgvigil.enabled" . }}
-{{- if not (include "pgvigil.external" .) }}
+{{- if include "pgvigil.hasWitness" . }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,7 +8,11 @@ metadata:
   annotations:
     pgvigil/revision: {{ include "pgvigil.revision" . | quote }}
 spec:
+  {{- if .Values.hibernate }}
+  replicas: 0
+  {{- else }}
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
+  {{- end }}
   revisionHistoryLimit: 2
   # A new witness waits for the data pods, which Argo CD would soon show as Degraded.
   progressDeadlineSeconds: 86400

@@ -10,7 +10,7 @@ from kubelab.import_source import PASSWORD, start_source
 from kubelab.major_images import NEW, OLD, provide_images
 from kubelab.plugin import output
 from kubelab.release import CHART, is_ready
-from kubelab.rollouts import MAJOR, check_failover, expect_refusal
+from kubelab.rollouts import MAJOR, check_failover, complete_growth, expect_refusal, under_load
 from kubelab.sized_volumes import SizedVolumes
 from kubelab.standbys import not_streaming
 from kubelab.volumes import DATA, PODS, wait_size
@@ -31,15 +31,6 @@ def application(context, name="db", tracking="annotation"):
     context.release.make_namespace()
     with argo_cd.running(context.release, name, tracking, redis, helm) as app:
         yield app, context.release
-
-
-@contextlib.contextmanager
-def under_load(context, moves=None):
-    """Checks every acknowledged row afterwards, however long writes have stopped."""
-    context.begin_watch()
-    began = context.load().now()
-    yield
-    print(context.settle(began, bound=float("inf"), moves=moves), flush=True)
 
 
 def identities(release, kinds):
@@ -183,3 +174,36 @@ def restored(context):
                    restore={"enabled": True, "source": {"volume": {"existingClaim": "db-backup"}}})
         wait_rows(writer)
         demote(context, app)
+
+
+def commit_refused_layout(app, single):
+    def state():
+        workloads = app.release.get("statefulsets,deployments")["items"]
+        return identities(app.release, "pods"), [found["metadata"]["generation"] for found in workloads]
+    before = state()
+    app.commit(singleInstance=single)
+    wait_for("the failure", lambda: '"db-layout" is invalid' in app.operation().get("message", ""), 120, 2)
+    wait_for("another attempt", lambda: app.operation().get("retryCount", 0) >= 2, 120, 2)
+    assert state() == before
+
+
+@case("argo-cd-layout", own=True)
+def layout(context):
+    """A changed singleInstance alters no pod, in either direction. The instance grows, hibernates and returns."""
+    def addresses():
+        return [service["spec"]["clusterIP"] for service in release.get("services")["items"]]
+    with application(context) as (app, release):
+        app.create(singleInstance=True)
+        with under_load(context):
+            commit_refused_layout(app, single=False)
+            release.kubectl("delete", "configmap", "db-layout")
+            complete_growth(release)
+            app.wait_synced()
+            commit_refused_layout(app, single=True)
+            before = addresses()
+            app.commit(singleInstance=False, hibernate=True)
+            app.wait_synced()
+            wait_for("the pods to end", lambda: not release.pods(), 150, 1)
+            app.commit(hibernate=False)
+            app.wait_synced()
+            assert addresses() == before

@@ -224,6 +224,7 @@ def wrong_values(context):
              ({"service.type": "LoadBalancer", "service.annotations": {"internal": "true"}}, "service.replicas.type"),
              ({"ttl": "fast", "postgres.resources.limits.cpu": "1"}, "CPU limit"),
              ({"ttl": "fast", "sidecar.resources.limits.cpu": "1"}, "CPU limit"),
+             ({"singleInstance": True, "replicas": 3}, "singleInstance"),
              ({"podAnnotations": {"number": 1}}, "podAnnotations"),
              ({"postgresql.parameters.wal_level": "minimal"}, "logical"), ({"tags": {"nofailover": True}}, "tags.nofailover"),
              ({"postgresql.initSQL": "select 1", "postgresql.database": ""}, "postgresql.initSQL"),

@@ -89,3 +89,26 @@ def voters_in_zones(context):
     release.uninstall()  # also removes the ClusterRole
     context.tear_down()
     release.kubectl("label", "nodes", "--all", f"{ZONE}-")
+
+
+@case("copies-in-zones", own=True, spreadOver=ZONE, **{"controller.watchNodes": True})
+def copies_in_zones(context):
+    """A third data pod shuns a spare node in the primary's zone. doctor reports a synchronous standby in that zone."""
+    def label(node, zone):
+        release.kubectl("label", "node", node, "--overwrite", f"{ZONE}={zone}")
+    release, primary = context.up()
+    nodes = release.nodes_of_members()
+    for node in layout.WORKERS:
+        label(node, node if node in nodes.values() else nodes[primary])
+    release.upgrade(replicas=3)
+    release.wait_healthy(180)
+    assert release.node_of("db-2") == release.pods("witness")[0]["spec"]["nodeName"]
+    assert "copies-share-zone" not in findings(release)
+    standby = release.sync_standby()
+    label(release.node_of(standby), nodes[primary])
+    wait_finding(release, "copies-share-zone", standby)
+    label(release.node_of(standby), "elsewhere")
+    wait_for("no finding", lambda: "copies-share-zone" not in findings(release), 60, 2)
+    release.uninstall()
+    context.tear_down()
+    release.kubectl("label", "nodes", "--all", f"{ZONE}-")

@@ -97,7 +97,7 @@ def check_rotation(release):
     wait_for("the new password", rotated, 150, 1)
 
 
-def upgrade_with_features(context, version):
+def upgrade_with_features(context, version, roll_back=False):
     old = images.load_release(version)
     release = context.release
     context.tear_down()
@@ -120,6 +120,12 @@ def upgrade_with_features(context, version):
     wait_rollout(release)
     wait_for("every pod to be replaced",
              lambda: version.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..spec..image}"), 300, 2)
+    if roll_back:
+        upgraded = release.uids()
+        release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
+        wait_rollout(release)
+        assert not release.uids() & upgraded
+        assert release.in_container("db-0", "sidecar", "pgvigil-sidecar", "--version").endswith(version.name)
     primary = wait_steady(release)
     after = lasting_state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
@@ -139,7 +145,7 @@ def upgrade_with_features(context, version):
     for label in (old_label, new_label):
         missing = acknowledged - restored_rows(release, label)
         assert not missing, f"{len(missing)} acknowledged rows are missing after a restore of {label}"
-    return context.settle(began, moves=2)
+    return context.settle(began, moves=3 if roll_back else 2)
 
 
 @case("upgrade-from-0.6.0", own=True, **VALUES)
@@ -152,6 +158,12 @@ def upgrade_from_0_6_0(context):
 def upgrade_from_0_7_0(context):
     """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
     return upgrade_with_features(context, released.V0_7_0)
+
+
+@case("return-to-0.7.0", own=True, **VALUES)
+def return_to_0_7_0(context):
+    """The same upgrade, followed by helm rollback."""
+    return upgrade_with_features(context, released.V0_7_0, roll_back=True)
 
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)

@@ -24,6 +24,11 @@ def wait_finding(release: Release, code: str, words: str) -> dict[str, str]:
 
 
 def follow_remedy(release: Release, finding: dict[str, str]) -> None:
+    paste(release, finding["remedy"][finding["remedy"].rindex(": kubectl ") + 2:])
+
+
+def paste(release: Release, commands: str) -> str:
+    """Runs shell commands whose kubectl uses the release's namespace."""
     path = os.pathsep.join([machine.cached("kubernetes"), os.environ["PATH"]])
-    command = finding["remedy"][finding["remedy"].rindex(": kubectl ") + 2:]
-    run("env", f"PATH={path}", f"KUBECONFIG={release.kubeconfig}", "sh", "-c", command, timeout=180)
+    script = f'kubectl() {{ command kubectl -n {release.namespace} "$@"; }}\n{commands}'
+    return run("env", f"PATH={path}", f"KUBECONFIG={release.kubeconfig}", "sh", "-ec", script, timeout=180)

@@ -152,9 +152,10 @@ class Release:
         """The primary's name when all is well: every pod ready (data pods as voters), one sync standby, the label."""
         pods = self.pods("data") + self.pods("witness")
         wanted = int(self.values.get("replicas", 2)) + (not self.values.get("etcd.external.endpoints"))  # else a witness
-        if len(pods) != wanted or not all(is_ready(p) for p in pods):
+        single = self.values.get("singleInstance")
+        if len(pods) != (1 if single else wanted) or not all(is_ready(p) for p in pods):
             return None
-        if self.sync_standby() is None:
+        if not single and self.sync_standby() is None:
             return None
         primary = self.primary()
         return primary if primary and self.labelled() == [primary] and self.routed() == [primary] else None

@@ -1,5 +1,7 @@
 """Installs and changes a release, and waits for what the controller reports."""
 
+import contextlib
+
 from kubelab.cluster import wait_for
 from kubelab.operations import Operations
 from lab.docker import CommandFailed
@@ -73,3 +75,21 @@ def rollout(release, *more):
     revision = release.get("statefulset", release.name)["metadata"]["annotations"]["pgvigil/revision"]
     command = ("pgvigilctl", "rollout", revision, *more)
     return release.kubectl("exec", f"{release.name}-0", "-c", "sidecar", "--", *command, check=bool(more), timeout=120)
+
+
+@contextlib.contextmanager
+def under_load(context, moves=None):
+    """Checks every acknowledged row afterwards, however long writes have stopped."""
+    context.begin_watch()
+    began = context.load().now()
+    yield
+    print(context.settle(began, bound=float("inf"), moves=moves), flush=True)
+
+
+def complete_growth(release):
+    """The manual's steps after singleInstance has been turned off."""
+    def phases():
+        return [pod["status"]["phase"] for pod in release.pods("data") + release.pods("witness")]
+    wait_for("the new members", lambda: phases() == ["Running"] * 3, 120, 1)
+    release.kubectl("delete", "pod", f"{release.name}-0", timeout=180)
+    wait_rolled_out(release)
