@@ -5,6 +5,8 @@
 #include <sys/file.h>
 
 #include "backup/core/due.h"
+#include "backup/expiry.h"
+#include "backup/gap.h"
 #include "base/clean.h"
 #include "base/log.h"
 #include "json/json.h"
@@ -38,7 +40,9 @@ static void apply_role_change(struct agent *agent)
     static const char *const stale[] = { "read",           "repository_error",
                                          "failure",        "interrupted",
                                          "next",           "foreign_timeline",
-                                         "timeline_clash", "expiry_held" };
+                                         "timeline_clash", "expiry_held",
+                                         "tries",          "gap",
+                                         "gap_search" };
     json_t *role = json_at_path(agent->instructions, "role");
     json_object_del(agent->status, "running");
     if (json_equal(role, json_at_path(agent->status, "role")))
@@ -51,6 +55,8 @@ static void apply_role_change(struct agent *agent)
 static enum err_code refresh_catalog(struct agent *agent, struct err *err)
 {
     enum err_code code = agent_read_repository(agent, err);
+    if (code == ERR_OK && is_primary(agent) && expiry_remove_tries(agent))
+        code = agent_read_repository(agent, err);
     const char *before = json_text_at_path(agent->status, "repository_error");
     if (code == ERR_CANCELLED)
         return code;
@@ -73,7 +79,9 @@ static bool refresh_is_due(const struct agent *agent)
 {
     bool failing = json_at_path(agent->status, "repository_error") != NULL ||
                    json_true_at_path(agent->instructions, "archive_stuck");
-    int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
+    bool expires = json_array_size(json_object_get(agent->status, "tries")) > 0 &&
+                   !json_true_at_path(agent->instructions, "restore.unfinished");
+    int64_t period_s = failing || expires ? READ_RETRY_S : READ_PRIMARY_S;
     return is_older(json_int_at_path(agent->status, "read"),
                     is_primary(agent) ? period_s : READ_STANDBY_S);
 }
@@ -250,7 +258,8 @@ enum err_code agent_run_pass(struct agent *agent, struct err *err)
     if (code != ERR_CANCELLED && json_at_path(agent->status, "repository_error") == NULL &&
         json_at_path(agent->status, "catalog") != before) {
         if (agent_read_verification(agent, json_at_path(agent->status, "catalog")))
-            agent_resume_expiry(agent);
+            expiry_resume(agent);
+        gap_search(agent);
         agent_publish_status(agent);
     }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;

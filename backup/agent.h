@@ -28,6 +28,9 @@ int64_t agent_now_s(void);
 json_t *agent_read_state_file(const struct agent *agent, const char *name);
 /* Writes the status file if the status has changed, and every 10 s as a heartbeat. */
 void agent_publish_status(struct agent *agent);
+/* pgBackRest does not notice a missing file, so only earlier backups may have it. The sidecar can
+ * find the damage while a backup runs. */
+bool agent_primary_is_damaged(struct agent *agent);
 
 /* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
 enum err_code agent_read_repository(struct agent *agent, struct err *err);
@@ -36,6 +39,3 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err);
 bool agent_read_verification(struct agent *agent, const json_t *catalog);
 /* Also applies the retention. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);
-/* Applies the retention that "expiry_held" in the status has put off, once the verification's
- * result has changed. */
-void agent_resume_expiry(struct agent *agent);

@@ -51,3 +51,9 @@ void agent_publish_status(struct agent *agent)
     json_decref(agent->written);
     agent->written = json_deep_copy(agent->status);
 }
+
+bool agent_primary_is_damaged(struct agent *agent)
+{
+    auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
+    return json_true_at(agent->instructions, "damaged") || json_true_at(latest, "damaged");
+}

@@ -166,12 +166,41 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
     return ERR_OK;
 }
 
-bool output_must_keep_backups(const json_t *catalog)
+struct keep_facts output_keep_facts(const json_t *catalog)
 {
-    return json_true_at(catalog, "just_upgraded") ||
-           json_is_false(json_at_path(catalog, "verification.ok")) ||
-           (json_object_get(catalog, "damaged") != NULL &&
-            json_object_get(catalog, "last_sound") != NULL);
+    return (struct keep_facts){
+        .just_upgraded = json_true_at(catalog, "just_upgraded"),
+        .verification_failed = json_is_false(json_at_path(catalog, "verification.ok")),
+        .damaged = json_object_get(catalog, "damaged") != NULL,
+        .has_sound = json_object_get(catalog, "last_sound") != NULL,
+    };
+}
+
+bool output_is_in_window(const json_t *catalog, const json_t *entry)
+{
+    int64_t from_s = json_int_at(catalog, "recoverable_from");
+    return from_s != 0 && json_int_at(entry, "stop") + 1 >= from_s;
+}
+
+json_t *output_abandoned_tries(const json_t *catalog, const char *verified)
+{
+    struct full_backup fulls[BACKUP_LISTED_MAX];
+    json_t *labels = json_array(), *entry;
+    size_t i, n = 0;
+    json_array_foreach (json_object_get(catalog, "backups"), i, entry) {
+        const char *label = json_string_or_empty(entry, "label");
+        if (backup_type_parse(json_string_at(entry, "type")) != BACKUP_FULL ||
+            n == BACKUP_LISTED_MAX)
+            continue;
+        fulls[n] = (struct full_backup){ .extra = json_true_at(entry, "extra"),
+                                         .abandoned = json_true_at(entry, "abandoned"),
+                                         .damaged = json_true_at(entry, "damaged"),
+                                         .in_window = output_is_in_window(catalog, entry),
+                                         .verified = text_starts_with(verified, label) };
+        if (keep_releases_try(fulls, n++))
+            json_array_append_new(labels, json_string(label));
+    }
+    return labels;
 }
 
 bool output_is_of_other_cluster(const json_t *catalog, const char *cluster)

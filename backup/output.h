@@ -1,9 +1,10 @@
 #pragma once
-/* Turns the output of pgBackRest into the status and decisions of pgvigil-backup. */
+/* Turns the output of pgBackRest into the status of pgvigil-backup, and the facts for backup/core. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "backup/core/keep.h"
 #include "base/err.h"
 #include "cluster/lsn.h"
 #include "pgbackrest/stanza.h"
@@ -17,9 +18,12 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
 /* True if the backup ends past the position at which the cluster left its timeline, by a restore in
  * place or a failover to a lagging standby. */
 bool output_is_abandoned(const struct stanza *stanza, const json_t *backup, json_t *history);
-/* True if the retention must wait, because it could remove the last sound backup,
- * or because the only full backup of this version is the extra one after a major upgrade. */
-bool output_must_keep_backups(const json_t *catalog);
+struct keep_facts output_keep_facts(const json_t *catalog);
+/* True if an entry of the catalog's "backups" ended within the recoverable window. */
+bool output_is_in_window(const json_t *catalog, const json_t *entry);
+/* Returns a new array with the labels for which keep_releases_try is true, oldest first. `verified`
+ * is the label of the last verified backup, or "". */
+json_t *output_abandoned_tries(const json_t *catalog, const char *verified);
 /* True if the catalog's latest backup is known to be of another cluster than `cluster`, such as the
  * one that it was restored from. */
 bool output_is_of_other_cluster(const json_t *catalog, const char *cluster);

@@ -7,8 +7,6 @@
 #include "base/text.h"
 #include "json/json.h"
 
-enum { RETENTION_MAX = 9999999 }; /* pgBackRest's value for keeping everything */
-
 /* Appends the help of the options that begin with `prefix`, without its layout. */
 static void add_options(struct text *to, const char *help, const char *prefix)
 {

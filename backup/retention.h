@@ -7,6 +7,8 @@
 #include "pgbackrest/stanza.h"
 #include "program/subprocess.h"
 
+enum { RETENTION_MAX = 9999999 }; /* pgBackRest's value for keeping everything */
+
 /* These take the help of whole commands. */
 bool retention_is_automatic(const char *backup_help);
 /* False if the two may differ. The help hides the values of several repositories. */

@@ -65,6 +65,12 @@ static void print_summary(json_t *report)
         printf("Recoverable: %s to %s\n",
                ctl_format_utc(json_int_at_path(report, "recoverable_from"), from),
                ctl_format_utc(json_int_at_path(report, "recoverable_until"), until));
+    if (json_object_get(report, "gap") != NULL)
+        printf(
+            "Gap: the archive lacks WAL file %s, so not every time from %s to %s is recoverable\n",
+            json_text_at_path(report, "gap.file"),
+            ctl_format_utc(json_int_at_path(report, "gap.from"), from),
+            ctl_format_utc(json_int_at_path(report, "gap.until"), until));
     if (json_object_get(report, "running") != NULL)
         printf("Running: %s, %d%%\n", json_text_at_path(report, "running.type"),
                (int)json_int_at_path(report, "running.percent"));

@@ -58,6 +58,21 @@ static int report_refusal(const struct ctl_answer *answer)
     return ctl_fail("refused: %s", answer->body);
 }
 
+static void print_expiring_backups(struct ctl *ctl, const json_t *leader)
+{
+    enum { CALL_MS = 5000 };
+    auto_json json_t *status =
+        ctl_get_json(ctl, ctl_member_url(leader), REST_PATRONI "?details=1", CALL_MS);
+    const json_t *labels = json_at_path(status, "details.backup.tries");
+    if (labels == NULL && json_true_at_path(status, "details.backup.restore_unfinished"))
+        puts("The leader has not listed the backups of abandoned tries. Any that exist expire.");
+    else if (json_array_size(labels) > 0)
+        puts("These backups of abandoned tries expire, with those that depend on them:");
+    for (size_t i = 0; i < json_array_size(labels); i++)
+        printf("  %s\n", json_string_value(json_array_get(labels, i)));
+    (void)fflush(stdout);
+}
+
 static int cancel_or_finish(struct ctl *ctl, const char *api_url)
 {
     auto_json json_t *body = json_pack("{s:b}", ctl->args.cancel ? "cancel" : "finish", true);
@@ -162,6 +177,11 @@ static void print_plan(const struct ctl_args *args, const json_t *member, const 
             "Warning: this member cannot tell whether the archive has the last commits of that timeline. Look for them before --finish. For the original data, --undo needs no archive.");
     if (json_true_at(plan, "tight"))
         puts("Warning: if most of that WAL adds data, the restore fails for lack of space.");
+    char at[CTL_UTC_MAX];
+    if (json_int_at(plan, "unfinished") != 0 && !json_true_at(plan, "predecessor"))
+        printf(
+            "Warning: the restore of %s is not finished, so this is another try of it. --undo returns to the data from before that time, not to the present data. For a new incident, run \"restore --finish\" first.\n",
+            ctl_format_utc(json_int_at(plan, "unfinished") / 1000, at));
     print_losses(args, plan);
     (void)fflush(stdout);
 }
@@ -241,6 +261,8 @@ int ctl_cmd_restore(struct ctl *ctl)
     const json_t *member = choose_member(&ctl->args, &cluster);
     if (member == NULL)
         return ctl_fail("no such data member is running; see \"pgvigilctl list\"");
+    if (ctl->args.finish && ctl_cluster_leader(&cluster) != NULL)
+        print_expiring_backups(ctl, ctl_cluster_leader(&cluster));
     if (ctl->args.cancel || ctl->args.finish)
         return cancel_or_finish(ctl, ctl_member_url(member));
     auto_json json_t *body = request_body(&ctl->args);

@@ -130,6 +130,15 @@ static void give_up(struct operation *operation, const char *why)
     (void)text_copy(operation->reason, sizeof(operation->reason), text_str(&reason));
 }
 
+/* Restores and upgrades share one record in etcd, which outlasts the sidecars. */
+static const char *explain_loss(const struct operation *operation)
+{
+    if (operation->kind == OPERATION_RESTORE || operation->kind == OPERATION_UPGRADE)
+        return "a later restore, undo or upgrade has taken this request's place; \"pgvigilctl operations\" shows its outcome";
+    return "the request was lost, as in a restart of the sidecar. Check "
+           "\"pgvigilctl list\", and repeat it if it is still needed";
+}
+
 bool ctl_operation_wait(struct ctl *ctl, const struct ctl_wait *wait, struct operation *operation)
 {
     struct ctl_wait asked = *wait;
@@ -152,9 +161,7 @@ bool ctl_operation_wait(struct ctl *ctl, const struct ctl_wait *wait, struct ope
         mono_track_since(&progress.unknown_since, lookup == LOOKUP_UNKNOWN, now);
         if (mono_true_for(progress.unknown_since, now, UNKNOWN_MS)) {
             operation->outcome = OPERATION_LOST;
-            (void)text_copy(operation->reason, sizeof(operation->reason),
-                            "the request was lost, as in a restart of the sidecar. Check "
-                            "\"pgvigilctl list\", and repeat it if it is still needed");
+            (void)text_copy(operation->reason, sizeof(operation->reason), explain_loss(operation));
         }
     }
     return operation->outcome == OPERATION_SUCCEEDED;

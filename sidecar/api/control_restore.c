@@ -76,7 +76,7 @@ static void on_record_changed(struct dcs_op *op, const struct etcd_outcome *outc
         op, 200,
         cancels
             ? "the restore is canceled, and the cluster keeps its data"
-            : "the members delete <data_dir>.abandoned, but no <data_dir>.old-*, and backups expire again");
+            : "the restore is finished, and the data kept for an undo is being deleted. Backups expire again. Any directories <data_dir>.old-* stay until you delete them");
 }
 
 static void change_record(struct dcs_op *op, const struct upgrade *record)

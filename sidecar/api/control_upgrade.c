@@ -135,7 +135,8 @@ static void write_record(struct dcs_op *op, const struct view *view, struct upgr
 
 static void end_with_plan(struct dcs_op *op, const struct view *view)
 {
-    bool own = view->dcs.upgrade.restored.system_id == view->dcs.initialize;
+    const struct last_restore *last = &view->dcs.upgrade.restored;
+    bool own = last->system_id == view->dcs.initialize;
     auto_json json_t *plan = json_loads(view->upgrade.answer, 0, NULL);
     uint32_t left = (uint32_t)json_int_at(plan, "present_timeline");
     json_object_set_new(plan, "scope", json_string(op->dcs->spec.config->scope));
@@ -146,6 +147,9 @@ static void end_with_plan(struct dcs_op *op, const struct view *view)
     if (original == 0)
         json_object_set_new(plan, "present_timeline",
                             json_integer(restore_new_original_timeline(view, left)));
+    else
+        json_object_set_new(plan, "unfinished",
+                            json_integer(last->kept != 0 ? last->kept : last->id));
     auto_text struct text body = json_to_text(plan, LIMIT_HTTP_BODY);
     dcs_op_end(op, 200, text_str(&body));
 }

@@ -125,6 +125,8 @@ static void make_report(struct backups *backups)
     copy_field(report, "verification", status, "verification");
     copy_field(report, "request", status, "request");
     copy_field(report, "expiry_held", current, "expiry_held");
+    copy_field(report, "tries", current, "tries");
+    copy_field(report, "gap", current, "gap");
     copy_field(report, "next", current, "next");
     copy_field(report, "foreign_timeline", current, "foreign_timeline");
     copy_field(report, "timeline_clash", current, "timeline_clash");
@@ -132,8 +134,11 @@ static void make_report(struct backups *backups)
     copy_field(report, "queued", backups->request, "id");
     if (message != NULL)
         json_object_set_new(report, "failure", json_pack("{s:s}", "message", message));
-    if (restore_is_unfinished(&backups->view->dcs.upgrade))
+    if (restore_is_unfinished(&backups->view->dcs.upgrade)) {
         json_object_set_new(report, "restore_unfinished", json_true());
+        json_object_set_new(report, "restore_undoable",
+                            json_boolean(backups->view->dcs.upgrade.restored.original != 0));
+    }
     if (backups->view->upgrade.restore_obstacle > UPGRADE_FOUND_NOTHING)
         json_object_set_new(
             report, "restore_obstacle",
@@ -310,7 +315,8 @@ static json_t *restore_json(const struct backups *backups)
     bool pending = upgrade_is_restore(&dcs->upgrade) && upgrade_is_pending(&dcs->upgrade);
     if (!pending && dcs->upgrade.restored.id == 0)
         return NULL;
-    return json_pack("{s:I,s:b}", "timeline",
+    return json_pack("{s:I,s:I,s:b}", "segment_size",
+                     (json_int_t)postgres_segment_size(backups->pg), "timeline",
                      (json_int_t)restore_first_timeline(&dcs->upgrade, dcs->initialize),
                      "unfinished", pending || restore_is_unfinished(&dcs->upgrade));
 }

@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "sidecar/core/plan/gate.h"
+#include "sidecar/core/upgrade/upgrade.h"
 
 const struct plan *run_current_plan(const struct run *run)
 {
@@ -75,7 +76,10 @@ static enum run_outcome step_outcome(struct run *run, const struct view *view)
         return OUTCOME_FAILED;
     enum await condition = step_check_condition(view, step, &run->memory);
     if (condition == AWAIT_FAILED) {
-        err_set(&run->failure, ERR_REFUSED, "the awaited condition can no longer be met");
+        if (step->kind == STEP_RESTORE || step->kind == STEP_PG_UPGRADE)
+            upgrade_explain_abort(view, &run->failure);
+        else
+            err_set(&run->failure, ERR_REFUSED, "the awaited condition can no longer be met");
         return OUTCOME_FAILED;
     }
     if (condition == AWAIT_YES && run->phase == RUN_AWAITING)

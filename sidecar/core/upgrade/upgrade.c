@@ -81,7 +81,7 @@ static bool has_failed(const struct view *view, char why[LIMIT_REASON])
              record->mod_revision < view->dcs.leader_mod_revision)
         (void)snprintf(
             why, LIMIT_REASON,
-            "%s was interrupted before the commit; see its log, and request the %s again",
+            "%s was interrupted before the commit, so the cluster keeps its data; see its log, and request the %s again",
             record->leader, upgrade_noun(record));
     else if (mono_diff(view->now, memory->since) > REQUEST_MS)
         (void)text_copy(why, LIMIT_REASON,
@@ -190,6 +190,27 @@ void upgrade_update_memory(struct view *view, enum action running)
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
     if (view->guard.tree_alive)
         memory->restart_until = (struct mono){ 0 };
+}
+
+static const char *abort_cause(const struct view *view)
+{
+    if (!upgrade_is_pending(&view->dcs.upgrade))
+        return "the request was canceled or replaced";
+    if (view->guard.stop_requested)
+        return "the member was shut down";
+    return view->dcs.upgrade.restore.leaderless
+               ? "a member became the leader"
+               : "the leader lost its lease, as when etcd is slow or unreachable";
+}
+
+void upgrade_explain_abort(const struct view *view, struct err *err)
+{
+    err_set(
+        err, ERR_REFUSED, "%s. Nothing was committed, so the cluster keeps its data%s",
+        abort_cause(view),
+        upgrade_is_pending(&view->dcs.upgrade)
+            ? ". Run \"pgvigilctl doctor\", and repeat the command once it finds a quorum and a primary"
+            : "");
 }
 
 /* A handover would empty unlogged tables, and the former primary would need a rewind. */

@@ -13,6 +13,7 @@ from lab.upgrade import PGDATA, WORK
 from scenarios.archive import wait_quiet
 from scenarios.backups import VOLUME
 from scenarios.in_place import (
+    COPYING,
     PLAIN,
     Moment,
     check_restored,
@@ -21,6 +22,7 @@ from scenarios.in_place import (
     other,
     record,
     request,
+    request_held,
     restore,
     start,
     step,
@@ -60,17 +62,21 @@ def undo(context):
     history, _ = first_try(context, primary)
     for _ in range(2):
         restore(primary, "--latest")
-    assert "Warning" not in restore(primary, "--latest", "--timeline", "1", "--check")
+    warning, = re.findall("Warning.*", restore(primary, "--latest", "--timeline", "1", "--check"))
+    assert "--finish" in warning
     restore(cluster.witness, "--undo")
     check_undone(context, history)
     assert not primary.sql("table cache")
     assert "no restore is left" in restore(primary, "--undo", ok=False)
-    restore(primary, "--finish")
+    report = backup.wait_backups(primary, ["full"] * 5)
+    tries = [listed["label"] for listed in report["backups"] if listed.get("abandoned")]
+    assert len(tries) == 3 and not report["restore_undoable"] and "gap" not in report
+    assert re.findall(r"(?m)^  (\S+F)$", restore(primary, "--finish")) == tries
     wait_for("the removal of the tries", lambda: not leftovers(primary), 30, 0.5)
     backup.take(cluster)
-    report = backup.wait_backups(primary, ["full"] * 5 + ["incr"])
+    report = backup.wait_backups(primary, ["full", "full", "incr"])
     assert report["recoverable_from"] == before["recoverable_from"]
-    assert [i for i, listed in enumerate(report["backups"]) if listed.get("abandoned")] == [1, 2, 3]
+    assert "gap" not in report
     context.settle()
     window, = re.findall(r"window is from (.* to \S+ \S+)", restore(primary, "--time", "2001-01-01 00:00Z", ok=False))
     listed = primary.ctl("backup", "list")
@@ -107,6 +113,45 @@ def gap_and_space(context):
     for node in cluster.data:
         node.exec("rm", f"{DATA}/filler")
     check_undone(context, history)
+    wait_for("the gap in the list", lambda: lost in primary.ctl("backup", "list"), 30, 1)
+    context.settle()
+
+
+@case("restore-resets")
+def resets(context):
+    """Resets to one point keep the number of backups, and a time within an expired try can still be restored."""
+    cluster = make(context)
+    primary = start(context)
+    point = step(context, "a")
+    restore(primary, "--time", point.text)
+    check_restored(context, point, "a")
+    restore(primary, "--finish")
+    within = step(context, "b")
+    backup.take(cluster)
+    restore(primary, "--time", point.text)
+    history = check_restored(context, point, "a")
+    restore(primary, "--finish")
+    backup.wait_backups(primary, ["full"] * 2)
+    restore(primary, "--time", within.text)
+    check_restored(context, within, "ab", history=history)
+    restore(primary, "--finish")
+    backup.wait_backups(primary, ["full"] * 2)
+    context.settle()
+
+
+@case("restore-lease-lost")
+def lease_lost(context):
+    """etcd loses its quorum during the recovery. The data stays, and the outcome says so."""
+    cluster = make(context)
+    primary = start(context)
+    request_held(primary, COPYING, time=step(context, "a").text)
+    for node in (cluster.witness, other(primary)):
+        node.kill()
+    wait_for("the end of the recovery", lambda: not primary.pids("^sleep 601"), 60, 0.3)
+    cluster.witness.start()
+    upgrade.wait_end(cluster, "failed")
+    assert "lost its lease" in record(cluster)["reason"], record(cluster)
+    other(primary).start()
     context.settle()
 
 

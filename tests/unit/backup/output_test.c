@@ -166,7 +166,7 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
         ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_OK);
         ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), 3 + full);
         ck_assert((json_at_path(catalog, "newest.full") != NULL) == (full > 0));
-        ck_assert(output_must_keep_backups(catalog) == (full < 2));
+        ck_assert(keep_all_backups(output_keep_facts(catalog)) == (full < 2));
         json_array_append_new(json_object_get(stanza, "backup"),
                               json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
     }
@@ -174,7 +174,7 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
     for (size_t i = 3; i < 6; i++)
         json_object_set(json_array_get(json_object_get(stanza, "backup"), i), "error", json_true());
     ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &damaged, NULL), ERR_OK);
-    ck_assert(output_must_keep_backups(damaged));
+    ck_assert(keep_all_backups(output_keep_facts(damaged)));
 }
 END_TEST
 
@@ -194,7 +194,7 @@ START_TEST(only_a_failed_verification_outlasts_an_upgrade)
         json_object_set_new(json_array_get(backups, i), "annotation",
                             json_pack("{s:s}", "pgvigil-verify", results[i % 2]));
         ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_OK);
-        ck_assert(output_must_keep_backups(catalog) == (i == 0));
+        ck_assert(keep_all_backups(output_keep_facts(catalog)) == (i == 0));
         ck_assert((json_object_get(catalog, "verification") != NULL) == (i == 0));
     }
 }
@@ -234,7 +234,7 @@ START_TEST(backups_are_kept_after_damage_or_a_failed_verification)
     json_object_set_new(json_array_get(json_object_get(json_array_get(info, 0), "backup"), 2),
                         "annotation", json_pack("{s:s}", rows[_i].key, rows[_i].value));
     ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
-    ck_assert(output_must_keep_backups(catalog) == rows[_i].keeps);
+    ck_assert(keep_all_backups(output_keep_facts(catalog)) == rows[_i].keeps);
 }
 END_TEST
 
