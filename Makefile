@@ -261,7 +261,7 @@ include deploy/debian/deb.mk
 # PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
 images: all
 	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
-	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
+	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)$(addprefix -,$(ETCD_TAG))
 	@scripts/setup/stage_image.sh sidecar pgvigil/tools$(addprefix :,$(PGBACKREST)) pgvigil/sidecar:$(VERSION) $(PROGRAMS)
 	@scripts/setup/stage_image.sh controller pgvigil/runtime pgvigil/controller:$(VERSION) $(PROGRAMS)
 

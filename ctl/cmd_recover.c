@@ -198,6 +198,12 @@ static const struct recover_member *choose_member(struct ctl *ctl,
         ctl_fail("no reachable member has etcd or PostgreSQL data; start the members first");
         return NULL;
     }
+    if (survey->n == 1 && best->data && !ctl->args.force) {
+        ctl_fail(
+            "only %s is configured. If the cluster has had other members, they may have later commits: restore the former pgvigil.etcd.members (Helm: singleInstance=false), and start them. Otherwise check its log, or use --force to rebuild etcd",
+            best->name);
+        return NULL;
+    }
     if (count_reachable_with_etcd_data(survey) > survey->n / 2 && !ctl->args.force) {
         ctl_fail(
             "%zu of %zu members are reachable and have etcd data. Quorum returns automatically once their etcd processes can connect; check their logs, or use --force to rebuild etcd anyway",

@@ -157,6 +157,7 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
             "PostgreSQL cannot load its SSL configuration: %s. It keeps running with the previous one, but may not start again; correct the ssl parameters or the file",
             ssl_error);
     etcd_health_add_alarm(sidecar->etcd_health, alarms);
+    etcd_member_add_alarm(sidecar->etcd_member, alarms);
     backups_add_alarms(sidecar->backups, alarms);
     alarm_raise(alarms, ALARM_CONFIG_INVALID, "%s", live_settings_alarm(sidecar->settings));
     scripts_add_alarm(&sidecar->scripts, alarms);
@@ -344,6 +345,8 @@ static void run_witness_cycle(struct sidecar *sidecar)
     report_operations(sidecar, (struct server_report){ .state = MEMBER_STOPPED });
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
     member_key_publish_witness(sidecar->publish, sidecar->config);
+    alarm_clear(&sidecar->alarms, ALARM_VERSION_MISMATCH);
+    etcd_member_add_alarm(sidecar->etcd_member, &sidecar->alarms);
     snapshot_update(sidecar->snapshot);
     if (sidecar->stopping &&
         !stops_key_delays_stop(sidecar->cluster, &sidecar->stop_delay, true, sidecar->view.now) &&

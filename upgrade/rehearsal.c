@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "cluster/upgrade.h"
+#include "postgres/tested.h"
 #include "program/progress.h"
 #include "upgrade/hook.h"
 #include "upgrade/servers.h"
@@ -159,6 +160,11 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
                        "PostgreSQL %d cannot be changed to %d in place; move to a new cluster with "
                        "pg_dump or logical replication",
                        survey->major, rehearsal->to);
+    if (rehearsal->to > POSTGRES_NEWEST_TESTED)
+        return err_set(
+            err, ERR_INVALID,
+            "this release of pgvigil supports PostgreSQL up to %d, and its pgBackRest cannot archive %d; upgrade pgvigil first",
+            POSTGRES_NEWEST_TESTED, rehearsal->to);
     enum err_code code =
         tool_find_programs(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
     if (code != ERR_OK)

@@ -49,10 +49,17 @@ find_tools() {
 		fail "this cosign cannot sign without a transparency log. Use version 3.0."
 }
 
+# A cluster cannot return from a later series of etcd, so that never gets the default's tag.
+image_name() {
+	suffix=
+	[ "$1" != etcd ] || [ "${ETCD:-3.5}" = 3.5 ] || suffix=-etcd$ETCD
+	echo "$registry/$1:$VERSION$suffix"
+}
+
 label_image() {
 	oci=--label=org.opencontainers.image
 	revision=$(git rev-parse HEAD 2>/dev/null || true)
-	echo "FROM pgvigil/$1:release" | DOCKER_BUILDKIT=0 docker build -t "$registry/$1:$VERSION" \
+	echo "FROM pgvigil/$1:release" | DOCKER_BUILDKIT=0 docker build -t "$(image_name "$1")" \
 		"$oci.title=pgvigil $1" "$oci.version=$VERSION" ${revision:+"$oci.revision=$revision"} \
 		${SOURCE_URL:+"$oci.source=$SOURCE_URL"} ${MAINTAINER:+"$oci.authors=$MAINTAINER"} -
 }
@@ -84,7 +91,7 @@ write_files() {
 	cp "$BUILD"/pgvigil_*.deb deploy/kubectl/kubectl-pgvigil "$out/"
 	for part in $parts; do
 		step "release-sbom-$part" "listing the packages of $part" env SYFT_CHECK_FOR_APP_UPDATE=false \
-			"$syft" scan "docker:$registry/$part:$VERSION" --output "spdx-json=$out/$part-$VERSION.spdx.json"
+			"$syft" scan "docker:$(image_name "$part")" --output "spdx-json=$out/$part-$VERSION.spdx.json"
 	done
 }
 
@@ -100,8 +107,8 @@ push() {
 
 push_images() {
 	for part in $parts; do
-		digest=$(push "$part" docker push "$registry/$part:$VERSION")
-		echo "$registry/$part:$VERSION@$digest"
+		digest=$(push "$part" docker push "$(image_name "$part")")
+		echo "$(image_name "$part")@$digest"
 	done
 }
 

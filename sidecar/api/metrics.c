@@ -345,6 +345,10 @@ static void add_pgvigil_metrics(struct metrics *to, const struct api_state *stat
         add_gauge(to, "pgvigil_etcd_voter",
                   "Value is 1 if the local etcd member is a voting member, 0 otherwise.",
                   state->etcd.voter);
+    if (state->etcd.configured_voters > 0)
+        add_gauge(to, "pgvigil_etcd_configured_voters",
+                  "Members in pgvigil.etcd.members. A single instance has 1.",
+                  (uint64_t)state->etcd.configured_voters);
     add_gauge(to, "pgvigil_etcd_trouble",
               "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
               state->etcd.warning != NULL);

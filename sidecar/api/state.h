@@ -84,6 +84,7 @@ struct api_dcs {
 /* The local etcd member, if this sidecar manages one. */
 struct api_etcd {
     bool managed;
+    int configured_voters;
     bool voter;              /* a started voting member; /readiness requires it */
     const char *peer_status; /* JSON of GET /pgvigil/etcd: {"data":…,"pgdata":…,"mark":…} (E1) */
     const char *warning;     /* a problem that needs an administrator (E4, E5); NULL: none */

@@ -247,6 +247,9 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     add_text(object, "etcd", state->etcd.warning);
     if (state->etcd.managed)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));
+    if (state->etcd.configured_voters > 0)
+        json_object_set_new(object, "etcd_configured_voters",
+                            json_integer(state->etcd.configured_voters));
     add_lease_fields(object, state, now);
     add_leadership_fields(object, state, now);
     if (state->view != NULL) {

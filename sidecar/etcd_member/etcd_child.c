@@ -275,10 +275,7 @@ static void probe_version(void *arg)
 
 size_t etcd_child_max_learners(const struct etcd_child *child)
 {
-    char *end;
-    long major = strtol(child->version, &end, 10);
-    long minor = *end == '.' ? strtol(end + 1, NULL, 10) : 0;
-    return major > 3 || (major == 3 && minor >= 6) ? 2 : 1;
+    return member_series_parse(child->version) >= member_series_parse("3.6") ? 2 : 1;
 }
 
 /* --- the guard's status --- */
@@ -341,6 +338,7 @@ void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_gu
         .alive = status->child != GUARD_CHILD_NONE || child->starting,
         .running = status->child == GUARD_CHILD_RUNNING || child->starting,
         .program_known = child->known,
+        .series = member_series_parse(child->version),
         .failures = child->failures,
         .data_failures = child->data_failures,
         .clean_exits = child->clean_exits,

@@ -108,7 +108,12 @@ static void publish_status(struct etcd_member *member)
     const struct member_decision *decision = &member->decision;
     struct etcd_member_status *shown = &member->published;
     bool voter = view->peers[view->self].status.voter;
-    const char *warning = decision->is_warning ? decision->reason : "";
+    char warning[LIMIT_REASON] = "";
+    bool wrong_series = member_series_explain(view, warning);
+    if (!wrong_series && decision->is_warning)
+        (void)text_copy(warning, sizeof(warning), decision->reason);
+    if (wrong_series && !shown->wrong_series)
+        log_warn("etcd-member: %s", warning);
     if (voter != shown->voter)
         log_info("etcd-member: this member %s",
                  voter ? "is a voter" : "is no longer a voter in a quorum");
@@ -117,19 +122,20 @@ static void publish_status(struct etcd_member *member)
         member->last_warning[0] = '\0'; /* Log the warning again if it recurs. */
     bool secure = view->tls.negotiates && member_tls_is_complete(view);
     bool changed = voter != shown->voter || secure != shown->secure ||
-                   decision->is_warning != (shown->warning != NULL) ||
                    view->me.no_space != shown->no_space || strcmp(warning, member->warning) != 0;
     (void)text_copy(member->warning, sizeof(member->warning), warning);
     publish_peer_status(member);
     *shown = (struct etcd_member_status){
         .voter = voter,
         .peer_status = member->peer_status,
-        .warning = decision->is_warning ? member->warning : NULL,
+        .warning = warning[0] != '\0' ? member->warning : NULL,
+        .wrong_series = wrong_series,
         .no_space = view->me.no_space,
         .with_data = find_peer_by_pgdata_report(view, true),
         .unreported = find_peer_by_pgdata_report(view, false),
         .origin = origin_of_peers(view),
         .voters = count_voters(view),
+        .configured_voters = (int)view->n,
         .db_bytes = observer_status(member->observer)->db_bytes,
         .accepts_tls =
             view->tls.listens == MEMBER_LISTENS_BOTH || view->tls.listens == MEMBER_LISTENS_TLS,
@@ -142,6 +148,12 @@ static void publish_status(struct etcd_member *member)
 const struct etcd_member_status *etcd_member_status(const struct etcd_member *member)
 {
     return &member->published;
+}
+
+void etcd_member_add_alarm(const struct etcd_member *member, struct alarms *alarms)
+{
+    if (member != NULL && member->published.wrong_series)
+        alarm_raise(alarms, ALARM_VERSION_MISMATCH, "%s", member->warning);
 }
 
 /* --- the cycle --- */
@@ -382,6 +394,7 @@ struct etcd_member *etcd_member_new(const struct etcd_member_spec *spec)
     });
     publish_peer_status(member);
     member->published.peer_status = member->peer_status;
+    member->published.configured_voters = (int)member->view.n;
     member->published.with_data = "";
     member->published.unreported = find_peer_by_pgdata_report(&member->view, false);
     request_cycle(member);

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/alarm.h"
 #include "etcd/etcd.h"
 #include "http/http.h"
 #include "loop/loop.h"
@@ -43,18 +44,22 @@ struct etcd_member_status {
     const char *peer_status;
     /* A warning for the administrator (E4, E5), or what the bootstrap waits for; NULL if none. */
     const char *warning;
-    bool no_space; /* etcd has a NOSPACE alarm, so a failover is impossible (E5) */
+    bool wrong_series; /* the warning is about etcd's version */
+    bool no_space;     /* etcd has a NOSPACE alarm, so a failover is impossible (E5) */
     /* The name of another member that reports a data directory, and of one that has not reported
      * and may have one (E1); "" if there is none. Never NULL, and valid as long as peer_status. */
     const char *with_data;
     const char *unreported;
     uint32_t origin; /* the ORIGIN_ facts that peers without data report */
     int voters;      /* number of voters, as last seen */
+    int configured_voters;
     int64_t db_bytes;
     bool accepts_tls; /* our etcd has accepted our own certificate, or is started for TLS alone */
     bool secure;      /* the whole etcd cluster refuses plaintext (E6) */
 };
 const struct etcd_member_status *etcd_member_status(const struct etcd_member *member);
+/* Raises version-mismatch for an etcd that is older than its cluster. `member` may be NULL. */
+void etcd_member_add_alarm(const struct etcd_member *member, struct alarms *alarms);
 
 /*
  * For raft leader placement: reports the PostgreSQL leader, and whether raft leadership may be

@@ -45,6 +45,7 @@ struct peer_watch {
     struct mono status_asked;
     struct mono status_at; /* last successful status response; MONO_NEVER: none */
     uint64_t id;           /* member ID in that response */
+    int series;
     int64_t db_bytes;
     int64_t db_used_bytes;
     /* When it was last defragmented under NOSPACE. For the local member: when it gave up Raft
@@ -300,12 +301,13 @@ static void poll_peer_status(struct observer *observer, struct peer_watch *peer,
                    on_peer_status, peer);
 }
 
-static void on_peer_db_size(void *arg, const struct etcd_status_result *result)
+static void on_peer_etcd(void *arg, const struct etcd_status_result *result)
 {
     struct peer_watch *peer = arg;
     if (result->outcome.code == ERR_OK) {
         peer->status_at = now_of(peer->owner);
         peer->id = result->outcome.header.member_id;
+        peer->series = member_series_parse(result->version);
         peer->db_bytes = result->db_bytes;
         peer->db_used_bytes = result->db_used_bytes;
     } else {
@@ -321,18 +323,20 @@ static bool is_raft_leader(const struct observer *observer)
            observer->status.result.leader == observer->status.result.outcome.header.member_id;
 }
 
-/* Polls a peer's database size, only on the Raft leader and rarely unless space is short (E5). */
-static void poll_db_size(struct observer *observer, struct peer_watch *peer, bool no_space)
+/* Polls a peer's database size, only on the Raft leader and rarely unless space is short (E5).
+ * A member whose etcd exits needs the version in the same response. */
+static void poll_peer_etcd(struct observer *observer, struct peer_watch *peer, bool no_space)
 {
     struct mono now = now_of(observer);
-    int64_t every_ms = no_space ? SIZES_QUICK_MS : SIZES_MS;
-    if (!is_raft_leader(observer) || peer->status != NULL ||
+    bool exits = observer->io->view->guard.failures > 0 && !observer->io->view->me.answers;
+    int64_t every_ms = no_space || exits ? SIZES_QUICK_MS : SIZES_MS;
+    if (!(is_raft_leader(observer) || exits) || peer->status != NULL ||
         !member_interval_elapsed(peer->status_asked, now, every_ms))
         return;
     peer->status_asked = now;
     peer->status =
         etcd_status(observer->io->etcd, (struct etcd_options){ REQUEST_MS, peer->endpoint },
-                    on_peer_db_size, peer);
+                    on_peer_etcd, peer);
 }
 
 bool observer_peer_wants_to_join(const struct observer *observer)
@@ -472,7 +476,7 @@ void observer_poll(struct observer *observer, int64_t interval_ms, bool no_space
         if (at == observer->io->view->self)
             continue;
         poll_peer_status(observer, &observer->peers[at], interval_ms);
-        poll_db_size(observer, &observer->peers[at], no_space);
+        poll_peer_etcd(observer, &observer->peers[at], no_space);
     }
     poll_peer_traffic(observer);
 }
@@ -581,6 +585,7 @@ static void fill_own_status(const struct observer *observer, struct member_view 
         status->contacts[at] = (struct member_contact){ observer->traffic.seen[at].sample.id,
                                                         mono_diff(observer->traffic.sampled,
                                                                   observer->traffic.seen[at].at) };
+    status->too_old = member_with_later_series(view) != NULL;
     status->wants_to_join = member_wants_to_join(view);
 }
 
@@ -591,6 +596,7 @@ void observer_fill_view(const struct observer *observer, struct member_view *vie
         const struct peer_watch *watch = &observer->peers[at];
         view->peers[at].answered = watch->reported_at.ms != INT64_MAX &&
                                    mono_diff(view->now, watch->reported_at) < MEMBER_ANSWER_MS;
+        view->peers[at].series = watch->series;
         if (at != view->self)
             view->peers[at].status = watch->reported;
     }

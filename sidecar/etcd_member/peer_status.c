@@ -47,6 +47,8 @@ void peer_status_write(struct text *to, const char *name, const struct member_pe
         add_flag(to, "rebuild_failed", true);
     if (status->plaintext)
         add_flag(to, "plaintext", true);
+    if (status->too_old)
+        add_flag(to, "too_old", true);
     if (status->origin != 0)
         text_addf(to, ", \"expected\": %u", status->origin);
     append_last_heard_times(to, status);
@@ -109,6 +111,7 @@ static enum err_code parse_status(struct json_reader reader, struct member_peer_
                                   struct err *err)
 {
     const char *wants = NULL;
+    status->too_old = json_true_at(reader.object, "too_old");
     status->origin = (uint32_t)json_int_at(reader.object, "expected");
     enum err_code code = parse_flags(reader, status, err);
     if (code == ERR_OK)

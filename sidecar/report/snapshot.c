@@ -198,7 +198,6 @@ static void fill_postgres(struct snapshot *shot)
     };
     fill_storage(shot);
     shot->state.warnings = postgres_warnings(shot->spec.postgres);
-    shot->state.alarms = *shot->spec.alarms;
 }
 
 /* True for actions that an administrator's request waits for instead of being refused. */
@@ -242,6 +241,7 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     }
     const struct etcd_member_status *member = etcd_member_status(shot->spec.etcd_member);
     state->etcd = (struct api_etcd){ .managed = true,
+                                     .configured_voters = member->configured_voters,
                                      .voter = member->voter,
                                      .peer_status = member->peer_status,
                                      .warning = member->warning != NULL
@@ -266,6 +266,7 @@ void snapshot_update(struct snapshot *shot)
     state->decision = &shot->spec.machine->decision;
     if (shot->spec.postgres != NULL)
         fill_postgres(shot);
+    state->alarms = *shot->spec.alarms;
     state->failsafe_active = !state->witness && failsafe_is_active(shot);
     fill_running_plan(shot, state);
     update_delayed_optime(shot);

@@ -95,6 +95,14 @@ struct member_marker member_marker(const struct member_view *view, enum member_a
  */
 bool member_wants_to_join(const struct member_view *view);
 
+/* Returns 306 for the version "3.6.4", and 0 for text that is no version. */
+int member_series_parse(const char *version);
+/* If our etcd exits without serving, returns a peer with a later series, and otherwise NULL. etcd
+ * neither joins a cluster that has moved to a later series, nor opens its data. */
+const struct member_peer *member_with_later_series(const struct member_view *view);
+/* Returns true, with cause and remedy, if that keeps this member down or costs it the quorum. */
+bool member_series_explain(const struct member_view *view, char ret_message[LIMIT_REASON]);
+
 /* Sets each configured peer URL to the scheme that the cluster uses for that member (E6). Call it
  * before member_decide. */
 void member_tls_set_schemes(struct member_view *view);

@@ -86,6 +86,10 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
     if (mono_diff(view->now, view->me.leaderless_since) < MEMBER_LOST_MS)
         return member_set_decision(decision, MEMBER_WAIT,
                                    "no raft leader; an election is in progress");
+    if (view->n == 1)
+        return member_warn(
+            decision,
+            "no quorum: only this member is configured, but its etcd has had others. Restore the former pgvigil.etcd.members (Helm: singleInstance=false), and start them");
     char names[LIMIT_NAME];
     format_missing_names(view, names, sizeof(names));
     return member_warn(

@@ -178,7 +178,8 @@ bool member_rule_corrupt_data(const struct member_view *view, struct member_deci
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
     if (!us->data || view->guard.data_failures < MEMBER_DATA_FAILURES_MAX ||
-        !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
+        member_with_later_series(view) != NULL || !others_are_a_majority(view) ||
+        us->cluster_id != view->list.cluster_id)
         return false;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];

@@ -37,6 +37,7 @@ struct member_peer_status {
     bool voter;          /* its etcd is a voter and has a raft leader */
     uint64_t leader;     /* member ID of that raft leader */
     bool witness;
+    bool too_old;   /* its etcd exits, and another member has a later series */
     bool plaintext; /* its etcd has certificates to use but may still accept plaintext */
     /* When its etcd last heard from each member; only while a member asks to join (E3). */
     size_t n_contacts;
@@ -62,6 +63,7 @@ struct member_peer {
     bool answered; /* its sidecar responded within MEMBER_ANSWER_MS */
     struct member_peer_status status;
     struct member_flushes flushes;
+    int series; /* of its etcd, as last seen: 306 for 3.6; 0: unknown */
 };
 
 /* An entry of etcd's member list. */
@@ -83,6 +85,7 @@ struct member_guard {
     bool alive;                    /* a process of etcd's tree is running */
     bool running;                  /* etcd itself is running */
     bool program_known;            /* etcd's path and version are known */
+    int series;                    /* as in member_peer */
     char last_error[LIMIT_REASON]; /* why etcd could not be found or started, or "" */
     /* failed starts and unexpected exits since etcd last ran steadily */
     int failures;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "postgres/tested.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/superseded.h"
@@ -79,6 +80,8 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
         return "the last restore could not be undone after an upgrade; if the data is right, run \"pgvigilctl restore --finish\"";
     if (request->to <= view->upgrade.major)
         return "the cluster has this major version or a later one already";
+    if (request->to > POSTGRES_NEWEST_TESTED)
+        return "this release of pgvigil does not support that version, and its pgBackRest cannot archive it; upgrade pgvigil first";
     if (view->upgrade.subscribes && view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM)
         return "before version 17, a subscription loses its tables and position; stop the publisher's writes, let it catch up and disable it. After the upgrade, enable it and run REFRESH PUBLICATION WITH (copy_data = false)";
     unsigned lost = view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM ? view->upgrade.logical_slots

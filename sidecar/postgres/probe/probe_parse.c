@@ -438,6 +438,7 @@ static enum replay_wait replay_wait_of(const char *event)
         { "IPC:RecoveryConflict", REPLAY_BLOCKED },
         { "Lock:", REPLAY_BLOCKED },
         { "BufferPin:", REPLAY_BLOCKED },
+        { "Buffer:BufferCleanup", REPLAY_BLOCKED }, /* its name from PostgreSQL 19 on */
     };
     for (size_t i = 0; i < sizeof(events) / sizeof(events[0]); i++)
         if (text_starts_with(event, events[i].prefix))

@@ -310,7 +310,8 @@ static void terminate_blocking_sessions(struct pg_op *op)
         " WHERE backend_type = 'client backend' AND (xact_start IS NOT NULL OR state = 'disabled')"
         " AND application_name NOT LIKE 'pgvigil%' AND EXISTS"
         " (SELECT FROM pg_stat_get_activity(NULL) AS s WHERE s.backend_type = 'startup'"
-        " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event_type IN ('Lock', 'BufferPin')))",
+        " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event = 'BufferCleanup'"
+        " OR s.wait_event_type IN ('Lock', 'BufferPin')))",
         1, op_finish_query);
 }
 

@@ -5,7 +5,7 @@ import urllib.request
 
 from lab.cluster import wait_for
 from lab.docker import docker, host_path, run
-from scenarios.members import scratch
+from scenarios.members import scratch, wait_alarm
 
 from . import case
 
@@ -37,7 +37,8 @@ def members(cluster, node):
 
 @case("etcd-upgrade")
 def upgrade(context):
-    """Members that joined as learners under 3.5.16 stay the same three voters through the shipped 3.5 and 3.6."""
+    """Members that joined as learners under 3.5.16 stay the same three voters through the shipped 3.5 and 3.6.
+    A mistaken return to 3.5 is named by an alarm, and 3.6 heals it."""
     folder = scratch(context)
     collect_programs(folder)
     program = "debian"
@@ -60,5 +61,16 @@ def upgrade(context):
             assert version(node, "etcdserver") >= least
             assert members(cluster, node) == voters, f"{node} on {program}: {members(cluster, node)}"
     wait_for("cluster version 3.6", lambda: version(cluster.witness, "etcdcluster") >= (3, 6, 0), 30, 0.3)
+
+    primary = cluster.wait_healthy()
+    mistaken = [node for node in reversed(cluster.voters) if node is not primary]
+    for program in ("3.5", "3.6"):
+        for node in mistaken:
+            node.kill()
+            node.configure(cluster.config_of(node))
+            node.start()
+        for node in cluster.voters if program == "3.5" else ():
+            wait_alarm(node, "version-mismatch")
+    assert members(cluster, cluster.wait_healthy(90)) == voters
     assert cluster.etcd("get", "/kept", "--print-value-only") == "yes"
     context.settle()

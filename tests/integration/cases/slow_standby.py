@@ -10,7 +10,7 @@ from scenarios.stall import first_commit, holds, rejoined, up
 from . import case, now
 
 STARTUP_WAIT = "select wait_event from pg_stat_activity where backend_type = 'startup'"
-CONFLICTS = ("relation", "RecoveryConflictSnapshot", "BufferPin")
+CONFLICTS = ("relation", "RecoveryConflictSnapshot", "BufferPin", "BufferCleanup")
 JUDGED_S = 20  # replay that stands still for 15 s can count as hung
 
 

@@ -117,9 +117,9 @@ class Installation:
         self.context.writer.wait_writes()
         return primary, standby
 
-    def replace(self, node):
-        """Restarts the whole service with this tree's programs."""
-        self.cluster.image = IMAGE
+    def replace(self, node, image=IMAGE):
+        """Restarts the whole service with this tree's programs, or those of `image`."""
+        self.cluster.image = image
         node.stop()
         node.remove(volume=False)
         node.create()
@@ -235,6 +235,32 @@ def upgrade(context, release, order, replace=Installation.replace):
     check_backups(installation, before["backups"])
     assert_secure(cluster)
     return f"{len(context.writer.acks)} rows, and {sum(len(each.acks) for each in (*pooled, clients))} pooled ones"
+
+
+@case("return-to-0.7.0")
+def return_to_previous(context):
+    """Under load, the cluster is upgraded, fails over, takes a backup, and returns. Every feature keeps its data."""
+    release = released.V0_7_0
+    installation = Installation(context, release)
+    cluster = installation.cluster
+    for image in (IMAGE, cluster.image):
+        primary, standby = installation.wait_steady()
+        before = lasting_state(cluster)
+        for node in (cluster.witness, standby, primary, installation.pooler):
+            installation.replace(node, image)
+            installation.wait_steady()
+            assert (version_of(node) == release.name) == (image != IMAGE)
+        assert lasting_state(cluster) == before
+        primary = cluster.wait_leader()
+        primary.kill()
+        cluster.wait_leader(other_than=primary)
+        installation.start(primary)
+        installation.wait_steady()
+        backup.take(cluster)
+    primary = context.settle()
+    check_slots(installation, primary)
+    check_declarations_apply(cluster, primary)
+    check_backups(installation, before["backups"])
 
 
 def add_cases(release):

@@ -497,6 +497,25 @@ START_TEST(silent)
 }
 END_TEST
 
+START_TEST(an_earlier_series_is_blamed_only_if_it_keeps_exiting)
+{
+    char message[LIMIT_REASON];
+    struct member_view view = empty_view(WITNESS);
+    view.guard.series = member_series_parse("3.5.37");
+    view.peers[FOUNDER].series = member_series_parse("3.6.4");
+    view.guard.failures = 1;
+    ck_assert(!member_series_explain(&view, message));
+    view.guard.failures = 2;
+    ck_assert(member_series_explain(&view, message));
+    view.peers[FOUNDER].series = member_series_parse("3.5.40");
+    ck_assert(!member_series_explain(&view, message));
+    view.me.answers = view.peers[STANDBY].status.too_old = true;
+    ck_assert(member_series_explain(&view, message));
+    view.me.leader = 1;
+    ck_assert(!member_series_explain(&view, message));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("member_core");
@@ -530,6 +549,7 @@ int main(void)
                                    silent };
     for (size_t at = 0; at < sizeof(tests) / sizeof(tests[0]); at++)
         tcase_add_test(tcase, tests[at]);
+    tcase_add_test(tcase, an_earlier_series_is_blamed_only_if_it_keeps_exiting);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,6 +1,7 @@
 /* An upgrade's decisions when the cluster changes under it. */
 #include <string.h>
 
+#include "postgres/tested.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upgrade/transactions.h"
@@ -167,6 +168,18 @@ START_TEST(superseded_data_does_not_keep_fencing_suspended)
 }
 END_TEST
 
+START_TEST(a_version_that_cannot_be_archived_is_refused)
+{
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    record(UPGRADE_PREPARING);
+    view.dcs.upgrade.to = POSTGRES_NEWEST_TESTED;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_POSSIBLE);
+    view.dcs.upgrade.to++;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_REFUSED);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("upgrade_refusals");
@@ -182,6 +195,7 @@ int main(void)
     tcase_add_test(tests, a_member_that_never_streams_does_not_delay_the_end);
     tcase_add_loop_test(tests, slots_from_before_the_upgrade_are_forgotten, 0, 2);
     tcase_add_test(tests, superseded_data_does_not_keep_fencing_suspended);
+    tcase_add_test(tests, a_version_that_cannot_be_archived_is_refused);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
