@@ -42,12 +42,14 @@ nav:
   - Install:
       - install/compose.md
       - install/kubernetes.md
+      - install/single-instance.md
       - install/argo-cd.md
       - install/machines.md
       - install/import.md
       - install/migration.md
       - install/support.md
       - upgrading.md
+      - upgrading-earlier.md
   - Configure:
       - configure/applications.md
       - configure/settings.md
@@ -84,6 +86,7 @@ nav:
       - reference/rest.md
       - reference/metrics.md
       - reference/limits.md
+      - reference/versions.md
       - reference/patroni-differences.md
       - reference/patroni.md
       - reference/permissions.md
