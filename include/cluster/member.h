@@ -61,9 +61,12 @@ struct member {
     bool checking; /* pgvigil_checking: it is searching for such damage */
     int64_t
         checked; /* pgvigil_checked: `checking` answers the data IDs below this revision; 0: not reported */
-    bool verified;  /* pgvigil_verified: this standby passed a self-test during a leader stall */
-    bool closed;    /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
-    bool resumes;   /* pgvigil_resumes: the last leader is about to start as primary again */
+    bool verified; /* pgvigil_verified: this standby passed a self-test during a leader stall */
+    bool closed;   /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
+    bool resumes;  /* pgvigil_resumes: the last leader is about to start as primary again */
+    /* pgvigil_unproven: this running standby is held or fails in replay (W5), or this starting one is
+     * a base backup that is not consistent yet (S10) */
+    bool unproven;
     bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */

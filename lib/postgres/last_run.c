@@ -44,5 +44,5 @@ struct last_run last_run_of(const struct controldata *control, const struct time
 
 bool last_run_needs_recovery(struct last_run last)
 {
-    return !last.clean_stop || (last.held && !last.was_primary);
+    return !last.clean_stop || !last.was_primary;
 }

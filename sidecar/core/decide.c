@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 
 /* First match wins; safety rules come before liveness rules. */
@@ -94,6 +95,7 @@ struct decision decide(const struct view *view)
             break;
     }
     gate_review(view, &decision);
+    repair_review_pause(view, &decision);
     return decision;
 }
 

@@ -31,7 +31,6 @@
     X(LEAVE, "leave")                   /* stop a standby */                                       \
     X(STOPPED, "stopped")               /* tell the guard that the requested stop may proceed */   \
     X(FOLLOW, "follow")                 /* stream from another upstream */                         \
-    X(TRIM_WAL, "trim WAL")             /* remove unreplayed WAL that the leader lacks */          \
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again") /* remove the data, if the configuration allows it, and clone */     \
     /* changes /sync first, then synchronous_standby_names; also repairs a mismatch (S2) */        \

@@ -19,9 +19,11 @@
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -32,6 +34,7 @@ enum {
     RACE_POLL_MS = 500,
     VOTE_POLL_MS = 50, /* shorter, because a peer's vote is ready only after it has reloaded */
     CLOCK_JUMP_MS = 1000,
+    REWIND_ERRORS_MAX = 3,
 };
 
 void machine_init(struct machine *machine, struct view *view, struct mono now,
@@ -72,7 +75,7 @@ static void update_memory(struct machine *machine)
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
-    history_update_memory(view);
+    repair_update_memory(view);
     replay_update_stall(view);
     if (standby_streams_steadily(view) && !replay_is_broken(view))
         view->memory.rewinds = 0;
@@ -83,6 +86,7 @@ static void update_memory(struct machine *machine)
     no_primary_update_memory(view);
     rejoin_update_memory(view);
     admission_update_memory(view);
+    catch_up_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
     upgrade_update_memory(view, run_current_action(&machine->run));
@@ -140,7 +144,8 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         (view->dcs.recording && state_record_write_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
-        replay_blocks_promotion(view) || view_archive_blocks_promotion(view))
+        replay_blocks_promotion(view) || view_archive_blocks_promotion(view) ||
+        history_is_past_last_fork(view))
         tags_forbid_failover(&member->tags);
     wal_end_fill_member(view, member);
     stall_fill_member(view, member);
@@ -152,6 +157,8 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     if (run_current_action(&machine->run) == ACT_RECLONE &&
         run_current_step(&machine->run)->kind == STEP_AWAIT_SYNC_REMOVAL)
         member->state = MEMBER_CREATING_REPLICA;
+    member->unproven = view->pg.state == PG_UP ? view->pg.held || replay_blocks_promotion(view)
+                                               : view->pg.in_backup;
     member->resumes = machine->decision.resumes;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
@@ -195,6 +202,7 @@ static void record_plan_success(struct view *view, enum action action)
     }
     if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND) {
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
+        view->memory.rewind_errors = 0;
         view->memory.rewinds = action == ACT_REWIND ? view->memory.rewinds + 1 : 0;
     }
     if (action == ACT_ACQUIRE || action == ACT_PROMOTE)
@@ -204,13 +212,15 @@ static void record_plan_success(struct view *view, enum action action)
 }
 
 /* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
- * unreachable or the volume is full. If pg_rewind had already begun to change the data, a marker
+ * unreachable or the volume is full, and a few times after another error. If pg_rewind had already begun to change the data, a marker
  * file records that (pg.rewinding). */
 static void record_rewind_result(struct view *view, const struct ended *end)
 {
     bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;
     if (end->plan == OUTCOME_FAILED && end->kind == STEP_RECOVER && end->failure.code == ERR_SYSTEM)
         view->memory.rewinds++;
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && end->failure.code == ERR_SYSTEM)
+        retried = ++view->memory.rewind_errors < REWIND_ERRORS_MAX;
     view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
     view->memory.rewind_failed =
         end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
@@ -294,6 +304,14 @@ static bool is_handing_over(const struct run *run)
     return kind == STEP_STOP_FAST || kind == STEP_KILL_TREE || kind == STEP_AWAIT_RECEIVED;
 }
 
+static bool has_yet_to_catch_up(const struct run *run)
+{
+    for (size_t i = run->at; run->running && i < run->plan.n; i++)
+        if (run->plan.steps[i].kind == STEP_CATCH_UP)
+            return true;
+    return false;
+}
+
 static void advance_plan(struct machine *machine, struct effects *effects)
 {
     struct run *run = &machine->run;
@@ -301,17 +319,24 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         run_advance(run, machine->view, effects);
     else if (run->plan.n > 0)
         run_begin(run, machine->view, effects);
-    if (effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED)
+    bool has_all_wal =
+        effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED;
+    if (has_all_wal)
         machine->view->memory.rewinder[0] = '\0';
+    const struct step *step = &run->plan.steps[run->at];
+    if (effects->start_step && step->kind == STEP_CATCH_UP)
+        run->memory.catching_up =
+            !has_all_wal && !catch_up_is_done(machine->view, step->name, step->lsn);
     if (effects->ended.step != OUTCOME_NONE) {
-        reinit_note_step(machine->view, &run->plan.steps[run->at], effects);
+        reinit_note_step(machine->view, step, effects);
         operations_note_step(&machine->journal, &effects->ended);
     }
     if (effects->ended.plan != OUTCOME_NONE)
         handle_plan_end(machine, effects);
-    if (is_handing_over(run))
+    if (is_handing_over(run) || has_yet_to_catch_up(run))
         effects->poll_peers_ms = CYCLE_HANDOVER_MS;
-    else if (machine->decision.poll_peers || stall_leader_is_stalled(machine->view))
+    else if (machine->decision.poll_peers || stall_leader_is_stalled(machine->view) ||
+             catch_up_polls_ahead(machine->view))
         effects->poll_peers_ms = machine->view->dcs.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
 }
 

@@ -280,7 +280,7 @@ static void fill_starting_view(const struct postgres *postgres, struct pg_view *
         return;
     pg->timeline = scan->result.timeline;
     pg->position = controldata_wal_position(&scan->result.control);
-    pg->in_backup = scan_result_in_backup(&scan->result);
+    pg->in_backup = scan_result_in_backup(&scan->result) && !postgres->upstream.backup_finished;
 }
 
 static void fill_running_view(const struct postgres *postgres, struct pg_view *pg)

@@ -52,8 +52,9 @@ DESCRIBE_ENUM(no_session, [NO_SESSION_UNKNOWN] = "unknown", [NO_SESSION_RECOVERI
 DESCRIBE_ENUM(sync_names_kind, [SYNC_NAMES_EMPTY] = "empty", [SYNC_NAMES_PLACEHOLDER] = "nobody",
               [SYNC_NAMES_LIST] = "names", [SYNC_NAMES_FOREIGN] = "foreign");
 DESCRIBE_ENUM(admission, [ADMISSION_DEFERRED] = "deferred", [ADMISSION_UNCHECKED] = "unchecked",
-              [ADMISSION_BEHIND] = "behind", [ADMISSION_DOUBTFUL] = "doubtful",
-              [ADMISSION_DIVERGED] = "diverged", [ADMISSION_GRANTED] = "granted");
+              [ADMISSION_BEHIND] = "behind", [ADMISSION_DELAYED] = "delayed",
+              [ADMISSION_DOUBTFUL] = "doubtful", [ADMISSION_DIVERGED] = "diverged",
+              [ADMISSION_GRANTED] = "granted");
 DESCRIBE_ENUM(replay_wait, [REPLAY_UNKNOWN] = "unknown", [REPLAY_AWAITS_WAL] = "awaits_wal",
               [REPLAY_RESTORING] = "restoring", [REPLAY_DELAYED] = "delayed",
               [REPLAY_PAUSED] = "paused", [REPLAY_BLOCKED] = "blocked");
@@ -123,6 +124,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \
+    FIELD(bool, unproven)                                                                          \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \
@@ -302,6 +304,9 @@ DESCRIBE_STRUCT(ADMIN_REQUESTS_FIELDS);
 #undef PARENT
 #define PARENT sync_backoff
 DESCRIBE_STRUCT(SYNC_BACKOFF_FIELDS);
+#undef PARENT
+#define PARENT catch_up_memory
+DESCRIBE_STRUCT(CATCH_UP_MEMORY_FIELDS);
 #undef PARENT
 #define PARENT cascade_memory
 DESCRIBE_STRUCT(CASCADE_MEMORY_FIELDS);

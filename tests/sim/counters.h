@@ -13,6 +13,8 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(THIRD_START_FAILED, "a third start in a row failed")                                         \
     X(BACKLOG_AT_PROMOTION, "a promotion had to replay a backlog")                                 \
     X(BACKLOG_AT_START, "a standby started with a backlog")                                        \
+    X(CATCH_UP, "a successor streamed from a standby that was ahead")                              \
+    X(OLD_TIMELINE, "a diverged standby showed as streaming")                                      \
     X(ARCHIVE_FATAL, "fatal restore_command bypassed")                                             \
     X(CLOSED_PROMOTED, "a standby that never opened was promoted")                                 \
     X(CASCADE, "a standby followed its tag replicatefrom")                                         \

@@ -25,7 +25,7 @@ struct kv_member {
     bool checkpoint_pending;
     bool pause;
     bool votes;
-    bool stalled, verified, resumes, closed;
+    bool stalled, verified, resumes, closed, unproven;
     bool superseded, unfinished;
     uint32_t timeline;
     lsn_t location; /* primary */

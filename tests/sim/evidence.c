@@ -167,16 +167,6 @@ static const char *objection_to_discard(const struct sim *sim, int node, int kep
     return NULL;
 }
 
-void evidence_for_trim(struct sim *sim, int node, lsn_t end)
-{
-    const struct pg *pg = &sim->pg[node];
-    int leader = sim->evidence[node].leader_branch;
-    const char *objection = objection_to_discard(sim, node, leader);
-    if (objection == NULL && wal_common(sim, pg->branch, pg->flush, leader, WAL_END) > end)
-        objection = "the leader has that WAL too";
-    judge(sim, node, IRREVERSIBLE_TRIM, objection);
-}
-
 void evidence_for_rewind(struct sim *sim, int node, int source)
 {
     judge(sim, node, IRREVERSIBLE_REWIND, objection_to_discard(sim, node, sim->pg[source].branch));

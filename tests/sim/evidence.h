@@ -14,7 +14,6 @@
     X(DROP_CONFIRMED, "delete the confirmed position")                                             \
     X(RELEASE, "release the key")                                                                  \
     X(CLEAR_MARK, "clear the fencing mark")                                                        \
-    X(TRIM, "trim WAL")                                                                            \
     X(REWIND, "rewind")                                                                            \
     X(RECOVER, "run crash recovery")                                                               \
     X(DELETE, "delete a data directory")                                                           \
@@ -48,7 +47,6 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
 
 /* Just before the action. */
 void evidence_for_promotion(struct sim *sim, int node);
-void evidence_for_trim(struct sim *sim, int node, lsn_t end);
 void evidence_for_rewind(struct sim *sim, int node, int source);
 void evidence_for_recovery(struct sim *sim, int node);
 void evidence_for_removal(struct sim *sim, int node, bool deletes);

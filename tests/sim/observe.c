@@ -214,6 +214,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.stalled = member->stalled;
     peer->member.verified = member->verified;
     peer->member.resumes = member->resumes;
+    peer->member.unproven = member->unproven;
     peer->member.closed = member->closed;
     peer->member.upgrade =
         (struct upgrade_report){ 0, UPGRADE_FOUND_NOTHING, member->exists && member->superseded,

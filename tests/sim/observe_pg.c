@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/sync/senders.h"
 #include "tests/sim/sim.h"
 
 enum { SEARCH_EVERY_MS = 1000, FIRST_SEARCH_MS = 200 };
@@ -129,10 +130,13 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         /* On some connections the standby has also flushed a part of the next record. */
         if (sender->conn % 3 == 0 && sender->flush != LSN_NONE && sender->flush < pg->flush)
             row->flush += RECORD / 2;
-        /* Any backlog stands for megabytes. Commits that wait for replay are not modelled. */
-        if (sender->has_backlog)
-            row->replay = RECORD;
+        row->sent = sender->historic_end != LSN_NONE ? sender->historic_end : pg->flush;
     }
+    senders_apply_timeline(view);
+    /* Any backlog stands for megabytes. Commits that wait for replay are not modelled. */
+    for (size_t s = 0; s < view->n_walsenders; s++)
+        if (pg->sender[node_index(view->walsenders[s].name)].has_backlog)
+            view->walsenders[s].replay = RECORD;
 }
 
 /* The sidecar forgets it as soon as it begins to set an upstream. */
@@ -200,6 +204,7 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
     view->down.files_match = view->down.ends_by != LSN_NONE &&
                              !(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
+    view->down.delayed = !pg->was_primary && pg->replay == REPLAY_IS_DELAYED;
     view->down.continues_at = view->down.fork_checked ? node->continues_at : LSN_NONE;
 }
 

@@ -44,8 +44,9 @@ struct sender {
     bool inflight;
     lsn_t flush;
     bool has_backlog;
-    int64_t heard_us;             /* its last answer */
-    bool overlooked;              /* that answer came too early to count */
+    lsn_t historic_end; /* it has sent an earlier timeline up to here, and no more; else LSN_NONE */
+    int64_t heard_us;   /* its last answer */
+    bool overlooked;    /* that answer came too early to count */
     struct sync_names sync_names; /* as this process has read it */
     int64_t broken_us;            /* since when the network does not carry it; 0: it does */
 };
@@ -54,6 +55,7 @@ struct pg {
     /* The volume. */
     enum data_dir dir;
     bool fresh;         /* a complete initdb waits beside */
+    bool repair_fails;  /* its tools cannot reach the leader, although its WAL receiver can */
     uint64_t system_id; /* of dir, or of the fresh one */
     int branch;
     lsn_t flush;

@@ -161,6 +161,8 @@ void repl_send(struct sim *sim, int primary, int standby)
     struct sender *sender = &pg->sender[standby];
     if (!sender->connected || sender->inflight)
         return;
+    if (sender->historic_end != LSN_NONE)
+        return;
     sender->inflight = true;
     if (!repl_up(sim, primary, standby)) {
         send_later(sim, primary, standby, on_resend, sender->conn);
@@ -214,6 +216,25 @@ static bool accepts(struct sim *sim, int primary, int standby)
     return false;
 }
 
+/* A standby that is past the fork asks for its own timeline again and again. It shows as streaming,
+ * and each first reply has its own position, which releases commits that it never receives. */
+static void stream_old_timeline(struct sim *sim, int primary, int standby)
+{
+    struct pg *up = &sim->pg[primary];
+    const struct pg *down = &sim->pg[standby];
+    const struct timeline *theirs = &sim->branch[up->branch].timeline;
+    const struct timeline *ours = &sim->branch[down->branch].timeline;
+    lsn_t fork = timeline_divergence(theirs, ours);
+    if (up->system_id != down->system_id || !timeline_contains(theirs, ours, LSN_NONE) ||
+        down->flush <= fork)
+        return;
+    sim->counters.situation[SITUATION_OLD_TIMELINE]++;
+    up->sender[standby] = (struct sender){
+        .connected = true, .flush = down->flush, .historic_end = fork, .sync_names = up->sync_names
+    };
+    node_wake(sim, primary);
+}
+
 /* The WAL receiver starts only when replay has reached the end of the local WAL. */
 static void connect_standby(struct sim *sim, int standby)
 {
@@ -229,6 +250,7 @@ static void connect_standby(struct sim *sim, int standby)
     if (!accepts(sim, primary, standby)) {
         if (pg->refused_us == 0)
             pg->refused_us = sim->now_us;
+        stream_old_timeline(sim, primary, standby);
         return;
     }
     pg->refused_us = 0;
@@ -285,8 +307,13 @@ static void watch_sender(struct sim *sim, int primary, int standby)
     const struct pg *down = &sim->pg[standby];
     bool carried = both_ways(sim, primary, standby) && !stands_still(sim, standby);
     bool closed = !down->connected || down->connected_to != primary || down->conn != sender->conn;
+    if (sender->historic_end != LSN_NONE)
+        closed =
+            !standby_receives(down) || down->upstream != primary || down->flush != sender->flush;
     if (given_up(sim, carried, &sender->broken_us) || (carried && closed))
         repl_close_sender(sim, primary, standby);
+    else if (sender->historic_end != LSN_NONE && carried)
+        repl_release(sim, primary, standby);
     else if (asks(sim, pg, sender))
         repl_send(sim, primary, standby);
 }

@@ -3,6 +3,7 @@
 #include "tests/sim/pg_internal.h"
 
 enum { CATCH_UP_RECORDS = 20 }; /* in each tick */
+enum { SURPLUS_RECORDS = 200 };
 
 lsn_t pg_replayed(const struct pg *pg)
 {
@@ -69,8 +70,10 @@ bool fault_replay_lags(struct sim *sim, struct fault *fault)
 void fault_replay_resumes(struct sim *sim, const struct fault *fault)
 {
     for (int i = 0; i < sim->n; i++)
-        if (fault->a >> i & 1)
+        if (fault->a >> i & 1) {
             sim->pg[i].replay = REPLAY_KEEPS_UP;
+            sim->pg[i].repair_fails = false;
+        }
 }
 
 /* A server that is open stays open, so one is restarted. */
@@ -103,7 +106,8 @@ static void on_primary_killed(struct sim *sim, const struct event *event)
     sim_at(sim, MS(500), &reconnected);
 }
 
-/* Commits that were never acknowledged reach only a delayed standby outside /sync. */
+/* Commits that were never acknowledged reach only a standby outside /sync. It is delayed, or
+ * else far ahead and cannot be repaired for a while. */
 bool fault_backlog_past_fork(struct sim *sim, struct fault *fault)
 {
     const struct kv *kv = dcs_now(sim);
@@ -111,10 +115,15 @@ bool fault_backlog_past_fork(struct sim *sim, struct fault *fault)
         return false;
     int standby = __builtin_ctz(kv->sync.standbys);
     fault->a = ((1 << sim->n) - 1) & ~kv->sync.standbys;
+    bool delayed = sim->n < 3 || sim->now_us % 2 == 0;
     for (int i = 0; i < sim->n; i++)
-        if (fault->a >> i & 1)
-            sim->pg[i].replay = REPLAY_IS_DELAYED;
+        if (fault->a >> i & 1) {
+            sim->pg[i].replay = delayed ? REPLAY_IS_DELAYED : REPLAY_KEEPS_UP;
+            sim->pg[i].repair_fails = !delayed;
+        }
     fault_cut_standby(sim, standby, 1);
+    for (int i = 0; !delayed && i < SURPLUS_RECORDS && pg_writable(&sim->pg[kv->leader.owner]); i++)
+        pg_write_record(sim, kv->leader.owner);
     struct event kill = { .fn = on_primary_killed,
                           .host = HOST_NONE,
                           .arg = { kv->leader.owner, standby } };

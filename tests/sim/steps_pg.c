@@ -32,7 +32,7 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
-    pg->held = pg_starts_held(pg) && !step->admits;
+    pg->held = (pg_starts_held(pg) && !step->admits) || step->holds;
     pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
@@ -229,9 +229,9 @@ static struct pg *source(struct sim *sim, int i, const char *name)
 static enum outcome reach_leader(struct sim *sim, int i, const struct step *step)
 {
     const struct pg *leader = source(sim, i, step->name);
-    if (leader == NULL ||
+    if (leader == NULL || sim->pg[i].repair_fails ||
         (sim->upgraded && leader->system_id != sim->node[i].view.dcs.initialize) ||
-        (step->timeline != 0 && sim->branch[leader->branch].timeline.tli > step->timeline))
+        (step->timeline != 0 && sim->branch[leader->branch].timeline.tli != step->timeline))
         return AWAY;
     evidence_note_leader(sim, i, node_index(step->name));
     return DONE;
@@ -336,19 +336,6 @@ static enum outcome seek_end(struct sim *sim, int i, const struct step *step)
     return DONE;
 }
 
-static enum outcome trim_wal(struct sim *sim, int i, const struct step *step)
-{
-    struct pg *pg = &sim->pg[i];
-    if (!may_change(sim, i) || pg->was_primary || pg->control > step->lsn)
-        return REFUSED;
-    check_replaced(sim, i);
-    evidence_for_trim(sim, i, step->lsn);
-    pg->flush = pg->flush < step->lsn ? pg->flush : step->lsn;
-    sim->node[i].end_sought_of_us = 0;
-    check_sync(sim);
-    return DONE;
-}
-
 /* It ends with a shutdown checkpoint on the old timeline, which nobody else has. */
 static enum outcome recover(struct sim *sim, int i, const struct step *step)
 {
@@ -416,6 +403,13 @@ static enum outcome follow(struct sim *sim, int i, const struct step *step)
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     pg->refused_us = 0;
     return pg->state == PG_UP || pg->state == PG_STARTING ? DONE : REFUSED;
+}
+
+static enum outcome catch_up(struct sim *sim, int i, const struct step *step)
+{
+    bool needed = sim->node[i].machine.run.memory.catching_up;
+    sim->counters.situation[SITUATION_CATCH_UP] += needed;
+    return needed ? follow(sim, i, step) : DONE;
 }
 
 static enum outcome end_blockers(struct sim *sim, int i, const struct step *step)
@@ -581,7 +575,6 @@ static const struct {
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
     [STEP_CHECK_WAL_PAST_FORK] = { seek_end, 5, 100 },
-    [STEP_TRIM_WAL] = { trim_wal, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_CHECK_ARCHIVE] = { nothing, 1, 500 },
     [STEP_LIST_TIMELINES] = { nothing, 1, 4000 },
@@ -590,6 +583,7 @@ static const struct {
     [STEP_FOLLOW] = { follow, 2, 20 },
     [STEP_END_REPLAY_BLOCKERS] = { end_blockers, 1, 10 },
     [STEP_FETCH_WAL] = { fetch_wal, 2, 40 },
+    [STEP_CATCH_UP] = { catch_up, 2, 20 },
     [STEP_PROMOTE] = { promote, 1, 5 },
     [STEP_CHECKPOINT] = { checkpoint, 5, 2500 },
     [STEP_WAKE_WAITERS] = { wake_waiters, 2, 20 },

@@ -10,12 +10,13 @@
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 static const char archive_is_withheld[] =
-    "this member crashed as the primary, and cannot replay a later timeline from the archive; start "
+    "this member crashed as the primary or diverged, and cannot replay a later timeline from the archive; start "
     "the last leader, or restore a backup to keep the archived commits. \"pgvigilctl failover "
     "--candidate MEMBER\" gives up all commits since the crash";
 
@@ -231,12 +232,9 @@ static bool decide_wait_for_rivals(const struct view *view, struct decision *dec
  * where the cluster left this member's timeline does not count. */
 static bool too_far_behind(const struct view *view)
 {
-    const struct timeline_entry *fork = &view->dcs.history_end;
-    lsn_t position = view->pg.position;
-    if (fork->tli >= view->pg.timeline.tli && fork->tli != 0 && fork->switch_at < position)
-        position = fork->switch_at;
     return !sync_mode_is_active(&view->dcs.sync) &&
-           position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
+           view_own_position_in_history(view) + (lsn_t)view->policy.max_lag_on_failover <
+               view->dcs.optime;
 }
 
 /* Does check_timeline exclude this member? A member of /sync has every commit, whichever timeline
@@ -308,6 +306,8 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+    if (history_is_past_last_fork(view) && !is_failover_candidate(view))
+        return "this member has WAL that a failover has discarded, and none of the commits since; start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     return NULL;
 }
 
@@ -318,7 +318,7 @@ static const struct peer *find_voter_with_more_wal(const struct view *view)
         const struct peer *peer = &view->dcs.peers[i];
         lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
         if (peer->answered && sync_lists_member(&view->dcs.sync, peer->member.name) &&
-            position > view->pg.position)
+            vote_is_ahead(view, peer, position))
             return peer;
     }
     return NULL;
@@ -398,6 +398,8 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     struct gate gate = gate_for_leading(view);
     if (gate.verdict == GATE_PENDING)
         return set_decision(decision, ACT_WAIT, "no leader: %s", gate.why);
+    if (catch_up_decide_wait(view, decision))
+        return true;
     decision->accepts_loss =
         named && (is_missing_from_sync_key(view) || !view_has_confirmed_wal(view) || lacks_votes);
     if (decision->accepts_loss)

@@ -28,13 +28,18 @@ struct vote vote_own_final_position(const struct view *view)
                           .position = pg->standby.final_position };
 }
 
+bool vote_is_ahead(const struct view *view, const struct peer *peer, lsn_t position)
+{
+    return peer->timeline.tli > view->pg.timeline.tli || position > view->pg.position;
+}
+
 static bool peer_reported_no_more_wal(const struct view *view, const struct peer *peer)
 {
     const struct vote *vote = &peer->vote;
     bool of_this_race =
         vote->revision == leader_race_id(&view->dcs) || vote->revision == VOTE_OF_PATRONI;
     return peer->answered && of_this_race && vote->position != LSN_NONE &&
-           vote->position <= view->pg.position;
+           !vote_is_ahead(view, peer, vote->position);
 }
 
 /* One of any quorum + 1 voters has every acknowledged commit, and so has the last leader (S1). */

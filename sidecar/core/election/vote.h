@@ -19,3 +19,6 @@ bool vote_too_few_voters_respond(const struct view *view);
 
 /* For a leader that cannot serve: are enough voters running to elect one of them? */
 bool vote_enough_voters_running(const struct view *view);
+
+/* May a peer that has responded with this position have WAL that this member lacks? */
+bool vote_is_ahead(const struct view *view, const struct peer *peer, lsn_t position);

@@ -8,10 +8,8 @@ enum { FOLLOW_MS = 3000 }; /* and most have streamed from a new leader within th
 /* After a start, a standby reports only the WAL that it has replayed. */
 static bool held_replay_may_hide_wal(const struct view *view)
 {
-    enum replay_wait wait = view->pg.standby.replay_wait;
     return view->pg.state == PG_UP && !view_has_confirmed_wal(view) &&
-           (wait == REPLAY_DELAYED || wait == REPLAY_PAUSED || wait == REPLAY_BLOCKED ||
-            view->lease.owns_key);
+           (view_replay_is_held_up(view) || view->lease.owns_key);
 }
 
 bool wal_end_is_wanted(const struct view *view)

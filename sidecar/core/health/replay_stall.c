@@ -1,5 +1,6 @@
 #include "sidecar/core/health/replay_stall.h"
 
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -8,7 +9,6 @@ enum {
     STALL_MS = 15000,
     NO_WAL_MS = 10000,     /* without WAL; a stall if the leader is then seen alive */
     LONG_STALL_MS = 60000, /* for queries that block replay, and for an archive to deliver */
-    WAL_PAGE_MIN = 1024,   /* the WAL page size is a multiple of this */
     ARCHIVE_LAG_BYTES = 64 << 20,
 };
 
@@ -137,9 +137,7 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     }
     if (pg->standby.replayed != memory->seen || memory->since.ms == 0)
         restart_stall_timer(memory, view);
-    /* WAL is sent up to the end of a record or a page, so any other position ends a record. */
-    if (!memory->has_record && pg->position > pg->standby.replayed &&
-        pg->position % WAL_PAGE_MIN != 0) {
+    if (!memory->has_record && pg->position > pg->standby.replayed && received_ends_record(pg)) {
         memory->has_record = true;
         if (standby_streams_steadily(view))
             memory->since = view->now;
@@ -300,7 +298,14 @@ void replay_raise_alarm(struct alarms *alarms, const struct view *view,
     const struct pg_view *pg = &view->pg;
     if (decision->needs_reinit || !pg->in_recovery)
         return;
-    if (pg->state == PG_UP)
+    if (view->guard.tree_alive && admission_of(view) == ADMISSION_DELAYED)
+        alarm_raise(
+            alarms, ALARM_REPLAY_STALLED,
+            "this delayed standby has WAL that a failover has discarded. It receives nothing "
+            "until it has replayed its backlog, and is then repaired. To give up the backlog "
+            "now, set recovery_min_apply_delay to 0 and reload, or run \"pgvigilctl reinit %s\"",
+            view->self);
+    else if (pg->state == PG_UP)
         raise_stall_alarm(alarms, view, decision);
     else if (pg->state == PG_STARTING && pg->standby.upstream_check == UPSTREAM_REFUSES &&
              view_leader_is_primary(view) && mono_diff(view->now, pg->state_since) >= STALL_MS)

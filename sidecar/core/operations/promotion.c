@@ -23,7 +23,8 @@ static bool remote_has_answered(const struct view *view)
 bool promotion_has_remote_wal(const struct view *view)
 {
     if (remote_has_answered(view))
-        return view->pg.position >= view->drain.remote_end;
+        return view->pg.timeline.tli >= view->drain.remote_timeline &&
+               view->pg.position >= view->drain.remote_end;
     return !view->policy.remote_streams ||
            (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.standby.streaming);
 }
@@ -199,11 +200,12 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
     const char *obstacle = source_obstacle(view);
     const struct member *ahead = member_ahead(view);
     if (obstacle != NULL && view->pg.held)
-        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
-                    "the standby cluster is not promoted, because %s. This member crashed as a "
-                    "primary, and replays no later timeline. To keep such a timeline's commits, "
-                    "switch over to another member or restore a backup; to give them up, %s",
-                    obstacle, give_up);
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s. This member crashed as a "
+            "primary or has diverged, and replays no later timeline. To keep such a timeline's commits, "
+            "switch over to another member or restore a backup; to give them up, %s",
+            obstacle, give_up);
     else if (obstacle != NULL)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "the standby cluster is not promoted, because %s. See the server log, and "

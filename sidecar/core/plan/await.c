@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -88,7 +89,8 @@ static bool has_shutdown_record(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
     lsn_t record = view->guard.tree_alive ? view->pg.primary.shutdown_at : view->pg.position;
-    return peer != NULL && peer->answered && peer->position > record;
+    return peer != NULL && peer->answered && peer->timeline.tli == view->pg.timeline.tli &&
+           peer->position > record;
 }
 
 bool standby_replay_lags(const struct view *view, const char *name)
@@ -111,8 +113,7 @@ struct names standbys_with_shutdown_record(const struct view *view)
                                : view->pg.dir != DATA_DIR_VALID || !view->pg.down.clean_stop)
         return complete;
     for (size_t i = 0; i < standbys->n; i++)
-        if (has_shutdown_record(view, standbys->name[i]) &&
-            view_peer(view, standbys->name[i])->timeline.tli == view->pg.timeline.tli)
+        if (has_shutdown_record(view, standbys->name[i]))
             names_add(&complete, standbys->name[i]);
     return complete;
 }
@@ -243,7 +244,6 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
     X(WRITE_SYNC)                                                                                  \
     X(NARROW_SYNC)                                                                                 \
     X(DELETE_SYNC)                                                                                 \
-    X(TRIM_WAL)                                                                                    \
     X(DROP_CONFIRMED)                                                                              \
     X(CLEAR_FAILOVER)                                                                              \
     X(WRITE_DATA_ID)                                                                               \
@@ -308,6 +308,8 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_CHECK_DISK_SPACE:
     case STEP_ARCHIVE_WAL:
         return check_peer_still_leads(view, step);
+    case STEP_CATCH_UP:
+        return done_if(!memory->catching_up || catch_up_is_done(view, step->name, step->lsn));
     case STEP_SLOTS:
         return done_if(!view->pg.slots_differ);
     case STEP_AWAIT_SYNC_REMOVAL:

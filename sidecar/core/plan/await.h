@@ -28,6 +28,7 @@ struct plan_memory {
     uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
     uint32_t reserved_timeline; /* the one that this plan recorded for its promotion; 0: none */
     bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
+    bool catching_up; /* the source of STEP_CATCH_UP was still ahead when that step began */
 };
 
 enum await step_check_condition(const struct view *view, const struct step *step,

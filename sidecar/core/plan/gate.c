@@ -100,8 +100,6 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return gate_for_remote(view, step);
     if (!view_leader_is_primary(view) || strcmp(view->dcs.leader, step->name) != 0)
         return closed("the leader has stopped or changed, so the data is kept");
-    if (step->kind == STEP_TRIM_WAL) /* it keeps every data file */
-        return open_gate;
     if (step->kind != STEP_SET_ASIDE && damage_forbids_copy(view, step->name))
         return closed("the leader's data is damaged");
     if (search_is_unannounced(view, memory) || view_peer(view, step->name)->member.checking)
@@ -134,8 +132,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     const struct step *step = &plan->steps[at];
     enum step_kind kind = step->kind;
     if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
-        kind == STEP_RECOVER || kind == STEP_TRIM_WAL ||
-        (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
+        kind == STEP_RECOVER || (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
         return gate_for_giving_up_data(view, step, memory);
     if (replaces_running_leader(view, plan, kind))
         return gate_for_survivor(view, plan->successor);

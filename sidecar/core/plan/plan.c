@@ -7,14 +7,13 @@
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
-#include "sidecar/core/view/superseded.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
 static const char *const step_names[] = { STEPS(STEP_NAME) };
@@ -43,7 +42,7 @@ static void add_start_primary(struct plan_builder *plan, const struct names *sta
 
 /* Deletes /sync and the confirmed position. A standby cluster acknowledges no commits, and the
  * remote primary may discard some that this cluster acknowledged earlier. */
-static void add_delete_sync_keys(struct plan_builder *plan)
+void add_delete_sync_keys(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     if (view->dcs.confirmed_exists)
@@ -205,6 +204,13 @@ static void plan_acquire_key(struct plan_builder *plan)
         fetch->optional = true;
         memcpy(fetch->wal_token, former->wal_token, sizeof(fetch->wal_token));
     }
+    const struct peer *ahead = catch_up_source(plan->view);
+    if (ahead != NULL) {
+        struct step *catch_up =
+            add_step_for_member(plan, STEP_CATCH_UP, CATCH_UP_MS, ahead->member.name);
+        catch_up->optional = true;
+        catch_up->lsn = ahead->position;
+    }
     if (plan->decision->resumes)
         plan_start_primary(plan);
     else if (cluster_kind(plan->view)->leader_is_primary)
@@ -257,7 +263,7 @@ static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms
     return timeout_ms < deadline_ms ? timeout_ms : deadline_ms;
 }
 
-static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
+void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
 {
     add_before_stop_script(plan);
     add_stop_and_kill(plan, deadline_ms);
@@ -279,7 +285,7 @@ static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, cons
 /* Before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for the
  * primary to remove it (S5). If `required` is set, it waits up to one ttl, and a timeout fails the
  * plan. */
-static void add_leave_sync(struct plan_builder *plan, bool required)
+void add_leave_sync(struct plan_builder *plan, bool required)
 {
     const struct view *view = plan->view;
     if (!names_has(&view->dcs.sync.standbys, view->self))
@@ -421,11 +427,22 @@ static void add_stop_to_restart_standby(struct plan_builder *plan)
     add_urgent_stop(plan, STOP_MS, "", false);
 }
 
+/* No rule sees the server between the stop and the start of a restart (W3). */
+static bool runs_past_fork(const struct view *view)
+{
+    enum history_verdict verdict = history_compare_with_leader(view);
+    return !view->pg.in_backup &&
+           (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH ||
+            history_is_past_last_fork(view) || has_diverged_from_remote(view));
+}
+
 static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        start->holds = runs_past_fork(plan->view);
+        start->defers_archive = admission_archive_start(plan->view) != ARCHIVE_AT_START;
         return;
     }
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
@@ -441,167 +458,6 @@ static void plan_bypass_archive(struct plan_builder *plan)
 {
     add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
     add_urgent_stop(plan, STOP_MS, "", false);
-}
-
-/* --- rejoining --- */
-
-/* The member key that the decision rests on may be from before the leader's latest promotion. */
-static void add_reach_member(struct plan_builder *plan, const char *name)
-{
-    const struct peer *leader = view_peer(plan->view, name);
-    struct step *step = add_step_for_member(plan, STEP_REACH_LEADER, REACH_MS, name);
-    if (leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY)
-        step->timeline = leader->member.timeline;
-}
-
-static void add_reach_leader(struct plan_builder *plan)
-{
-    add_reach_member(plan, plan->decision->peer);
-}
-
-/* No other plan ends a hold (W3). A comparison of the files has reached the source already. */
-static void plan_start_standby(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    const struct cluster_kind *kind = cluster_kind(view);
-    bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
-                   view->pg.down.clean_stop && !view->pg.held;
-    bool admits = view->pg.held && admission_of(view) == ADMISSION_GRANTED;
-    if (admits && !view->pg.down.files_match)
-        add_reach_member(plan, admission_source(view));
-    if (!demoted) {
-        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS)->admits = admits;
-        return;
-    }
-    /* After a clean stop every connected standby has all WAL, and the archive gets the rest
-     * (R1). */
-    add_optional_step(plan, STEP_SEAL_WAL, QUICK_MS);
-    add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
-    add_delete_sync_keys(plan);
-    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
-}
-
-/* Starts the standby after a clone or a rewind. decision->peer is the leader. */
-static void add_start_as_standby(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS,
-                        view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer);
-}
-
-static void add_clone(struct plan_builder *plan)
-{
-    add_step_for_member(
-        plan, STEP_BASE_BACKUP, UNBOUNDED,
-        is_remote_primary_name(plan->decision->peer) ? REMOTE_NAME : view_clone_source(plan->view));
-    add_start_as_standby(plan);
-}
-
-/* Writes a new data ID, which fails while /sync names this member, and then clones (S2). */
-static void plan_clone(struct plan_builder *plan)
-{
-    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    add_clone(plan);
-}
-
-static void add_archive_wal(struct plan_builder *plan)
-{
-    struct step *step = add_step_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED);
-    step->lsn = history_fork_lsn(plan->view);
-    step->timeline = history_last_common_timeline(plan->view);
-}
-
-static void plan_reclone(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    bool keeps_data = plan->decision->keeps_data;
-    bool has_server = !remote_is_wal_source(view) || view->policy.remote_streams;
-    /* In strict mode commits may block from here on, so the clone must be able to start. */
-    if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
-        add_reach_leader(plan);
-    add_leave_sync(plan, true);
-    if (has_server)
-        add_reach_leader(plan);
-    if (keeps_data)
-        add_step_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
-    if (view->guard.tree_alive)
-        add_planned_stop(plan, STOP_MS);
-    add_archive_wal(plan);
-    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    if (has_server) /* the stop and the archiving may have outlasted it */
-        add_reach_leader(plan);
-    if (keeps_data)
-        add_step_for_peer(
-            plan, upgrade_keeps_data_until_cloned(view) ? STEP_KEEP_OLD_DATA : STEP_SET_ASIDE,
-            UNBOUNDED);
-    else /* the source selects the list of replica methods, and with it keep_data */
-        add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);
-    add_clone(plan);
-}
-
-/* Scans the local WAL before a crashed primary restarts in place (S7), or before a server follows a
- * newer timeline. Before the last leader resumes, looks for later WAL in the archive (V2). */
-static void plan_read_wal(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    if (view->guard.tree_alive)
-        add_planned_stop(plan, STOP_MS);
-    else if (plan->decision->resumes)
-        add_step(plan, STEP_CHECK_ARCHIVE, FETCH_MS);
-    else if (is_remote_primary_name(plan->decision->peer))
-        add_step_for_peer(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn =
-            admission_fork_lsn(view);
-    else if (view->lease.owns_key)
-        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
-    else
-        add_step_for_member(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS, view->dcs.leader)->lsn =
-            history_fork_lsn(view);
-}
-
-/* May crash recovery run on this data? Not on a standby that has not diverged, which it
- * would make diverge. Nor on a rewound directory that is not consistent yet: it would be marked as
- * clean, and pg_rewind would then miss the pages that were copied. */
-static bool may_run_crash_recovery(const struct view *view)
-{
-    if (view->pg.held)
-        return true;
-    if (view->pg.in_backup || (!view->guard.tree_alive && view->pg.down.clean_stop))
-        return false;
-    return remote_is_wal_source(view) ? has_diverged_from_remote(view)
-                                      : history_compare_with_leader(view) == HISTORY_DIVERGED;
-}
-
-/* Rewinds the local data and starts it as a standby. pg_rewind waits for the leader's first
- * checkpoint, because that checkpoint removes WAL from before the fork and pg_rewind deletes its
- * own copy of a file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline
- * from that checkpoint. The new data ID asks the leader for the checkpoint (core/plan/checkpoint.h), and
- * crash recovery runs meanwhile. */
-static void plan_rewind(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    add_reach_leader(plan);
-    if (view->guard.tree_alive)
-        add_planned_stop(plan, STOP_MS);
-    add_archive_wal(plan);
-    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    if (may_run_crash_recovery(view))
-        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
-    if (!remote_is_wal_source(view))
-        add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
-    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->lsn = admission_fork_lsn(view);
-    add_start_as_standby(plan);
-}
-
-/* Stops a running standby, or removes a stopped one's WAL past the fork. These are separate plans,
- * because replay can pass the fork until the server has stopped. */
-static void plan_trim_wal(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    add_reach_leader(plan);
-    if (view->guard.tree_alive)
-        add_planned_stop(plan, STOP_MS);
-    else
-        add_step_for_peer(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork_lsn(view);
 }
 
 /* --- short plans --- */
@@ -657,7 +513,6 @@ static plan_fn *const planners[] = {
     [ACT_LEAVE] = plan_stop_standby,
     [ACT_STOPPED] = plan_one_step,
     [ACT_FOLLOW] = plan_one_step,
-    [ACT_TRIM_WAL] = plan_trim_wal,
     [ACT_REWIND] = plan_rewind,
     [ACT_RECLONE] = plan_reclone,
     [ACT_SYNC_REMOVE] = plan_sync_remove,

@@ -84,7 +84,6 @@
     X(CHECK_ARCHIVE, "check the archive")                                                          \
     X(LIST_TIMELINES, "list archived timelines") /* before the promotion chooses one (V3) */       \
     X(CHECK_WAL_PAST_FORK, "find end of WAL")    /* searches for a record at or after step.lsn */  \
-    X(TRIM_WAL, "trim WAL")                      /* removes all records at or after step.lsn */    \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
     X(INSTALL_NEW_CLUSTER, "move initdb into place") /* renames it, or removes its marker file */  \
     X(CREATE_ROLES, "create roles")                                                                \
@@ -107,6 +106,7 @@
     X(REWIND, "pg_rewind")            /* from step.name; also succeeds if no rewind is needed */   \
     X(FOLLOW, "set primary_conninfo") /* to step.name ("": none), with a reload */                 \
     X(FETCH_WAL, "fetch unsent WAL")  /* from step.name, a crashed primary (W1) */                 \
+    X(CATCH_UP, "catch up")           /* streams from step.name, a standby that is ahead (W5) */   \
     X(END_REPLAY_BLOCKERS, "end blocking sessions") /* also sets max_standby_*_delay to 0 */       \
     X(PROMOTE, "pg_promote")                        /* only sends the request */                   \
     X(AWAIT_PRIMARY, "await primary")               /* waits until the server has left recovery */ \
@@ -156,9 +156,12 @@ struct step {
     bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
-    bool admits;                   /* START_STANDBY: ends the hold of a former primary (W3) */
-    lsn_t lsn; /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
-    /* REACH_LEADER: fails if the leader is on a later one. ARCHIVE_WAL: the leader's history has no
+    bool admits;                   /* START_STANDBY: ends a hold (W3) */
+    bool holds;                    /* START_STANDBY: begins one */
+    bool defers_archive; /* START_STANDBY: a reload adds restore_command, except for a backup */
+    /* CHECK_WAL_PAST_FORK: where the leader's timeline forked. CATCH_UP: the source's position. */
+    lsn_t lsn;
+    /* REACH_LEADER: fails if the leader is on another one. ARCHIVE_WAL: the leader's history has no
      * later one of this member. 0: any. */
     uint32_t timeline;
     char name[LIMIT_NAME];

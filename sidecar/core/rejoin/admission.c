@@ -4,6 +4,8 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
+enum { DELAYED_STARTS_MAX = 3 }; /* a backlog that cannot be replayed is not waited for */
+
 struct source_server {
     uint32_t tli;                   /* 0: there is none, or it is not ready */
     const struct timeline *history; /* NULL: not known */
@@ -29,10 +31,80 @@ const char *admission_source(const struct view *view)
     return remote_is_wal_source(view) ? REMOTE_NAME : view->dcs.leader;
 }
 
+/* Without a source that has decided the end of this timeline, a start would aim at the newest
+ * history file in pg_wal. */
+const struct timeline *admission_history(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct source_server source = find_source(view);
+    bool decides = source.history != NULL && (source.primary || source.tli > pg->timeline.tli);
+    return decides || pg->held || pg->down.later_history.tli == 0 ? source.history
+                                                                  : &pg->down.later_history;
+}
+
 lsn_t admission_fork_lsn(const struct view *view)
 {
-    const struct timeline *history = find_source(view).history;
+    const struct timeline *history = admission_history(view);
     return history != NULL ? timeline_divergence(history, &view->pg.timeline) : LSN_NONE;
+}
+
+/* Only for a view with a fork. */
+static bool is_searched(const struct view *view)
+{
+    const struct pg_down_view *down = &view->pg.down;
+    lsn_t searched = down->continues_at != LSN_NONE ? down->continues_at : down->ends_by;
+    return down->fork_checked && (searched == LSN_NONE || searched == admission_fork_lsn(view)) &&
+           (down->searched_for == 0 || down->searched_for == admission_history(view)->tli);
+}
+
+/* ---- a standby that is not held yet ---- */
+
+/* A base backup has to replay whatever makes it consistent. */
+static bool is_stopped_before_later_timeline(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (view->guard.tree_alive || pg->dir != DATA_DIR_VALID || pg->held || pg->down.was_primary ||
+        pg->in_backup || pg->down.rewinding || pg->down.restoring)
+        return false;
+    return admission_fork_lsn(view) != LSN_NONE && admission_history(view)->tli > pg->timeline.tli;
+}
+
+bool admission_holds(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!is_stopped_before_later_timeline(view))
+        return pg->held;
+    return !timeline_contains(admission_history(view), &pg->timeline,
+                              view_position_to_contain(view)) ||
+           (is_searched(view) && pg->down.continues_at != LSN_NONE);
+}
+
+bool admission_needs_search(const struct view *view)
+{
+    return is_stopped_before_later_timeline(view) && !is_searched(view) && !admission_holds(view);
+}
+
+enum archive_start admission_archive_start(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct source_server source = find_source(view);
+    if (admission_holds(view) || pg->down.was_primary ||
+        (source.primary && source.tli == pg->timeline.tli))
+        return ARCHIVE_AT_START;
+    if (!is_stopped_before_later_timeline(view))
+        return ARCHIVE_AFTER_START;
+    if (is_searched(view) && pg->down.ends_by != LSN_NONE)
+        return admission_history(view) == source.history ? ARCHIVE_AT_START : ARCHIVE_AFTER_START;
+    return pg->down.later_history.tli != 0 ? ARCHIVE_AFTER_REPLAY : ARCHIVE_AFTER_START;
+}
+
+/* ---- a held server ---- */
+
+static enum admission judge_delayed(const struct pg_view *pg, lsn_t fork)
+{
+    bool arrived =
+        pg->state == PG_UP && (pg->standby.replayed >= fork || pg->standby.wal_exhausted);
+    return arrived ? ADMISSION_DIVERGED : ADMISSION_DELAYED;
 }
 
 static enum admission judge_running(const struct view *view, lsn_t fork)
@@ -51,11 +123,12 @@ static enum admission judge_files(const struct view *view, lsn_t fork)
 {
     const struct pg_view *pg = &view->pg;
     const struct pg_down_view *down = &pg->down;
-    lsn_t searched = down->continues_at != LSN_NONE ? down->continues_at : down->ends_by;
-    if (!down->fork_checked || (searched != LSN_NONE && searched != fork))
+    if (!is_searched(view))
         return ADMISSION_UNCHECKED;
     if (down->continues_at != LSN_NONE)
-        return ADMISSION_DIVERGED;
+        return down->delayed && pg->position < fork && pg->start_failures < DELAYED_STARTS_MAX
+                   ? ADMISSION_DELAYED
+                   : ADMISSION_DIVERGED;
     if (down->ends_by == LSN_NONE)
         return ADMISSION_DOUBTFUL;
     if (down->ends_early && pg->position < fork)
@@ -71,7 +144,7 @@ enum admission admission_of(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct source_server source = find_source(view);
-    if (!pg->held)
+    if (!admission_holds(view))
         return ADMISSION_GRANTED;
     if (source.tli == 0 || pg->dir != DATA_DIR_VALID)
         return ADMISSION_DEFERRED;
@@ -84,8 +157,11 @@ enum admission admission_of(const struct view *view)
         history_compare_with_leader(view) != HISTORY_DIVERGED)
         return ADMISSION_DEFERRED;
     lsn_t fork = admission_fork_lsn(view);
-    if (fork == LSN_NONE)
+    if (fork == LSN_NONE || source.history == NULL)
         return ADMISSION_DOUBTFUL;
+    if (view->guard.tree_alive && view->memory.admission == ADMISSION_DELAYED &&
+        view->memory.admission_fork == fork)
+        return judge_delayed(pg, fork);
     bool recovered = pg->down.was_primary && pg->down.clean_stop; /* which has written WAL */
     if (recovered ||
         !timeline_contains(source.history, &pg->timeline, pg->position + pg->down.at_checkpoint))
@@ -104,6 +180,7 @@ void admission_update_memory(struct view *view)
         return;
     view->memory.admission = admission_of(view);
     view->memory.admission_fork = admission_fork_lsn(view);
+    view->memory.record_past_fork = view->pg.down.continues_at != LSN_NONE;
 }
 
 bool admission_withholds_archive(const struct view *view)

@@ -1,14 +1,30 @@
 #pragma once
-/* The one way for a former primary to become a standby (W3). While it is held, PostgreSQL keeps it
- * on its own timeline. It can replay, vote, send WAL and be promoted there, so nothing depends on
- * when these rules act. */
+/* The one way onto a later timeline for a crashed primary, and for a standby with a record past the
+ * fork (W3). While it is held, PostgreSQL keeps it on its own timeline. It can replay, vote, send WAL
+ * and be promoted there, so nothing depends on when these rules act. */
 #include "sidecar/core/decide.h"
+
+/* A stopped standby's WAL has yet to be searched for a record past the fork. */
+bool admission_needs_search(const struct view *view);
+/* The server is held, or is a stopped standby with such a record, whose next start holds it. */
+bool admission_holds(const struct view *view);
+
+/* When a standby gets its restore_command. With it, a start could take a later timeline from the
+ * archive, and never meet the records past the fork whose effects its files keep. */
+enum archive_start {
+    ARCHIVE_AT_START,
+    ARCHIVE_AFTER_START,  /* PostgreSQL then replays its own WAL before it looks for a timeline */
+    ARCHIVE_AFTER_REPLAY, /* pg_wal already has the later history, and the search has failed */
+};
+enum archive_start admission_archive_start(const struct view *view);
 
 /* Only ADMISSION_GRANTED lets a start end the hold. */
 enum admission admission_of(const struct view *view);
 
-/* The member, or REMOTE_NAME, that a held server is compared with, and where its history forks. */
+/* The member, or REMOTE_NAME, that a held server is compared with; the history for that, or
+ * NULL; and where it forks. */
 const char *admission_source(const struct view *view);
+const struct timeline *admission_history(const struct view *view);
 lsn_t admission_fork_lsn(const struct view *view);
 
 /* Once per cycle. Keeps a stopped server's verdict for the time that it runs. */

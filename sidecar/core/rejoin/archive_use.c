@@ -66,7 +66,8 @@ static void update_repository_use(struct archive_use *use, const struct archive_
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
                     view->pg.state != PG_UP && facts->backup_label;
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
-    bool behind = may_promote && view_needs_archive(view) && view->pg.position < view->dcs.optime;
+    bool behind = may_promote && view_needs_archive(view) &&
+                  view_own_position_in_history(view) < view->dcs.optime;
     bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored || behind;
     bool wanted = (use->access.from_repository || lacks) && !healthy;
     if (!facts->has_repository || wanted == use->access.from_repository)
@@ -115,6 +116,19 @@ static void bypass_if_fatal(struct archive_use *use, const struct archive_facts 
     }
 }
 
+/* After the crash of a backend, PostgreSQL chooses its timeline again, and passes no start step (W3). */
+static void withhold_if_diverged(struct archive_use *use, const struct view *view,
+                                 struct archive_effects *effects)
+{
+    bool diverged = view->guard.tree_alive && !view->pg.held && !view->pg.in_backup &&
+                    view_other_leads(view) && view->memory.replay.stall == REPLAY_STALL_DIVERGED;
+    if (diverged == use->access.withheld)
+        return;
+    use->access.withheld = diverged;
+    use->returning |= !diverged;
+    effects->reload = true;
+}
+
 struct archive_effects archive_use_update(struct archive_use *use,
                                           const struct archive_facts *facts, struct view *view)
 {
@@ -130,11 +144,12 @@ struct archive_effects archive_use_update(struct archive_use *use,
     use->needed &= !healthy;
     use->returning &= facts->writing_conf || pg->pending_reload;
     update_newest_timeline(use, facts->ledger, &effects);
+    withhold_if_diverged(use, view, &effects);
     bypass_if_fatal(use, facts, view, healthy, &effects);
     update_repository_use(use, facts, view, healthy, &effects);
     if (use->access.bypassed)
         end_bypass_if_due(use, view, healthy, &effects);
-    pg->standby.archive_skipped = use->access.bypassed || use->returning;
+    pg->standby.archive_skipped = use->access.bypassed || use->returning || pg->standby.archive_due;
     pg->standby.archive_fatal =
         use->exits >= FATAL_EXITS &&
         (pg->standby.archive_skipped || mono_diff(view->now, use->enabled_at) < TRIAL_MS);

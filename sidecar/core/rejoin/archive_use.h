@@ -9,6 +9,7 @@
 /* What recovery is configured with. */
 struct archive_access {
     bool bypassed;        /* restore_command is left out */
+    bool withheld;        /* the same, while a diverged standby runs without a hold */
     bool from_repository; /* recovery may read the backup repository; see settings/backup.h */
     /* The highest timeline that recovery may learn of from that repository; 0: any. */
     uint32_t newest_timeline;

@@ -1,22 +1,9 @@
 #include "sidecar/core/rejoin/history.h"
 
-#include <string.h>
-
 #include "base/text.h"
-#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
-/* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
- * number. */
-enum { REWINDS_MAX = 2 };
-enum { CLONES_MAX = 2, SEARCH_AGAIN_MS = 30000 };
-
-static const char rewind_is_off[] = "use_pg_rewind is off";
-
-void copy_member_name(char to[LIMIT_NAME], const char *from)
-{
-    (void)text_copy(to, LIMIT_NAME, from);
-}
+enum { WAL_PAGE_MIN = 1024 }; /* the WAL page size is a multiple of this */
 
 /* The leader publishes it in pgvigil/confirmed (S7). */
 const struct timeline *history_of_leader(const struct view *view)
@@ -82,16 +69,14 @@ uint32_t history_last_common_timeline(const struct view *view)
     return n > 0 ? own->entries[n - 1].tli : 0;
 }
 
-/* May a standby discard unreplayed WAL that the leader lacks? Without use_pg_rewind or
- * remove_data_directory_on_diverged_timelines, that WAL is kept for an administrator. */
-static bool may_trim_wal(const struct view *view)
+bool received_ends_record(const struct pg_view *pg)
 {
-    return !view->pg.held && !view->pg.down.was_primary && !view->pg.in_backup &&
-           (view->policy.use_rewind || view->policy.clone_on_divergence);
+    return pg->position % WAL_PAGE_MIN != 0;
 }
 
 /* Judges a member whose WAL position is past the point where the leader's timeline forked. That is
- * harmless if only a partial record lies there, because such a record is never replayed. */
+ * harmless if only a partial record lies there, because such a record is never replayed. A
+ * standby whose replay is under way will show which it is. */
 static enum history_verdict verdict_past_fork(const struct view *view,
                                               const struct timeline *leader)
 {
@@ -99,29 +84,9 @@ static enum history_verdict verdict_past_fork(const struct view *view,
     if (pg->state != PG_UP || pg->standby.replayed == LSN_NONE ||
         !timeline_contains(leader, &pg->timeline, pg->standby.replayed))
         return HISTORY_DIVERGED;
-    if (pg->standby.wal_exhausted)
+    if (pg->standby.wal_exhausted || !(received_ends_record(pg) || view_replay_is_held_up(view)))
         return HISTORY_SAME;
-    return may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
-}
-
-static bool searched_at_other_fork(const struct view *view)
-{
-    lsn_t searched = view->pg.down.continues_at;
-    return searched != LSN_NONE && searched != history_fork_lsn(view);
-}
-
-/* Judges a stopped server whose control file shows a position before the leader's fork. Unless it
- * is a cleanly stopped primary, its WAL may continue further, which only a search can show. */
-static enum history_verdict verdict_stopped_before_fork(const struct view *view)
-{
-    const struct pg_view *pg = &view->pg;
-    bool continues = pg->down.continues_at != LSN_NONE && !searched_at_other_fork(view);
-    if (pg->held) /* admission.h decides */
-        return HISTORY_UNKNOWN;
-    /* pg_rewind needs it replayed: by crash recovery or, after a clean stop, by the standby. */
-    if (continues && pg->down.changes_files)
-        return pg->down.clean_stop ? HISTORY_SAME : HISTORY_DIVERGED;
-    return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
+    return HISTORY_NEEDS_SEARCH;
 }
 
 static enum history_verdict compare_with_leader(const struct view *view)
@@ -132,10 +97,9 @@ static enum history_verdict compare_with_leader(const struct view *view)
         return HISTORY_UNKNOWN;
     if (timeline_equal(leader, &pg->timeline) || standby_leader_is_behind(view, leader))
         return HISTORY_SAME;
-    bool stopped = pg->state == PG_DOWN;
     if (!timeline_contains(leader, &pg->timeline, view_position_to_contain(view)))
         return verdict_past_fork(view, leader);
-    return stopped ? verdict_stopped_before_fork(view) : HISTORY_SAME;
+    return pg->state == PG_DOWN && pg->held ? HISTORY_UNKNOWN : HISTORY_SAME;
 }
 
 enum history_verdict history_compare_with_leader(const struct view *view)
@@ -145,116 +109,6 @@ enum history_verdict history_compare_with_leader(const struct view *view)
     enum history_verdict verdict = compare_with_leader(view);
     bool checked = view->memory.rewind_checked && !view->pg.held;
     return verdict == HISTORY_UNKNOWN && checked ? HISTORY_SAME : verdict;
-}
-
-static bool can_search_wal(const struct view *view)
-{
-    const struct timeline *leader = history_of_leader(view);
-    return leader != NULL && leader->tli > view->pg.timeline.tli &&
-           history_fork_lsn(view) != LSN_NONE;
-}
-
-/* Is it time to repeat a search for WAL past the fork that failed or timed out (I2)? */
-static bool wal_search_retry_is_due(const struct view *view)
-{
-    struct mono last = view->memory.wal_searched_at;
-    return view->pg.down.fork_checked && last.ms != 0 &&
-           mono_diff(view->now, last) >= SEARCH_AGAIN_MS && can_search_wal(view);
-}
-
-bool history_needs_wal_search(const struct view *view)
-{
-    return (!view->pg.down.fork_checked || searched_at_other_fork(view)) && can_search_wal(view) &&
-           may_trim_wal(view) && history_compare_with_leader(view) == HISTORY_SAME;
-}
-
-/* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected
- * from its upstream, because PostgreSQL would log an error at every wal_retrieve_retry_interval. If
- * the divergence is not certain, it keeps trying to stream. */
-static bool decide_needs_reinit(const struct view *view, struct decision *decision,
-                                enum history_verdict verdict, const char *why)
-{
-    bool has_upstream = view->pg.state == PG_UP && view->pg.standby.upstream[0] != '\0';
-    bool disconnect = has_upstream && verdict == HISTORY_DIVERGED;
-    enum action otherwise =
-        verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
-    if (disconnect)
-        decision->peer[0] = '\0';
-    decision->needs_reinit = true;
-    return set_decision(
-        decision, disconnect ? ACT_FOLLOW : otherwise,
-        "cannot follow %s: timelines %s diverged and %s%s; %srun \"pgvigilctl reinit %s%s\"",
-        view->dcs.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
-        history_no_space_text(view), why == rewind_is_off ? "turn it on, or " : "", view->self,
-        view->memory.clone_unproven || history_clones_are_futile(view) ? " --from-leader" : "");
-}
-
-const char *history_no_space_text(const struct view *view)
-{
-    return view->pg.no_space ? ", and there is no space to keep the old data" : "";
-}
-
-/* Not if the last clone never streamed, because another one would only use more space. */
-bool history_may_move_data_aside(const struct view *view)
-{
-    return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
-}
-
-/* A WAL receiver also counts as streaming while it waits for WAL that does not exist, and a remote's
- * history is not known meanwhile. Only replay shows that a clone fits the stream. */
-void history_update_memory(struct view *view)
-{
-    struct memory *memory = &view->memory;
-    const struct pg_standby_view *standby = &view->pg.standby;
-    if (!standby->streaming) {
-        memory->streams_from = LSN_NONE;
-        return;
-    }
-    if (memory->streams_from == LSN_NONE)
-        memory->streams_from = standby->replayed;
-    if (standby->replayed > memory->streams_from)
-        memory->clones = 0;
-    if (memory->clone_unproven && history_compare_with_leader(view) != HISTORY_DIVERGED)
-        memory->clone_unproven = false;
-}
-
-bool history_clones_are_futile(const struct view *view)
-{
-    return view->memory.clones >= CLONES_MAX;
-}
-
-static bool leader_is_ready(const struct view *view)
-{
-    const struct peer *leader = view_peer(view, view->dcs.leader);
-    return leader != NULL && member_role_leads(leader->member.role) &&
-           leader->member.state == MEMBER_RUNNING;
-}
-
-bool history_decide_wal_missing(const struct view *view, struct decision *decision)
-{
-    bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
-                   !view->pg.standby.archive;
-    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored;
-    /* In strict mode the leader removes its last standby from /sync only if that standby asks it
-     * to, which the reclone plan does. */
-    bool requests_removal =
-        view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self);
-    bool awaits_removal = sync_lists_member(&view->dcs.sync, view->self) && !requests_removal;
-    /* The last clone never streamed, so the leader removes WAL faster than a clone completes.
-     * Another clone would fail in the same way and only add load. */
-    if (view->memory.clone_unproven)
-        return false;
-    if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
-        !(removes || history_may_move_data_aside(view)) || !etcd_trusted ||
-        !leader_is_ready(view) || awaits_removal)
-        return false;
-    copy_member_name(decision->peer, view->dcs.leader);
-    decision->keeps_data = !removes;
-    return set_decision(
-        decision, ACT_RECLONE,
-        "%s no longer has the WAL that this member needs, and the configuration allows "
-        "a clone",
-        view->dcs.leader);
 }
 
 /* A recovery to a target can leave an entry without any WAL; see timeline_normalize(). */
@@ -278,104 +132,17 @@ bool history_reuses_number(const struct timeline *source, const struct timeline 
            !timeline_contains(source, own, LSN_NONE);
 }
 
-/* V3 keeps the numbers of one cluster unique, but a standby leader has those of another site. */
-static bool standby_leader_reuses_number(const struct view *view)
+/* The confirmed position can show that /history is out of date. After S4, no other member may lead. */
+bool history_is_past_last_fork(const struct view *view)
 {
-    const struct timeline *leader = history_of_leader(view);
-    return cluster_kind(view)->data_is_copy && leader != NULL &&
-           history_reuses_number(leader, &view->pg.timeline);
-}
-
-/* An interrupted pg_rewind counts as failed: the manual then recommends a new base backup. */
-bool history_rewind_failed(const struct view *view)
-{
-    return view->memory.rewind_failed || view->pg.down.rewinding ||
-           view->memory.rewinds >= REWINDS_MAX;
-}
-
-static const char *rewind_failure_text(const struct view *view)
-{
-    if (view->pg.down.rewinding)
-        return "pg_rewind was interrupted or rejected";
-    if (standby_leader_reuses_number(view))
-        return "pg_rewind cannot repair timelines with the same number";
-    return view->memory.rewinds >= REWINDS_MAX ? "pg_rewind did not help" : "pg_rewind failed";
-}
-
-static bool rewind_or_clone(const struct view *view, struct decision *decision,
-                            enum history_verdict verdict, const char *relation)
-{
-    bool reused = standby_leader_reuses_number(view);
-    bool failed = history_rewind_failed(view) || (reused && view->policy.use_rewind);
-    if (view->policy.use_rewind && !failed)
-        return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
-                            view->dcs.leader);
-    const char *outcome = rewind_failure_text(view);
-    const char *why = failed || reused ? outcome : rewind_is_off;
-    if (verdict != HISTORY_DIVERGED || history_clones_are_futile(view))
-        return decide_needs_reinit(view, decision, verdict, why);
-    if (failed && view->policy.clone_on_rewind_failure)
-        return set_decision(decision, ACT_RECLONE, "%s and the configuration allows a clone",
-                            outcome);
-    if (!view->policy.use_rewind && view->policy.clone_on_divergence)
-        return set_decision(
-            decision, ACT_RECLONE,
-            "the local timeline %s that of %s, and the configuration allows a clone", relation,
-            view->dcs.leader);
-    decision->keeps_data = failed && history_may_move_data_aside(view);
-    if (decision->keeps_data)
-        return set_decision(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)",
-                            why);
-    return decide_needs_reinit(view, decision, verdict, why);
-}
-
-/* This member's timeline began at a recovery target, and the leader's history does not show that
- * the cluster has been on it. An unknown history is no evidence for discarding that data. */
-static bool was_recovered_to_target_by_hand(const struct view *view)
-{
-    const struct timeline *own = &view->pg.timeline;
-    lsn_t fork = history_fork_lsn(view);
-    return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy &&
-           (fork == LSN_NONE || fork <= own->entries[own->n - 1].switch_at);
-}
-
-bool history_decide_repair(const struct view *view, struct decision *decision,
-                           enum history_verdict verdict)
-{
-    const char *relation =
-        verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
-    if (view->dcs.recording)
-        return set_decision(
-            decision, ACT_WAIT,
-            "the local timeline %s that of %s; waiting for the latest /sync revision to be "
-            "saved to the state file",
-            relation, view->dcs.leader);
-    /* A restored etcd may name a leader that lacks commits which only this member has (S6). */
-    if (!view->dcs.same_cluster && !view->accept_restored)
-        return set_decision(
-            decision, ACT_WAIT,
-            "the local timeline %s that of %s, but etcd may have been replaced or "
-            "restored; not rewinding until you run \"pgvigilctl accept MEMBER\" for this "
-            "member, which discards its diverged commits",
-            relation, view->dcs.leader);
-    copy_member_name(decision->peer, view->dcs.leader);
-    if (!leader_is_ready(view))
-        return set_decision(decision, ACT_WAIT,
-                            "the local timeline %s that of %s, which is not ready yet", relation,
-                            view->dcs.leader);
-    if (sync_lists_member(&view->dcs.sync, view->self))
-        return set_decision(
-            decision, ACT_WAIT,
-            "the local timeline %s that of %s; waiting because /sync still names this member",
-            relation, view->dcs.leader);
-    if (was_recovered_to_target_by_hand(view))
-        return decide_needs_reinit(
-            view, decision, verdict,
-            "this member was recovered to a target by hand. Its data is kept: see "
-            "docs/backup/restore.md to go back in time, or discard it");
-    if (verdict == HISTORY_DIVERGED_UNREPLAYED)
-        return set_decision(decision, ACT_TRIM_WAL,
-                            "this standby has received WAL that %s lacks, and has not replayed it",
-                            view->dcs.leader);
-    return rewind_or_clone(view, decision, verdict, relation);
+    const struct pg_view *pg = &view->pg;
+    const struct dcs_view *dcs = &view->dcs;
+    lsn_t fork = dcs->history_end.switch_at;
+    if (!view_standby_is_running(view) || !cluster_kind(view)->leader_is_primary ||
+        pg->timeline.tli > dcs->history_end.tli || text_equal(dcs->sync.leader, view->self) ||
+        (dcs->confirmed_exists && dcs->confirmed.tli == pg->timeline.tli &&
+         dcs->confirmed_lsn > fork))
+        return false;
+    return pg->standby.replayed > fork || (pg->position > fork && received_ends_record(pg)) ||
+           (pg->held && view->memory.record_past_fork);
 }

@@ -112,7 +112,10 @@ bool has_diverged_from_remote(const struct view *view)
         pg->timeline.tli == 0 || remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
-    return !timeline_contains(&remote->timeline, &pg->timeline, view_position_to_contain(view));
+    /* What it has only received may be a part of a record, or lie behind a delayed backlog. */
+    bool replays = pg->state == PG_UP && pg->standby.replayed != LSN_NONE;
+    return !timeline_contains(&remote->timeline, &pg->timeline,
+                              replays ? pg->standby.replayed : view_position_to_contain(view));
 }
 
 bool initializes_standby_cluster(const struct view *view)

@@ -6,27 +6,6 @@
 
 #include "base/text.h"
 
-bool record_type_needs_rewind(const char *line)
-{
-    static const char *const types[] = { "Database/",
-                                         "Tablespace/",
-                                         "RelMap/",
-                                         "Storage/CREATE",
-                                         "CLOG/TRUNCATE",
-                                         "MultiXact/TRUNCATE",
-                                         "CommitTs/TRUNCATE",
-                                         "Transaction/COMMIT_PREPARED",
-                                         "Transaction/ABORT",
-                                         "Transaction/PREPARE",
-                                         "ReplicationOrigin/DROP",
-                                         "XLOG/PARAMETER_CHANGE",
-                                         "custom" };
-    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-        if (text_starts_with(line, types[i]))
-            return true;
-    return false;
-}
-
 static uint32_t number_after(const char *text, const char *label)
 {
     const char *at = text != NULL ? strstr(text, label) : NULL;

@@ -1,13 +1,9 @@
 #pragma once
-/* Tells from pg_waldump's output whether pg_rewind is needed, and whether it has left a wrong copy (W4). */
+/* Tells from pg_waldump's output whether pg_rewind has left a wrong copy (W4). */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/lsn.h"
-
-/* Takes a line of --stats=record. True if replay of that type changes a file without
- * advancing the minimum recovery point, so that the control file does not show it after a crash. */
-bool record_type_needs_rewind(const char *line);
 
 /* Transaction IDs have no epoch, and 0 is none. */
 struct rewind_evidence {

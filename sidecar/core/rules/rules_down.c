@@ -9,6 +9,7 @@
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -94,9 +95,13 @@ static bool data_dir_may_be_started(const struct view *view)
 
 /* Before a crashed primary restarts, checks that its WAL reaches the confirmed position (S7). The
  * control file shows only the last checkpoint, and a disk can lose writes that it reported as
- * flushed. */
+ * flushed. A standby without a leader is searched at the fork that its own files show (W3). */
 bool rule_read_wal(const struct view *view, struct decision *decision)
 {
+    if (!view_other_leads(view) && admission_needs_search(view))
+        return set_decision(decision, ACT_READ_WAL,
+                            "checking whether this member has WAL that timeline %u lacks",
+                            admission_history(view)->tli);
     if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view) ||
         !view_may_have_confirmed_wal(view))
         return false;
@@ -401,7 +406,7 @@ bool rule_reinit(const struct view *view, struct decision *decision)
 static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !pg->held && !pg->down.was_primary &&
+    return !admission_holds(view) && !pg->down.was_primary &&
            (pg->start_failures < START_FAILURES_MAX || !pg->down.clean_stop ||
             !view->policy.use_rewind || view->memory.rewind_failed);
 }
@@ -409,7 +414,7 @@ static bool prefers_start_to_rewind(const struct view *view)
 /* A held server that needs no repair yet starts, and stays held unless it is admitted. */
 static enum history_verdict verdict_for_stopped_server(const struct view *view)
 {
-    if (!view->pg.held)
+    if (!admission_holds(view))
         return history_compare_with_leader(view);
     enum admission admission = admission_of(view);
     if (admission == ADMISSION_DIVERGED)
@@ -426,12 +431,12 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view_other_leads(view))
         return false;
-    if ((view->pg.held || view->pg.down.was_primary) && !view_leader_is_primary(view))
+    if ((admission_holds(view) || view->pg.down.was_primary) && !view_leader_is_primary(view))
         return set_decision(
             decision, ACT_WAIT,
-            "this member was primary; waiting for %s to be promoted before comparing timelines",
+            "this member was primary or is held; waiting for %s to be promoted before comparing timelines",
             view->dcs.leader);
-    if (history_needs_wal_search(view) || admission_of(view) == ADMISSION_UNCHECKED)
+    if (admission_needs_search(view) || admission_of(view) == ADMISSION_UNCHECKED)
         return set_decision(decision, ACT_READ_WAL,
                             "checking whether this member has WAL that %s lacks", view->dcs.leader);
     enum history_verdict verdict = verdict_for_stopped_server(view);
@@ -441,7 +446,7 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
         mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
         return set_decision(decision, ACT_WAIT, "waiting for the timeline history of %s",
                             view->dcs.leader);
-    return history_decide_repair(view, decision, verdict);
+    return repair_decide(view, decision, verdict);
 }
 
 /* How long a successor has had to take over. */

@@ -3,6 +3,7 @@
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 
 enum { STARTING_MS = 1000 }; /* a younger postmaster may not handle a reload yet */
@@ -25,14 +26,14 @@ static bool remote_lacks_needed_wal(const struct view *view)
 
 static bool has_diverged(const struct view *view)
 {
-    return view->pg.held ? admission_of(view) == ADMISSION_DIVERGED
-                         : has_diverged_from_remote(view);
+    return admission_holds(view) ? admission_of(view) == ADMISSION_DIVERGED
+                                 : has_diverged_from_remote(view);
 }
 
 /* I2: a doubt allows a rewind, but no clone. */
 static bool repair_doubt(const struct view *view, struct decision *decision)
 {
-    return view->policy.use_rewind && !history_rewind_failed(view) &&
+    return view->policy.use_rewind && !repair_rewind_failed(view) &&
            set_decision(decision, ACT_REWIND,
                         "the local timeline may have diverged from that of the remote primary");
 }
@@ -41,13 +42,13 @@ static bool repair_divergence(const struct view *view, struct decision *decision
 {
     const struct policy *policy = &view->policy;
     bool failed =
-        history_rewind_failed(view) || (policy->use_rewind && remote_reuses_timeline_number(view));
+        repair_rewind_failed(view) || (policy->use_rewind && remote_reuses_timeline_number(view));
     if (!failed && policy->use_rewind)
         return set_decision(decision, ACT_REWIND,
                             "the local timeline has diverged from that of the remote primary");
     bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
-    if (!remote_can_be_copied(view, false) || history_clones_are_futile(view) ||
-        (!removes && !(failed && history_may_move_data_aside(view))))
+    if (!remote_can_be_copied(view, false) || repair_clones_are_futile(view) ||
+        (!removes && !(failed && repair_may_move_data_aside(view))))
         return false;
     decision->keeps_data = !removes;
     return set_decision(
@@ -61,7 +62,7 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
     const struct policy *policy = &view->policy;
     bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
                    !view->pg.standby.archive && !view->memory.clone_unproven;
-    if (!remote_can_be_copied(view, false) || (!removes && !history_may_move_data_aside(view)))
+    if (!remote_can_be_copied(view, false) || (!removes && !repair_may_move_data_aside(view)))
         return false;
     decision->keeps_data = !removes;
     return set_decision(decision, ACT_RECLONE,
@@ -118,7 +119,8 @@ static bool should_stream_from_remote(const struct view *view)
     if (view_self_leads(view))
         return true;
     return !sync_mode_is_active(&view->dcs.sync) &&
-           pg->position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
+           view_own_position_in_history(view) + (lsn_t)view->policy.max_lag_on_failover <
+               view->dcs.optime;
 }
 
 bool rule_follow_remote(const struct view *view, struct decision *decision)
@@ -163,8 +165,8 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
     decision->needs_reinit = true;
     return set_decision(
         decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s%s\"", what,
-        history_no_space_text(view), view->self,
-        history_clones_are_futile(view) && view->policy.remote_streams ? " --from-leader" : "");
+        repair_no_space_text(view), view->self,
+        repair_clones_are_futile(view) && view->policy.remote_streams ? " --from-leader" : "");
 }
 
 bool decide_reused_timeline_number(const struct view *view, struct decision *decision)
@@ -176,7 +178,7 @@ bool decide_reused_timeline_number(const struct view *view, struct decision *dec
         decision, ACT_WAIT,
         "the local timeline %u has diverged from a timeline of the remote primary with the same "
         "number, and cannot be rewound%s; run \"pgvigilctl reinit %s\"",
-        view->pg.timeline.tli, history_no_space_text(view), view->self);
+        view->pg.timeline.tli, repair_no_space_text(view), view->self);
 }
 
 bool rule_standby_leader(const struct view *view, struct decision *decision)
@@ -194,13 +196,13 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     if (admission_of(view) == ADMISSION_UNCHECKED)
         return set_decision(
             decision, ACT_WAIT,
-            "standby leader; it crashed as a primary, and follows the remote only after "
+            "standby leader; it crashed as a primary or has diverged, and follows the remote only after "
             "\"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
             view->self);
     if (admission_of(view) == ADMISSION_DOUBTFUL)
         return decide_needs_reinit(
             view, decision,
-            "it crashed as a primary, and its files may not fit the remote's later timeline");
+            "it crashed as a primary or has diverged, and its files may not fit the remote's later timeline");
     if (decide_reused_timeline_number(view, decision))
         return true;
     if (has_diverged(view))
@@ -224,7 +226,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     if (view->pg.held && view->policy.remote_streams)
         return set_decision(
             decision, ACT_WAIT,
-            "standby leader; not streaming. It crashed as a primary, and follows a later timeline "
+            "standby leader; not streaming. It crashed as a primary or has diverged, and follows a later timeline "
             "only once a primary in standby_cluster.host responds");
     return set_decision(decision, ACT_WAIT, "standby leader; %s",
                         view->policy.remote_streams ? "not streaming from the remote primary"

@@ -6,8 +6,11 @@
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
+
+enum { ADD_ARCHIVE_MS = 5000 }; /* a reload that fails must not hold up the leader race */
 
 static bool standby_up(const struct view *view)
 {
@@ -81,29 +84,33 @@ bool rule_stop_uncompared(const struct view *view, struct decision *decision)
         return view_other_leads(view) &&
                set_decision(
                    decision, ACT_WAIT,
-                   "this member crashed as the primary, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
+                   "this member crashed as the primary or has diverged, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
                    view->dcs.leader, view->self);
+    if (admission == ADMISSION_DIVERGED && view->memory.admission == ADMISSION_DELAYED &&
+        !view->policy.pause)
+        return repair_decide(view, decision, HISTORY_DIVERGED); /* at rest it would wait again */
     return set_decision(
         decision, observed ? ACT_READ_WAL : ACT_WAIT,
-        "this member crashed as the primary; stopping it to compare its files with those of %s",
+        "this member crashed as the primary or has diverged; stopping it to compare its files with those of %s",
         admission_source(view));
 }
 
 bool rule_rewind_running_standby(const struct view *view, struct decision *decision)
 {
-    if (!standby_up(view) || !view_other_leads(view) || view->policy.pause)
+    if (!standby_up(view) || !view_other_leads(view) || view->policy.pause ||
+        admission_of(view) == ADMISSION_DELAYED)
         return false;
     enum history_verdict verdict = history_compare_with_leader(view);
-    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_DIVERGED_UNREPLAYED)
-        return history_decide_repair(view, decision, verdict);
-    if (history_decide_wal_missing(view, decision))
+    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH)
+        return repair_decide(view, decision, verdict);
+    if (repair_decide_wal_missing(view, decision))
         return true;
     /* A refusal by another standby is no evidence about the leader's history. */
     bool cascades = view->tags.replicatefrom[0] != '\0' &&
                     strcmp(view->pg.standby.upstream, view->dcs.leader) != 0;
     bool refused = view->pg.standby.starved && view->pg.standby.upstream_check == UPSTREAM_SERVES;
     if (verdict == HISTORY_UNKNOWN && refused && !cascades)
-        return history_decide_repair(view, decision, verdict);
+        return repair_decide(view, decision, verdict);
     return false;
 }
 
@@ -165,6 +172,11 @@ bool rule_reload(const struct view *view, struct decision *decision)
  * its WAL is checked against the confirmed position before a promotion (S7). */
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
+    const struct pg_view *pg = &view->pg;
+    if (pg->standby.archive_due && pg->pending_reload &&
+        mono_diff(view->now, pg->state_since) < ADD_ARCHIVE_MS)
+        return set_decision(decision, ACT_RELOAD,
+                            "adding restore_command, now that recovery has chosen its timeline");
     if (!view_restore_stalled(view))
         return promotion_decide_enable_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,

@@ -2,8 +2,10 @@
 #include <string.h>
 
 #include "sidecar/core/election/vote.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 
 /* A starting standby gets this long before its upstream is changed by a reload. */
@@ -39,7 +41,7 @@ bool decide_missing_wal(const struct view *view, struct decision *decision)
         decision, ACT_WAIT,
         "%s no longer has the WAL that this member needs%s%s; run \"pgvigilctl reinit %s\"",
         view->dcs.leader, view->pg.standby.archive ? ", nor does the archive" : "",
-        history_no_space_text(view), view->self);
+        repair_no_space_text(view), view->self);
 }
 
 static bool decide_lost_backup_end(const struct view *view, struct decision *decision)
@@ -60,13 +62,14 @@ static bool decide_lost_backup_end(const struct view *view, struct decision *dec
  */
 static bool handle_start_that_cannot_finish(const struct view *view, struct decision *decision)
 {
-    bool may_repair = view_other_leads(view) && !view->policy.pause;
+    bool may_repair =
+        view_other_leads(view) && !view->policy.pause && admission_of(view) != ADMISSION_DELAYED;
     /* Its first start has set the control file back to the backup's beginning, before the fork. */
     bool refused = view->pg.in_backup && view->memory.clone_unproven && view->memory.rewind_failed;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
         (refused || history_compare_with_leader(view) == HISTORY_DIVERGED))
-        return history_decide_repair(view, decision, HISTORY_DIVERGED);
-    return (may_repair && history_decide_wal_missing(view, decision)) ||
+        return repair_decide(view, decision, HISTORY_DIVERGED);
+    return (may_repair && repair_decide_wal_missing(view, decision)) ||
            decide_lost_backup_end(view, decision) || decide_missing_wal(view, decision) ||
            decide_reused_timeline_number(view, decision);
 }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/sync/senders.h"
 
 static const struct peer *best_replacement(const struct view *view, const struct names *present);
 static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
@@ -60,6 +61,12 @@ static bool should_replace_with_candidate(const struct view *view, const struct 
     return strcmp(present->name[first], peer->member.name) == 0;
 }
 
+static bool has_diverged(const struct view *view, const char *name)
+{
+    const struct walsender *sender = view_walsender(view, name);
+    return sender != NULL && sender->diverged;
+}
+
 const char *sync_standby_fault(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
@@ -69,6 +76,8 @@ const char *sync_standby_fault(const struct view *view, const char *name)
         return "is tagged nosync or asked to leave /sync";
     if (!cascade_streams_from_leader(view, name))
         return "is tagged nostream or replicatefrom";
+    if (has_diverged(view, name))
+        return "has diverged, and receives nothing of this timeline";
     bool gone = view_walsender(view, name) == NULL;
     if (gone && reports_stopped(peer))
         return "has stopped";
@@ -273,7 +282,8 @@ bool sync_is_last_resort(const struct view *view, const struct peer *peer)
 bool sync_may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    bool usable = peer->member.state == MEMBER_RUNNING || sync_is_last_resort(view, peer);
+    bool usable = peer->member.state == MEMBER_RUNNING ||
+                  (sync_is_last_resort(view, peer) && !peer->member.unproven);
     if (!peer->has_key || !usable || peer->member.tags.nosync)
         return false;
     if (!cascade_streams_from_leader(view, peer->member.name))
@@ -281,7 +291,8 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     /* A member must be in /failsafe before it joins /sync, which lets it become leader (L6). */
     if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
         return false;
-    if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
+    if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot ||
+        !sender_replays_timeline(view, sender, peer))
         return false;
     if (is_in_backoff(view, sender) || peer->replay_owed || sync_standby_lags(view, peer))
         return false;
@@ -470,8 +481,9 @@ bool sync_standby_needs_clone(const struct view *view)
         bool asks = peer->member.tags.nosync &&
                     (peer->member.state == MEMBER_CREATING_REPLICA ||
                      mono_diff(view->now, peer->walsender_gone) > view->policy.ttl_ms);
-        if (peer->has_key && names_has(&view->dcs.sync.standbys, peer->member.name) &&
-            (asks || peer->member.role == MEMBER_ROLE_UNINITIALIZED))
+        bool reported = peer->has_key && (asks || peer->member.role == MEMBER_ROLE_UNINITIALIZED);
+        if (names_has(&view->dcs.sync.standbys, peer->member.name) &&
+            (reported || has_diverged(view, peer->member.name)))
             return true;
     }
     return false;

@@ -51,7 +51,7 @@ struct names sync_set_with_new_standbys(const struct view *view);
  * has ended (V1). In strict mode that transaction's commit waits for it, so it joins if no other can. */
 bool sync_is_last_resort(const struct view *view, const struct peer *peer);
 
-/* The peer streams from its slot and has caught up, so commits could wait for it now. */
+/* The peer streams this timeline from its slot and has caught up, so commits could wait for it now. */
 bool sync_may_join(const struct view *view, const struct peer *peer);
 
 /* Is there a standby outside /sync that may join it now? */
@@ -95,5 +95,5 @@ bool sync_commits_need_wakeup(const struct view *view);
  */
 const struct peer *sync_find_stalled_standby(const struct view *view);
 
-/* Does a standby in /sync need a clone? It may not clone until it has been removed (S2). */
+/* Does a standby in /sync need a clone or a rewind? It gets neither until it has been removed (S2). */
 bool sync_standby_needs_clone(const struct view *view);

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
@@ -10,7 +11,7 @@ void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_backoffs = memory->n_failed = 0;
-    memory->rewinds = memory->clones = 0;
+    memory->rewinds = memory->rewind_errors = memory->clones = 0;
     /* Keep a known replay stall, but time a new one from now. */
     memory->replay.since = (struct mono){ 0 };
 }
@@ -224,6 +225,11 @@ bool view_peer_is_running(const struct peer *peer)
     return member->state == MEMBER_RUNNING || (member->state == MEMBER_STARTING && member->closed);
 }
 
+static lsn_t received_in_history(const struct view *view, const struct peer *peer)
+{
+    return view_position_in_history(view, peer->member.timeline, peer->member.receive_lsn);
+}
+
 bool view_peer_can_take_over(const struct view *view, const struct peer *peer)
 {
     const struct member *member = &peer->member;
@@ -241,7 +247,8 @@ bool view_peer_can_take_over(const struct view *view, const struct peer *peer)
     if (view_is_primary(view) && !starting && !member->streaming)
         return false;
     return view->dcs.optime == LSN_NONE ||
-           member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->dcs.optime;
+           received_in_history(view, peer) + (lsn_t)view->policy.max_lag_on_failover >=
+               view->dcs.optime;
 }
 
 static int successor_priority(const struct peer *peer)
@@ -270,7 +277,7 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
         return b_cascades;
     if (successor_priority(a) != successor_priority(b))
         return successor_priority(a) > successor_priority(b);
-    return a->member.receive_lsn > b->member.receive_lsn;
+    return received_in_history(view, a) > received_in_history(view, b);
 }
 
 const struct peer *view_ready_successor(const struct view *view)
@@ -344,4 +351,26 @@ bool view_restore_stalled(const struct view *view)
         return view->pg.standby.restore_stalled_ms > view->policy.ttl_ms / 3;
     return view->pg.standby.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
            !view->tags.nostream;
+}
+
+void copy_member_name(char to[LIMIT_NAME], const char *from)
+{
+    (void)text_copy(to, LIMIT_NAME, from);
+}
+
+bool view_replay_is_held_up(const struct view *view)
+{
+    enum replay_wait wait = view->pg.standby.replay_wait;
+    return wait == REPLAY_DELAYED || wait == REPLAY_PAUSED || wait == REPLAY_BLOCKED;
+}
+
+lsn_t view_position_in_history(const struct view *view, uint32_t tli, lsn_t position)
+{
+    const struct timeline_entry *fork = &view->dcs.history_end;
+    return tli != 0 && tli <= fork->tli && fork->switch_at < position ? fork->switch_at : position;
+}
+
+lsn_t view_own_position_in_history(const struct view *view)
+{
+    return view_position_in_history(view, view->pg.timeline.tli, view->pg.position);
 }

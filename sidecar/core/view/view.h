@@ -179,6 +179,15 @@ struct replay_memory {
     VIEW_MEMBERS(REPLAY_MEMORY_FIELDS)
 };
 
+/* When a successor asks for the other standbys' positions (core/rejoin/catch_up.h). */
+#define CATCH_UP_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                  \
+    FIELD(int64_t, renewal) /* the revision of the leader's last renewal */                        \
+    FIELD(struct mono, renewed_at)                                                                 \
+    FIELD(struct mono, vacant_since) /* the leader key can be acquired; 0: it cannot */
+struct catch_up_memory {
+    VIEW_MEMBERS(CATCH_UP_MEMORY_FIELDS)
+};
+
 /* State that this process keeps between cycles, mostly the results of its own actions. */
 #define MEMORY_FIELDS(FIELD, TEXT, LIST)                                                           \
     FIELD(struct replay_memory, replay)                                                            \
@@ -187,12 +196,15 @@ struct replay_memory {
     FIELD(struct promotion_memory, promotion)                                                      \
     FIELD(struct upgrade_memory, upgrade)                                                          \
     FIELD(struct cascade_memory, cascade)                                                          \
-    FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
+    FIELD(struct catch_up_memory, catch_up)                                                        \
+    FIELD(unsigned, rewind_errors) /* consecutive errors of pg_rewind */                           \
+    FIELD(bool, rewind_failed)     /* pg_rewind has failed since the leader changed */             \
     /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
     FIELD(bool, rewind_checked)                                                                    \
     /* the verdict on a held server before its start, and the fork that it was for */              \
     FIELD(enum admission, admission)                                                               \
     FIELD(lsn_t, admission_fork)                                                                   \
+    FIELD(bool, record_past_fork)  /* the search before this start has found one */                \
     FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
     FIELD(unsigned, clones)        /* since replay last advanced on a stream */                    \
     FIELD(lsn_t, streams_from)     /* the replay position when the stream was first seen */        \
@@ -336,3 +348,12 @@ bool view_needs_archive(const struct view *view);
 bool view_archive_blocks_promotion(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */
 bool view_restore_stalled(const struct view *view);
+/* Replay waits for a delay, an administrator or a query. */
+bool view_replay_is_held_up(const struct view *view);
+/* Makes a position on timeline `tli` comparable with the leader's: WAL past the last fork in
+ * /history does not count. */
+lsn_t view_position_in_history(const struct view *view, uint32_t tli, lsn_t position);
+lsn_t view_own_position_in_history(const struct view *view);
+
+/* Copies a member name into a field of a decision. */
+void copy_member_name(char to[LIMIT_NAME], const char *from);

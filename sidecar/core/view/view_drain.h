@@ -30,7 +30,8 @@ enum archive_verdict {
 
 #define DRAIN_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
     FIELD(enum remote_answer, remote)                                                              \
-    FIELD(lsn_t, remote_end) /* the remote's position when it first answered */                    \
+    FIELD(lsn_t, remote_end)         /* the remote's position when it first answered */            \
+    FIELD(uint32_t, remote_timeline) /* of that position */                                        \
     FIELD(enum archive_verdict, archive)                                                           \
     FIELD(int64_t, idle_ms)    /* time since this member's position last changed */                \
     FIELD(int64_t, stalled_ms) /* time since the position changed or a check made progress */

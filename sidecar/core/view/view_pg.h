@@ -45,6 +45,7 @@ enum admission {
     ADMISSION_DEFERRED,  /* there is no server to compare them with yet */
     ADMISSION_UNCHECKED, /* they can be compared once the server is stopped */
     ADMISSION_BEHIND,    /* it first has to replay its own timeline up to the fork */
+    ADMISSION_DELAYED,   /* it has diverged, and first replays its backlog up to the fork */
     ADMISSION_DOUBTFUL,  /* they are not proven to be sound, nor to have diverged */
     ADMISSION_DIVERGED,
     ADMISSION_GRANTED,
@@ -71,11 +72,13 @@ enum upstream_check {
 /* One row of pg_stat_replication that belongs to a member (application_name is its name). */
 #define WALSENDER_FIELDS(FIELD, TEXT, LIST)                                                        \
     TEXT(name, LIMIT_NAME)                                                                         \
-    FIELD(bool, streaming)                                                                         \
+    FIELD(bool, streaming)  /* on this server's own timeline (core/sync/senders.h) */              \
+    FIELD(bool, diverged)   /* it streams an earlier timeline, and has replayed past its end */    \
     FIELD(bool, only_one)   /* no other WAL sender has this name */                                \
     FIELD(bool, holds_slot) /* its pid is the active_pid of the member's slot */                   \
     FIELD(bool, sync)       /* sync_state is "sync" (or "quorum") */                               \
     FIELD(int, sync_priority)                                                                      \
+    FIELD(lsn_t, sent)                                                                             \
     FIELD(lsn_t, flush)                                                                            \
     FIELD(lsn_t, replay)
 struct walsender {
@@ -108,8 +111,11 @@ struct walsender {
     FIELD(lsn_t, ends_by)                                                                          \
     /* With ends_by, for a held server: the source has every change that these files have (W3). */ \
     FIELD(bool, files_match)                                                                       \
-    FIELD(bool, ends_early)    /* they are in doubt, and the WAL cannot be read up to the fork */  \
-    FIELD(bool, changes_files) /* replay past the fork may have done more than a trim undoes */    \
+    FIELD(bool, ends_early) /* they are in doubt, and the WAL cannot be read up to the fork */     \
+    FIELD(uint32_t, searched_for) /* the timeline whose history that search used */                \
+    FIELD(bool, delayed) /* with continues_at: it is a standby with recovery_min_apply_delay */    \
+    /* the newest history in pg_wal, if it is later than the control file's; else tli 0 */         \
+    FIELD(struct timeline, later_history)                                                          \
     FIELD(bool, at_checkpoint) /* the position is where the latest checkpoint record begins */     \
     FIELD(bool, just_promoted) /* the latest checkpoint is on an earlier timeline */               \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
@@ -143,6 +149,9 @@ struct pg_down_view {
     FIELD(bool, archive) /* a standby that does not stream reads WAL from an archive */            \
     /* the server runs without the restore_command that it may need */                             \
     FIELD(bool, archive_skipped)                                                                   \
+    FIELD(bool, archive_due) /* that is so only until the first reload after its start (W3) */     \
+    /* the control file is not known to name the timeline that is being replayed */                \
+    FIELD(bool, control_lags)                                                                      \
     FIELD(bool, read_from_files) /* the timeline and the position are (core/election/wal_end.h) */ \
     /* the server keeps exiting with restore_command, and runs without it */                       \
     FIELD(bool, archive_fatal)                                                                     \
@@ -186,7 +195,7 @@ struct pg_primary_view {
     /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
     FIELD(lsn_t, position)                                                                         \
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
-    /* A former primary that PostgreSQL keeps on its timeline (core/rejoin/admission.h). */        \
+    /* A server that PostgreSQL keeps on its timeline (core/rejoin/admission.h). */                \
     FIELD(bool, held)                                                                              \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \

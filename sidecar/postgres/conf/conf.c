@@ -300,7 +300,7 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
         streaming_conninfo(input->paths, upstream, &conninfo);
     if (is_remote_primary_name(role->upstream))
         (void)text_copy(slot, sizeof(slot), input->remote_slot != NULL ? input->remote_slot : "");
-    else if (role->upstream_host[0] != '\0' && input->settings->use_slots)
+    else if (role->upstream_host[0] != '\0' && input->settings->use_slots && !role->without_slot)
         member_slot_name(input->config->name, slot);
     conf_add_setting(conf, "primary_conninfo", text_str(&conninfo));
     conf_add_setting(conf, "primary_slot_name", slot);
@@ -313,7 +313,7 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
      * reload or promotion ends the wait. */
     if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
-    if (input->bypass_archive)
+    if (input->bypass_archive || role->without_archive)
         conf_add_setting(conf, "restore_command", "");
     if (role->cancel_blocking_queries) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");

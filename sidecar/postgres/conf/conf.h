@@ -17,12 +17,14 @@ struct conf_role {
     char upstream[LIMIT_NAME]; /* member to stream from; "": do not stream */
     char upstream_host[LIMIT_URL];
     int upstream_port;
+    bool without_slot;    /* the upstream is a standby that this successor catches up with (W5) */
+    bool without_archive; /* only while the files are written for a start (W3) */
     enum sync_names_kind sync_names; /* see conf_sync_names_kind */
     struct names sync_names_list;
     int sync_names_any;
     struct names sync_names_former; /* the standby names that the placeholder has replaced */
-    uint32_t held_on;  /* the timeline that this former primary must not leave (W3); 0: none */
-    bool started_held; /* stays set after a promotion */
+    uint32_t held_on;               /* the timeline that this server must not leave (W3); 0: none */
+    bool started_held;              /* stays set after a promotion */
     bool cancel_blocking_queries; /* set max_standby_*_delay = 0, so that no query blocks replay */
 };
 

@@ -118,6 +118,19 @@ bool conf_busy(const struct pg_conf *conf)
 void conf_set_reload_due(struct pg_conf *conf, bool due)
 {
     conf->reload_due = due;
+    conf->archive_due &= due;
+}
+
+void conf_note_start(struct pg_conf *conf)
+{
+    conf->reload_due = conf->role.without_archive;
+    conf->archive_due = conf->role.without_archive && conf_reads_archive(conf);
+}
+
+void conf_member_addresses(const struct pg_conf *conf, const char *host,
+                           char ret_list[CONF_HOSTADDR_MAX])
+{
+    upstream_address_of_member(conf->upstream_address, host, ret_list);
 }
 
 static void recheck_configuration(struct pg_conf *conf)
@@ -200,6 +213,11 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
+    pg->standby.archive_due = conf->archive_due;
+    if (conf->role.without_slot && !view->lease.owns_key) { /* the promotion was abandoned */
+        conf->role.without_slot = false;
+        conf_compare_with_disk(conf);
+    }
     upstream_address_resolve_members(conf->upstream_address, view);
     follow_moved_upstream(conf, view);
     update_recycling(conf, view);
@@ -272,7 +290,7 @@ void conf_record_write_result(struct pg_conf *conf, bool succeeded)
 
 void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed)
 {
-    conf->writing = false;
+    conf->writing = conf->role.without_archive = false;
     /* The step timed out while still writing, so it is not known what the files will contain. */
     if (unfinished)
         conf->role = conf->previous_role;

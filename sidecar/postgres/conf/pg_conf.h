@@ -50,6 +50,10 @@ bool conf_busy(const struct pg_conf *conf);
 /* Records whether the server needs a reload because it may have missed a change of the files. */
 void conf_set_reload_due(struct pg_conf *conf, bool due);
 
+/* The last known addresses of a member's host, for hostaddr; "" if there are none. */
+void conf_member_addresses(const struct pg_conf *conf, const char *host,
+                           char ret_list[CONF_HOSTADDR_MAX]);
+
 /* ---- events ---- */
 
 void conf_settings_changed(struct pg_conf *conf);
@@ -78,6 +82,8 @@ void conf_record_written_files(struct pg_conf *conf, struct conf_survey *survey)
 bool conf_validated(const struct pg_conf *conf);
 void conf_set_validated(struct pg_conf *conf, bool validated);
 void conf_record_write_result(struct pg_conf *conf, bool succeeded);
+/* The server has been started on those files. */
+void conf_note_start(struct pg_conf *conf);
 /* Ends a step's write. `unfinished`: it still runs in the thread pool. `failed`: the step
  * failed. */
 void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed);

@@ -152,3 +152,12 @@ void upstream_address_resolve_members(struct upstream_address *address, const st
         address->resolve_at = mono_add(view->now, RESOLVE_MS);
     }
 }
+
+void upstream_address_of_member(const struct upstream_address *address, const char *host,
+                                char ret_list[CONF_HOSTADDR_MAX])
+{
+    struct http_addresses found = http_host_addresses(address->http, host, true);
+    hostaddr_format(found.list, ret_list);
+    if (ret_list[0] == '\0' && !found.deleted && text_equal(address->host, host))
+        memcpy(ret_list, address->list, CONF_HOSTADDR_MAX);
+}

@@ -28,3 +28,6 @@ bool upstream_address_refresh(struct upstream_address *address);
 /* Once per cycle: resolves every data member's name, because any of them can become the
  * upstream. */
 void upstream_address_resolve_members(struct upstream_address *address, const struct view *view);
+/* The addresses for a program that connects to a member, so that a repair needs no DNS either. */
+void upstream_address_of_member(const struct upstream_address *address, const char *host,
+                                char ret_list[CONF_HOSTADDR_MAX]);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -40,7 +41,9 @@ struct scan_job {
     bool at_rest; /* neither a server nor a step uses the directory */
     struct datadir dir;
     uint32_t tli, newest_history;
-    struct timeline timeline;
+    struct timeline timeline, later_history;
+    uint64_t segment_size;
+    bool has_later_wal;
     char *config;
     json_t *saved;
     enum err_code code;
@@ -69,12 +72,30 @@ static void free_job(void *arg)
     free(job);
 }
 
+/* A history file without entries only reserves its number. */
+static void read_later_histories(struct scan_job *job)
+{
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    struct timeline later;
+    uint64_t size = job->segment_size;
+    path_join(wal, job->paths.data, "pg_wal");
+    for (uint32_t tli = job->tli + 1;
+         size != 0 && tli <= job->newest_history && tli - job->tli <= LIMIT_TIMELINES; tli++) {
+        if (datadir_history(&job->paths, tli, &later, NULL) != ERR_OK || later.n == 0)
+            continue;
+        const struct wal_file first = { tli, later.entries[later.n - 1].switch_at / size };
+        job->later_history = later;
+        job->has_later_wal |= wal_segment_matches_name(wal, wal_file_name(first, size, name), size);
+    }
+}
+
 static void read_history(void *arg)
 {
     struct scan_job *job = arg;
     job->code = timelines_newest(job->paths.data, &job->newest_history, &job->err);
     if (job->code == ERR_OK)
         job->code = datadir_history(&job->paths, job->tli, &job->timeline, &job->err);
+    read_later_histories(job);
 }
 
 /* Release 0.6.0 has its mark in postgresql.conf. Like standby.signal, the recovery.signal of a
@@ -96,6 +117,8 @@ static void on_history(void *arg)
     struct datadir_scan *scan = job->scan;
     scan->work = source_free(scan->work);
     scan->partial.newest_history = job->newest_history;
+    scan->partial.later_history = job->later_history;
+    scan->partial.has_later_wal = job->has_later_wal;
     if (job->code == ERR_OK)
         scan->partial.timeline = job->timeline;
     else
@@ -109,6 +132,7 @@ static void load_history(struct datadir_scan *scan)
 {
     struct scan_job *job = new_job(scan);
     job->tli = controldata_timeline(&scan->partial.control);
+    job->segment_size = scan->partial.control.segment_size;
     if (scan->partial.dir.staged)
         text_copy(job->paths.data, sizeof(job->paths.data), scan->spec.server->paths.staging_data);
     scan->work = loop_work(scan->spec.server->loop, read_history, on_history, free_job, job);
@@ -442,6 +466,8 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.continues_at = scan->fork.continues_at;
     pg->down.files_match = scan->fork.files_match;
     pg->down.ends_early = scan->fork.ends_early;
-    pg->down.changes_files = scan->fork.changes_files;
+    pg->down.searched_for = scan->fork.searched_for;
+    pg->down.delayed = scan->fork.delayed;
+    pg->down.later_history = scan->state.result.later_history;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

@@ -14,9 +14,11 @@ struct scan_result {
     bool wrong_version;    /* the programs are of another major version than the data */
     bool control_known;
     struct controldata control;
-    struct timeline timeline; /* the history up to pg_control's timeline; tli 0: not known */
-    struct last_run last_run; /* all false unless control_known */
-    uint32_t newest_history;  /* the highest timeline with a history file */
+    struct timeline timeline;      /* the history up to pg_control's timeline; tli 0: not known */
+    struct last_run last_run;      /* all false unless control_known */
+    uint32_t newest_history;       /* the highest timeline with a history file */
+    struct timeline later_history; /* as in the view */
+    bool has_later_wal; /* pg_wal has the first segment of a later timeline than pg_control's */
 };
 
 struct scan_state {
@@ -60,7 +62,8 @@ void datadir_changed(struct datadir_scan *scan);
 void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to);
 struct fork_check {
     lsn_t ends_by, continues_at;
-    bool files_match, ends_early, changes_files;
+    uint32_t searched_for;
+    bool files_match, ends_early, delayed;
 };
 void datadir_set_fork_check_result(struct datadir_scan *scan, struct fork_check result);
 void datadir_forget_wal_checks(struct datadir_scan *scan);

@@ -100,6 +100,10 @@ static void query_upstream(struct upstream *upstream, struct conf_target target,
 {
     const struct conf_role *role = conf_role(upstream->conf);
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    char hostaddr[CONF_HOSTADDR_MAX] = "";
+    if (!is_remote_primary_name(role->upstream))
+        conf_member_addresses(upstream->conf, role->upstream_host, hostaddr);
+    target.hostaddr = hostaddr;
     target.host = role->upstream_host;
     target.port = role->upstream_port;
     target.application_name = "pgvigil_upstream";
@@ -204,6 +208,7 @@ static void on_wal_end_found(void *arg)
     struct upstream *upstream = job->upstream;
     upstream->work = source_free(upstream->work);
     upstream->backup_end_lost = job->backup_end_lost;
+    upstream->backup_finished = !job->has_label && !job->control.in_backup;
     if (job->code == ERR_OK) {
         check_upstream_from(upstream, job->end.position, lacks_wal_for_consistency(job, upstream));
         upstream->changed_s = job->end.changed_s;

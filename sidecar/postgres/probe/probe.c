@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/sync/senders.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/probe/probe_parse.h"
 #include "sidecar/postgres/probe/session.h"
@@ -313,6 +314,7 @@ static void publish_round(struct probe *probe)
         session_uses_spare_database(probe->session) ? next->detours + (probe->failures > 0) : 0;
     next->last_error[0] = '\0';
     next->view.position = probe->round.position;
+    senders_apply_timeline(&next->view);
     next->view.primary.stalled_ms = stalled_ms(&probe->state, next);
     next->facts.sync_wait_ms = sync_wait_update(&next->sync_wait, &next->view, next->viewed_at);
     next->facts.queryable = true;
@@ -406,6 +408,8 @@ static void on_identify(void *arg, const struct session_answer *answer)
     } else if (lsn_parse(PQgetvalue(answer->result, 0, 2), &position)) {
         probe->round.timeline = (uint32_t)strtoul(PQgetvalue(answer->result, 0, 1), NULL, 10);
         probe->round.position = position;
+        probe->round.next.view.standby.control_lags =
+            probe->round.timeline != probe->round.control_timeline;
     }
     load_history(probe);
 }

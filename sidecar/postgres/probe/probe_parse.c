@@ -123,7 +123,7 @@ const char *const probe_main_sql =
     " (SELECT timeline_id FROM pg_control_checkpoint()),"
     " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
     " (SELECT json_agg(json_build_array(pid, pg_get_userbyid(usesysid), application_name,"
-    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn))"
+    "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn, sent_lsn))"
     "   FROM pg_stat_get_wal_senders() AS sender JOIN pg_stat_get_activity(NULL) USING (pid)"
     "   WHERE application_name NOT IN ('pgvigil', 'pgvigil_steps', 'pgvigil_probe',"
     "   'pgvigil_sweep', 'pgvigil_timeline')),"
@@ -285,6 +285,7 @@ static void add_sender(struct pg_view *view, const struct pg_facts *facts,
         .holds_slot = holds_slot(facts, fact),
         .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
         .sync_priority = fact->sync_priority,
+        .sent = to_lsn(string_at(row, 9)),
         .flush = to_lsn(string_at(row, 7)),
         .replay = to_lsn(string_at(row, 8)),
     };
@@ -475,9 +476,9 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     facts->archive_recovery = !facts->streaming && *column(result, COL_RESTORE) != '\0';
     /* Provisional values, which IDENTIFY_SYSTEM replaces. */
     round->position = facts->replayed;
-    round->timeline = receiver > recovery ? receiver : recovery;
-    if (checkpoint > round->timeline)
-        round->timeline = checkpoint;
+    round->control_timeline = checkpoint > recovery ? checkpoint : recovery;
+    round->timeline = receiver > round->control_timeline ? receiver : round->control_timeline;
+    view->standby.control_lags = true;
     view->standby.streaming = facts->streaming;
     read_replay_wait(result, facts, view);
     struct mono *shown_until = &round->next.shown_streaming_until;

@@ -45,6 +45,7 @@ void probe_lists_read_settings(struct probe_lists *lists, const char *json,
 struct probe_round {
     bool in_recovery;
     uint32_t timeline;
+    uint32_t control_timeline; /* a standby's, by its control file */
     lsn_t position;
     struct probe_state next;
     struct probe_lists *lists; /* separate from the lists of the published state */

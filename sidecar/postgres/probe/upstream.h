@@ -13,9 +13,10 @@ struct upstream {
     lsn_t next;             /* the end of the local WAL, where streaming must resume */
     lsn_t removed_lsn;      /* an LSN whose segment the upstream has removed; LSN_NONE: none */
     bool wal_missing, backup_end_lost;
-    int64_t changed_s; /* during startup: modification time of the WAL at the last check */
-    bool needs_wal;    /* replay cannot continue without the WAL from `next` on */
-    long slot_pid;     /* of the process that was last seen using the slot; 0: none */
+    bool backup_finished; /* during startup: the files are not, or no longer, those of a backup */
+    int64_t changed_s;    /* during startup: modification time of the WAL at the last check */
+    bool needs_wal;       /* replay cannot continue without the WAL from `next` on */
+    long slot_pid;        /* of the process that was last seen using the slot; 0: none */
     enum upstream_check check;
     char fault[LIMIT_REASON];
 };

@@ -88,11 +88,14 @@ static enum remote_answer parse_remote_reply(struct drain *drain, char *line)
     }
     if (!lsn_parse(field[2], &position))
         return REMOTE_REFUSES;
-    if (strtoull(field[0], NULL, 10) != drain->system_id ||
-        strtoul(field[1], NULL, 10) < drain->tli)
+    uint32_t tli = (uint32_t)strtoul(field[1], NULL, 10);
+    if (strtoull(field[0], NULL, 10) != drain->system_id || tli < drain->tli)
         return REMOTE_UNREACHABLE;
-    if (position > drain->seen.remote_end)
+    if (tli > drain->seen.remote_timeline ||
+        (tli == drain->seen.remote_timeline && position > drain->seen.remote_end)) {
+        drain->seen.remote_timeline = tli;
         drain->seen.remote_end = position;
+    }
     return text_starts_with(field[3], " off") ? REMOTE_IS_PRIMARY : REMOTE_IS_STANDBY;
 }
 

@@ -6,13 +6,12 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "base/log.h"
 #include "sidecar/postgres/storage/tree.h"
 
 /* Offsets in PostgreSQL's ReplicationSlotOnDisk. The fields up to confirmed_flush have the same
  * offsets in all versions. */
 enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1051CA1 };
-enum { AT_RESTART_LSN = HEADER + 80, AT_CONFIRMED_FLUSH = HEADER + 96 };
+enum { AT_RESTART_LSN = HEADER + 80 };
 enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
 
 void slot_files_done(struct slot_files *files)
@@ -84,53 +83,6 @@ static enum err_code write_slot_dir(const char *data_dir, const struct slot_file
     if (code == ERR_OK)
         code = file_replace(state, (const char *)file->bytes, file->len, MODE_OF_PGDATA, err);
     return code == ERR_OK ? dir_rename(temporary, path, err) : code;
-}
-
-/* LSN_NONE for a physical slot, and for a file that cannot be read or is damaged. */
-static lsn_t read_confirmed_flush(const char *directory)
-{
-    char path[LIMIT_PATH];
-    auto_text struct text state = text_new(LIMIT_SLOT_STATE);
-    lsn_t lsn = LSN_NONE;
-    if (file_read(path_join(path, directory, "state"), &state, NULL) != ERR_OK ||
-        state.len < AT_CONFIRMED_FLUSH + sizeof(lsn))
-        return LSN_NONE;
-    struct slot_file file = { .len = state.len };
-    memcpy(file.bytes, state.data, state.len);
-    if (slot_file_is_intact(&file))
-        memcpy(&lsn, file.bytes + AT_CONFIRMED_FLUSH, sizeof(lsn));
-    return lsn;
-}
-
-/* A decoding snapshot is found by its LSN alone, which the new timeline uses again. */
-static enum err_code remove_snapshots_past(const char *data_dir, lsn_t fork, struct err *err)
-{
-    char snapshots[LIMIT_PATH], path[LIMIT_PATH], *dash;
-    auto_dir struct dir dir = { 0 };
-    enum err_code code =
-        dir_list_if_exists(path_join(snapshots, data_dir, "pg_logical/snapshots"), &dir, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
-        lsn_t high = strtoull(name, &dash, 16);
-        if (*dash == '-' && (high << 32 | strtoull(dash + 1, NULL, 16)) >= fork)
-            code = file_remove(path_join(path, snapshots, name), err);
-    }
-    return code;
-}
-
-enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct err *err)
-{
-    char slots[LIMIT_PATH], path[LIMIT_PATH];
-    auto_dir struct dir dir = { 0 };
-    enum err_code code = dir_list_if_exists(path_join(slots, data_dir, "pg_replslot"), &dir, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
-        struct slot_file removal = { .len = 0 };
-        if (read_confirmed_flush(path_join(path, slots, name)) <= fork)
-            continue;
-        log_warn("removing replication slot %s, whose position is in the discarded WAL", name);
-        (void)text_copy(removal.name, sizeof(removal.name), name);
-        code = write_slot_dir(data_dir, &removal, err);
-    }
-    return code == ERR_OK ? remove_snapshots_past(data_dir, fork, err) : code;
 }
 
 static const char *staged_snapshot_path(char buffer[LIMIT_PATH], const char *state_dir,

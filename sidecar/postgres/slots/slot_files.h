@@ -34,9 +34,6 @@ bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
  * crash. */
 enum err_code slot_files_write(const char *data_dir, const char *state_dir,
                                const struct slot_files *files, struct err *err);
-/* Removes a stopped server's logical slots and snapshots that are past the fork. They would skip the new timeline's
- * first changes. */
-enum err_code slot_files_remove_past(const char *data_dir, lsn_t fork, struct err *err);
 /* Saves a slot's decoding snapshot in the state directory for slot_files_write(). In the data
  * directory, a restartpoint would remove it before the server has loaded the slot. */
 enum err_code slot_snapshot_stage(const char *state_dir, const char *slot,

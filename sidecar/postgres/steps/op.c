@@ -254,6 +254,11 @@ void op_run_command(struct pg_op *op, const char *program, const char *const *ar
 
 void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo)
 {
+    char hostaddr[CONF_HOSTADDR_MAX];
+    if (!op->remote && target.hostaddr == NULL) {
+        conf_member_addresses(op->conf, op->host, hostaddr);
+        target.hostaddr = hostaddr;
+    }
     target.host = op->host;
     target.port = op->port;
     pg_server_conninfo(op->server, op->step.name, &target, ret_conninfo);

@@ -119,7 +119,8 @@ void op_run_tool(struct pg_op *op, const char *program, const char *const *args,
 void op_run_command(struct pg_op *op, const char *program, const char *const *args,
                     const char *const *env, op_line_fn *line, op_tool_fn *after);
 
-/* Builds the connection string for member step.name, whose address replaces that in `target`. */
+/* Builds the connection string for member step.name, whose address replaces that in `target`. It
+ * has the last known hostaddr, unless target.hostaddr is "". */
 void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo);
 /* Runs `sql` with psql on the server of member step.name. */
 void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_tool_fn *after);

@@ -409,10 +409,11 @@ static void run_command(struct pg_op *op, const struct method *method)
     const struct config *config = op->server->config;
     auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    struct conf_target source =
+        source_connection(op, &config->postgresql.replication, config->postgresql.database);
+    source.hostaddr = ""; /* a script may expect a single host */
     if (op->host[0] != '\0')
-        op_conninfo(
-            op, source_connection(op, &config->postgresql.replication, config->postgresql.database),
-            &conninfo);
+        op_conninfo(op, source, &conninfo);
     auto_text struct text passfile =
         text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };

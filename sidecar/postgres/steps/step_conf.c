@@ -80,6 +80,7 @@ static void start_write(struct pg_op *op, struct write_request request, op_after
         slot_upkeep_take_staged_files(request.slots, &job->slot_files);
     job->signal = request.signal;
     job->starting = request.starting;
+    job->unsynced = op->step.kind == STEP_CATCH_UP; /* clients are waiting */
     job->exclusive = request.starting && op_is_locked_without_server(op);
     job->after = after;
     op_work_with_job(op, job, drop_write_job, write_files, on_written);
@@ -397,6 +398,7 @@ void pg_follow_upstream(struct pg_op *op, struct upstream *upstream)
     memcpy(role.upstream, op->step.name, sizeof(role.upstream));
     memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));
     role.upstream_port = op->port;
+    role.without_slot = op->step.kind == STEP_CATCH_UP;
     role.cancel_blocking_queries = false;
     role.sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
     conf_set_role(op->conf, &role);

@@ -10,7 +10,7 @@
 
 op_fn pg_start_primary, pg_promote, pg_list_timelines;
 op_fn pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover, pg_rewind,
-    pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork, pg_trim_wal;
+    pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
 op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_query_flush_lsn,
     pg_wake_waiting_commits;
@@ -34,6 +34,8 @@ void pg_base_backup(struct pg_op *op, bool *clear_orphans);
 /* Computes which member slots pg_apply_slot_plan will create and drop. `now` is the time of the
  * view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);
+/* Gives pg_check_wal_past_fork the history to compare with, which may be NULL. */
+void pg_plan_fork_search(struct pg_op *op, const struct timeline *history);
 op_fn pg_check_leftovers; /* the end of STEP_CHECK_WAL_PAST_FORK */
 /* Writes the password file and looks up the version, for a program that connects to a member. */
 void pg_prepare_connection(struct pg_op *op, op_fn *next);

@@ -31,7 +31,7 @@ static void after_identify(struct pg_op *op, const struct tool_result *result)
                 "the server at %s:%d (member %s) belongs to another cluster (system "
                 "identifier %llu, expected %llu)",
                 op->host, op->port, op->step.name, id, (unsigned long long)op->system_id);
-    else if (op->step.timeline != 0 && timeline > op->step.timeline)
+    else if (op->step.timeline != 0 && timeline != op->step.timeline)
         op_fail(op, ERR_UNREACHABLE,
                 "%s is on timeline %lu, which its member key does not show yet", op->step.name,
                 timeline);

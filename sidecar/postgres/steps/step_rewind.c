@@ -26,6 +26,7 @@
 enum { POLL_MS = 10, SCAN_MS = 10000 };
 
 struct rewind {
+    bool connected;      /* pg_rewind has reported its connection to the source */
     bool as_superuser;   /* the source has refused the rewind role */
     bool spare_database; /* it has refused postgresql.database to the current role */
     struct err refusal;  /* of the configured login, which is the one to repair */
@@ -51,6 +52,13 @@ static bool is_connection_failure(const char *output)
         if (strstr(output, messages[i]) != NULL)
             return true;
     return false;
+}
+
+/* libpq has many more messages for an attempt that fails, such as those of the resolver. */
+static bool failed_to_connect(struct pg_op *op, const struct tool_result *result)
+{
+    return !op_state(op, struct rewind)->connected &&
+           strstr(result->output, "pg_rewind: error: ") != NULL;
 }
 
 /* Makes a failure for lack of space ERR_LIMIT, which is retried. Only for data that pg_rewind is
@@ -205,7 +213,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     op->activity->rewind_lacked_space = false;
     op->activity->transfer.patience_ms = TRANSFER_LONG_PATIENCE_MS; /* for the sync */
     if (tool_check_result(result, "pg_rewind", &err) != ERR_OK &&
-        is_connection_failure(result->output))
+        (is_connection_failure(result->output) || failed_to_connect(op, result)))
         err.code = ERR_UNREACHABLE;
     if (err.code != ERR_OK && !rewound_nothing(result)) {
         op_finish_and_rescan(op, err.code, &err);
@@ -247,6 +255,7 @@ static void on_output_line(struct pg_op *op, const char *line)
 static void on_rewind_line(struct pg_op *op, const char *line)
 {
     lsn_t fork = parse_lsn_after(line, "servers diverged at WAL location");
+    op_state(op, struct rewind)->connected |= strstr(line, "connected to server") != NULL;
     if (strstr(line, point_of_no_return) != NULL)
         op_state(op, struct rewind)->wal.checkpoint = parse_lsn_after(line, "checkpoint at");
     if (fork != LSN_NONE) /* the line ends with "on timeline N" */
@@ -274,9 +283,11 @@ static void run_rewind(struct pg_op *op)
         .database =
             op_state(op, struct rewind)->spare_database ? SESSION_SPARE_DATABASE : pg->database,
         .application_name = "pgvigil_rewind",
+        .primary = !op->source_recovers,
         .long_transfer = true,
         .version = pg_server_version(op->server),
     };
+    op_state(op, struct rewind)->connected = false;
     op_conninfo(op, source, &conninfo);
     arguments_add(&arguments, "--target-pgdata=%s", op->server->paths.data);
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));

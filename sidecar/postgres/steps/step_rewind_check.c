@@ -101,7 +101,8 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
     check->evidence.may_prepare = found->control.max_prepared_transactions > 0;
     check->promoted_at = check->evidence.may_prepare ? begin : LSN_NONE;
     bool wanted = check->evidence.was_standby || check->promoted_at != LSN_NONE;
-    if (!wanted || !found->control_known || fork == LSN_NONE)
+    /* Crash recovery does not cover a timeline that the control file has not reached. */
+    if (!wanted || !found->control_known || fork == LSN_NONE || found->has_later_wal)
         after_discarded_wal(op, false);
     else if (end <= fork)
         after_discarded_wal(op, true);

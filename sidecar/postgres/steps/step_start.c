@@ -23,7 +23,7 @@ static void after_start(struct pg_op *op, enum err_code code, const struct err *
     }
     if (op_fail_if_error(op, code, err))
         return;
-    conf_set_reload_due(op->conf, false);
+    conf_note_start(op->conf);
     op_done(op);
 }
 
@@ -61,8 +61,9 @@ static void after_files_written(struct pg_op *op, enum err_code code, const stru
 static enum conf_signal signal_file_for(const struct pg_op *op)
 {
     if (op->step.kind != STEP_START_PRIMARY)
-        return op->found->last_run.held && !op->step.admits ? CONF_SIGNAL_HELD
-                                                            : CONF_SIGNAL_STANDBY;
+        return (op->found->last_run.held && !op->step.admits) || op->step.holds
+                   ? CONF_SIGNAL_HELD
+                   : CONF_SIGNAL_STANDBY;
     return op->found->dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
 }
 
@@ -74,10 +75,12 @@ static void write_files(struct pg_op *op)
     struct conf_role role = *conf_role(op->conf);
     role.started_held = request->signal == CONF_SIGNAL_HELD;
     role.held_on = role.started_held ? controldata_timeline(&op->found->control) : 0;
+    role.without_archive =
+        op->step.defers_archive && !role.started_held && !scan_result_in_backup(op->found);
     conf_set_role(op->conf, &role);
     if (role.started_held)
         log_info(
-            "this member was a primary, and stays on timeline %u until it leads or its files have been compared",
+            "this member has diverged or was a primary, and stays on timeline %u until it leads or its files have been compared",
             role.held_on);
     conf_use_listen_address(op->conf);
     pg_write_and_validate_conf(op, *request, after_files_written);

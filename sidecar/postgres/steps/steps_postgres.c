@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/context.h"
@@ -118,6 +120,8 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     if (op->step.kind == STEP_PREPARE_UPGRADE || op->step.kind == STEP_RESTORE ||
         op->step.kind == STEP_PG_UPGRADE)
         pg_plan_upgrade(op, &op->steps->postgres->survey, view);
+    if (op->step.kind == STEP_CHECK_WAL_PAST_FORK)
+        pg_plan_fork_search(op, admission_history(view));
     if (op->step.kind == STEP_SLOTS)
         pg_plan_slots(op, op->steps->postgres->slots, view->now);
 }
@@ -169,6 +173,18 @@ static void follow(struct pg_op *op)
     pg_follow_upstream(op, &op->steps->postgres->upstream);
 }
 
+static void catch_up(struct pg_op *op)
+{
+    if (!op->memory->catching_up) {
+        op_done(op);
+        return;
+    }
+    log_info("WAL: streaming from %s, which is ahead, to catch up before the promotion",
+             op->step.name);
+    op->memory->wal_appended = true; /* more can arrive after this step */
+    follow(op);
+}
+
 static void fetch_wal(struct pg_op *op)
 {
     pg_fetch_wal(op, op->steps->postgres->http, op->steps->postgres->peer_tls);
@@ -211,6 +227,7 @@ static const struct {
     [STEP_FOLLOW] = { .begin = follow, .writes = true },
     [STEP_END_REPLAY_BLOCKERS] = { .begin = pg_end_replay_blockers, .writes = true },
     [STEP_FETCH_WAL] = { .begin = fetch_wal, .writes = true },
+    [STEP_CATCH_UP] = { .begin = catch_up, .writes = true },
     [STEP_PROMOTE] = { .begin = pg_promote },
     [STEP_LIST_TIMELINES] = { .begin = pg_list_timelines },
     [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
@@ -225,7 +242,6 @@ static const struct {
     [STEP_READ_WAL] = { .begin = pg_verify_local_wal, .writes = true },
     [STEP_CHECK_ARCHIVE] = { .begin = pg_check_archive, .writes = true },
     [STEP_CHECK_WAL_PAST_FORK] = { .begin = pg_check_wal_past_fork, .writes = true },
-    [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
     [STEP_PREPARE_UPGRADE] = { .begin = pg_prepare_upgrade, .writes = true },
     [STEP_PG_UPGRADE] = { .begin = pg_run_upgrade, .writes = true },
     [STEP_RESTORE] = { .begin = pg_run_upgrade, .writes = true },

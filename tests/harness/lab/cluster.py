@@ -229,11 +229,13 @@ class Node:
         self._drop([f"ip saddr {peers} {end}" for end in ends] if inbound else [],
                    [f"ip daddr {peers} {end}" for end in ends] if outbound else [])
 
-    def cut_wal(self, primary):
-        """Until heal(), this node neither streams from `primary` nor fetches its unsent WAL after a crash."""
+    def cut_wal(self, primary, *standbys):
+        """Until heal(), this node neither streams from `primary` nor fetches its unsent WAL after a crash,
+        nor catches up with `standbys`."""
+        peers = ", ".join(node.ip for node in (primary, *standbys))
         self.cut_ports([primary], [primary.pg_port])
         self._nft("add chain inet cut rest { type filter hook output priority 0; }\n"
-                  f"add rule inet cut rest ip daddr {primary.ip} tcp dport {primary.rest_port} counter reject with tcp reset\n")
+                  f"add rule inet cut rest ip daddr {{ {peers} }} tcp dport {primary.rest_port} counter reject with tcp reset\n")
 
     def cut_new_connections(self, other, port):
         """Makes this node's connection attempts to a port of the other time out."""

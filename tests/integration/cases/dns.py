@@ -73,6 +73,25 @@ def down_and_frozen(context):
     assert context.settle() is primary
 
 
+@case("dns-down-rewind-and-clone")
+def down_and_repaired(context):
+    """Both repairs reach the leader at its known address."""
+    server, old, new = up_with_names(context)
+    context.load()
+    server.delay = None
+    new.cut_wal(old)
+    old.sql("create table lonely ()", options="-c synchronous_commit=local")
+    os.kill(old.postmaster(), signal.SIGKILL)
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+    context.cluster.wait_sync(standby=old)
+    assert evidence.planned(old, "pg_rewind") and not evidence.planned(old, "move data aside")
+    assert old.rest("/reinitialize", "POST", {}, timeout=10)[0] == 200
+    wait_for("the clone", lambda: "plan: clone again completed" in old.logs(), 90, 0.5)
+    assert context.settle() is new and server.impaired
+    server.delay = 0
+
+
 @case("dns-down-sidecar-restarted-tls")
 def down_and_restarted(context):
     """A sidecar that starts without DNS reaches its own etcd over TLS and adopts the running primary."""

@@ -153,7 +153,7 @@ def two_forks_in_one_segment(context):
 
 def lose_primary_with_surplus(cluster, primary, sync, third, before_crash=lambda: None):
     primary.sql("create table lonely(n int)")
-    sync.cut_wal(primary)
+    sync.cut_wal(primary, third)
     primary.sql("insert into lonely values (1)", options=LOCAL)
     wait_received(third, primary)
     before_crash()
@@ -162,20 +162,21 @@ def lose_primary_with_surplus(cluster, primary, sync, third, before_crash=lambda
     sync.heal()
 
 
-def follows_without_rewind(context, third):
+def rewound_after_backlog(context, third):
     context.settle(timeout=120)
     wait_for("every acknowledged row on n3", lambda: not context.writer.missing(third), 120, 1)
-    assert third.sql("select count(*) from lonely") == [(0,)] and not evidence.planned(third, "pg_rewind")
+    assert third.sql("select count(*) from lonely") == [(0,)] and evidence.planned(third, "pg_rewind")
+    assert evidence.message("until it has replayed its backlog") in third.logs()
     never_cloned_again(third)
     assert not third.alarms()
 
 
 @case("delayed-standby-past-the-fork", short=True)
 def delayed_standby_past_the_fork(context):
-    """A delayed standby has received WAL that the successor lacks. It follows, and keeps its delay."""
+    """A delayed standby has received WAL that the successor lacks. It replays its backlog, and is rewound."""
     cluster, primary, sync, third = up_with_delayed(context, "30s")
     lose_primary_with_surplus(cluster, primary, sync, third)
-    follows_without_rewind(context, third)
+    rewound_after_backlog(context, third)
 
 
 @case("stopped-standby-past-the-fork")
@@ -185,7 +186,7 @@ def stopped_standby_past_the_fork(context):
     lose_primary_with_surplus(cluster, primary, sync, third, before_crash=third.kill)
     context.writer.wait_writes()
     third.start()
-    follows_without_rewind(context, third)
+    rewound_after_backlog(context, third)
 
 
 @case("standby-rewind-fails")

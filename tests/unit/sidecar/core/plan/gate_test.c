@@ -145,16 +145,15 @@ END_TEST
 START_TEST(data_is_given_up_only_for_a_sound_running_leader)
 {
     static const enum step_kind kinds[] = { STEP_REMOVE_DATA, STEP_SET_ASIDE, STEP_REWIND,
-                                            STEP_RECOVER, STEP_TRIM_WAL };
+                                            STEP_RECOVER };
     view_of_stopped(&view);
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_OPEN);
     other()->checking = true;
-    bool trims = kinds[_i] == STEP_TRIM_WAL;
-    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), trims ? GATE_OPEN : GATE_PENDING);
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_PENDING);
     other()->checking = false;
     other()->damaged = true;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]),
-                     trims || kinds[_i] == STEP_SET_ASIDE ? GATE_OPEN : GATE_CLOSED);
+                     kinds[_i] == STEP_SET_ASIDE ? GATE_OPEN : GATE_CLOSED);
     view_of_stopped(&view);
     other()->state = MEMBER_STOPPING;
     ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
@@ -336,7 +335,7 @@ int main(void)
                         3);
     tcase_add_loop_test(tests, a_damaged_standby_waits_for_the_primary_in_every_mode, 0, 2);
     tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
-    tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
+    tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 4);
     tcase_add_test(tests, a_plan_waits_for_the_evidence_and_ends_without_it);
     tcase_add_test(tests, a_damaged_leader_replaces_no_data);
     tcase_add_test(tests, a_handover_needs_its_successor_and_fencing_nothing);

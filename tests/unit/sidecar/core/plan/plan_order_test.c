@@ -33,6 +33,10 @@ static void vary(struct view *view, int bits)
         view->dcs.holder = (struct lease_holder){
             .exists = true, .released = true, .name = "b", .wal_token = "t"
         };
+    struct peer *other = &view->dcs.peers[0]; /* a standby that is ahead */
+    other->answered = other->in_recovery = true;
+    other->timeline.tli = 1;
+    other->position = view->pg.position + 1;
     view->pg.state = bits & 2048 ? PG_STARTING : PG_UP;
     view->dcs.confirmed_exists = bits & 4096; /* nowhere near */
     view->dcs.confirmed_lsn = view->pg.position + 1;

@@ -1,5 +1,5 @@
 /* W3, by enumeration: files that are ahead of the fork never replay a later timeline. From every
- * directory that a primary can leave, this visits every state that the real rules and plans reach,
+ * directory that a primary or a standby can leave, this visits every state that the real rules and plans reach,
  * with a kill, a fast shutdown, a restart of the sidecar, a pause or a change of the leader after
  * any step. Each state must also lead back into the cluster. */
 #include <check.h>
@@ -21,7 +21,7 @@ enum { STATES_MAX = 1 << 17, PLANS_TO_REJOIN = 20 };
 enum { NO_LEADER, OTHER_LEADS, SELF_LEADS, LEADER_LAGS };
 
 static struct {
-    bool standby_cluster, archive, use_rewind, waldump_works;
+    bool standby_cluster, archive, use_rewind, waldump_works, standby, delayed;
 } setting;
 
 /* What the sidecar loses when it restarts. */
@@ -87,7 +87,8 @@ static void observe_directory(struct state *state)
 
 static void write_signal(struct server *server, const struct step *step)
 {
-    server->signal = read_directory(server).held && !step->admits ? FILE_HELD : FILE_EMPTY;
+    server->signal =
+        (read_directory(server).held && !step->admits) || step->holds ? FILE_HELD : FILE_EMPTY;
 }
 
 static bool prepare_recovery(struct server *server)
@@ -143,6 +144,7 @@ static void observe(struct state *state)
     pg->standby = (struct pg_standby_view){ .replayed = pg->position, .follow_stuck = true };
     if (state->has_upstream)
         copy_member_name(pg->standby.upstream, view_other_leads(&view) ? "b" : REMOTE_NAME);
+    pg->down.delayed = setting.delayed;
     pg->down.unmanaged = FACT_FALSE;
     pg->down.fork_checked = state->known.searched;
     if (state->known.searched && setting.waldump_works)
@@ -197,8 +199,7 @@ static bool run_step(struct state *state, const struct step *step, const struct 
 {
     struct server *server = &state->server;
     enum step_kind kind = step->kind;
-    if (kind == STEP_START_STANDBY || kind == STEP_RECOVER || kind == STEP_REWIND ||
-        kind == STEP_TRIM_WAL)
+    if (kind == STEP_START_STANDBY || kind == STEP_RECOVER || kind == STEP_REWIND)
         state->known.searched = false;
     state->known.searched |= kind == STEP_CHECK_WAL_PAST_FORK;
     if (kind == STEP_START_STANDBY || kind == STEP_FOLLOW)
@@ -207,6 +208,7 @@ static bool run_step(struct state *state, const struct step *step, const struct 
         write_signal(server, step);
         reach(*state, from, "writing standby.signal");
         server_start_standby(server, server->signal != FILE_HELD);
+        server->own_wal_first = !server->label && (step->defers_archive || !setting.archive);
     } else if (kind == STEP_STOP_FAST && server->process != STOPPED) {
         server_shut_down(server);
     } else if (kind == STEP_RECOVER && prepare_recovery(server)) {
@@ -214,8 +216,8 @@ static bool run_step(struct state *state, const struct step *step, const struct 
         server->state = CONTROL_IN_CRASH_RECOVERY;
         reach(*state, from, "interrupted crash recovery");
         server_recover(server);
-    } else if (kind == STEP_TRIM_WAL) {
-        server->wal_end = FORK;
+    } else if (kind == STEP_KILL_TREE) {
+        server->process = STOPPED;
     } else if (kind == STEP_BASE_BACKUP) {
         require(server->wal_end > FORK || server->forged, from, "a suspicion has deleted a copy");
         server_become_copy(server, FORK);
@@ -306,6 +308,18 @@ static void reach_lost_primaries(void)
               "a clean shutdown");
 }
 
+/* Replay can change files without advancing the minimum recovery point, also before a clean stop. */
+static void reach_stopped_standbys(void)
+{
+    for (unsigned i = 0; i < 2 * 3; i++) {
+        uint8_t end = (uint8_t)(EARLY + i / 2);
+        uint8_t state = (i & 1) != 0 ? CONTROL_SHUT_DOWN_IN_RECOVERY : CONTROL_IN_ARCHIVE_RECOVERY;
+        for (uint8_t minimum = EARLY; minimum <= end; minimum++)
+            reach((struct state){ { state, CHECKPOINT, minimum, end, end, .signal = FILE_EMPTY } },
+                  NULL, "the standby's stop");
+    }
+}
+
 static void keep(void *visit)
 {
     (void)visit;
@@ -319,11 +333,16 @@ START_TEST(files_ahead_of_the_fork_never_replay_a_later_timeline)
     setting.waldump_works = (_i & 8) == 0;
     n_visits = 0;
     visited = NULL;
-    reach_lost_primaries();
+    setting.standby = _i >= 16;
+    setting.delayed = _i >= 32;
+    if (setting.standby)
+        reach_stopped_standbys();
+    else
+        reach_lost_primaries();
     for (size_t i = 0; i < n_visits; i++)
         explore(&visits[i]);
     tdestroy(visited, keep);
-    ck_assert_uint_gt(n_visits, 500);
+    ck_assert_uint_gt(n_visits, setting.standby ? 100 : 500);
 }
 END_TEST
 
@@ -332,7 +351,7 @@ int main(void)
     Suite *suite = suite_create("former primary");
     TCase *tests = tcase_create("enumeration");
     tcase_set_timeout(tests, 120);
-    tcase_add_loop_test(tests, files_ahead_of_the_fork_never_replay_a_later_timeline, 0, 16);
+    tcase_add_loop_test(tests, files_ahead_of_the_fork_never_replay_a_later_timeline, 0, 48);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

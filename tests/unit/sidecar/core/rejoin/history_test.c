@@ -8,6 +8,7 @@
 #include "sidecar/core/plan/await.h"
 
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -121,14 +122,17 @@ START_TEST(own_history_unknown)
 }
 END_TEST
 
-/* WAL past the fork that a standby has not replayed is trimmed; pg_rewind would find nothing to do. */
+/* WAL past the fork that a standby has not replayed is searched for a record, at rest. */
 START_TEST(surplus_wal)
 {
     struct view view;
     leader_on_two(&view);
     view.pg.position = VIEW_LSN + 100;
     view.pg.standby.replayed = VIEW_LSN - 100;
-    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, fast stop?, kill");
+    PLANS(&view, ACT_READ_WAL, "reach the leader:b, kill");
+    view.pg.standby.control_lags = true;
+    PLANS(&view, ACT_READ_WAL, "reach the leader:b, fast stop?, kill");
+    view.pg.standby.control_lags = false;
     view.pg.standby.wal_exhausted = true; /* the first part of a record */
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.pg.standby.replayed = VIEW_LSN + 100;
@@ -142,16 +146,17 @@ START_TEST(surplus_wal)
     view.pg.down.continues_at = VIEW_LSN + 50; /* the fork of an earlier leader */
     PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.continues_at = VIEW_LSN;
-    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL:b");
-    view.pg.down.changes_files = true;
-    DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.down.clean_stop = false;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
-    view.pg.down.changes_files = false;
+    PLANS(
+        &view, ACT_REWIND,
+        "reach the leader:b, archive pending WAL:b, write data id, crash recovery:b, await leader's checkpoint:b, pg_rewind:b, start standby:b");
     view.pg.in_backup = true; /* its files may be newer than the fork */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.in_backup = view.policy.use_rewind = false;
-    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
+    view.policy.pause = true;
+    ck_assert(DECIDES(&view, "pause", ACT_WAIT).needs_reinit);
+    view.policy.use_rewind = true;
+    ck_assert(!DECIDES(&view, "pause", ACT_WAIT).needs_reinit);
 }
 END_TEST
 
@@ -248,7 +253,7 @@ END_TEST
 static struct decision repair(const struct view *view, enum history_verdict verdict)
 {
     struct decision decision = { .action = ACT_WAIT };
-    ck_assert(history_decide_repair(view, &decision, verdict));
+    ck_assert(repair_decide(view, &decision, verdict));
     ck_assert_str_eq(decision.peer, "b");
     return decision;
 }
@@ -388,11 +393,11 @@ START_TEST(mends_only_in_the_known_dcs)
     leader_on_two(&view);
     view.dcs.same_cluster = false;
     struct decision decision = { .action = ACT_REWIND };
-    ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
+    ck_assert(repair_decide(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
     view.dcs.recording = true; /* no manual intervention is needed */
-    ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
+    ck_assert(repair_decide(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "saved to the state file");
     view.dcs.recording = false;
@@ -410,12 +415,12 @@ START_TEST(clones_for_missing_wal)
     view.dcs.sync.standbys.n = 0;
     view.pg.standby.wal_missing = view.policy.clone_on_divergence = true;
     view.dcs.same_cluster = false;
-    ck_assert(!history_decide_wal_missing(&view, &decision));
+    ck_assert(!repair_decide_wal_missing(&view, &decision));
     view.accept_restored = true; /* S6: a person has had a look */
-    ck_assert(history_decide_wal_missing(&view, &decision));
+    ck_assert(repair_decide_wal_missing(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_RECLONE);
     view.pg.standby.upstream[0] = 'c'; /* led before: what it has removed b may still have */
-    ck_assert(!history_decide_wal_missing(&view, &decision));
+    ck_assert(!repair_decide_wal_missing(&view, &decision));
 }
 END_TEST
 
@@ -432,28 +437,83 @@ START_TEST(a_fork_before_the_kept_entries_is_unknown)
 }
 END_TEST
 
-/* Not without a setting that allows it (0), and never the WAL that a primary wrote (1). */
-START_TEST(surplus_wal_is_not_always_trimmed)
+static struct step start_step(const struct view *view)
+{
+    const struct decision decision = DECIDES(view, "start-standby", ACT_START_STANDBY);
+    const struct plan plan = plan_for_decision(view, &decision);
+    return plan.steps[plan.n - 1];
+}
+
+START_TEST(every_stopped_standby_is_searched)
 {
     struct view view;
     leader_on_two(&view);
-    view.pg.position = VIEW_LSN + 100;
-    view.pg.standby.replayed = VIEW_LSN - 100;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED_UNREPLAYED);
-    view.policy.use_rewind = view.pg.down.was_primary = _i == 1;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    down(&view, false, _i == 0);
+    view.policy.use_rewind = false;
+    view.pg.position = VIEW_LSN - 100;
+    ck_assert(admission_needs_search(&view));
+    view.pg.down.fork_checked = true; /* the search has failed */
+    ck_assert(start_step(&view).defers_archive);
+    view.pg.down.later_history = *history_of_leader(&view);
+    PLANS(&view, ACT_START_STANDBY, "disable restore_command, start standby:b");
+    view.pg.down.ends_by = VIEW_LSN;
+    ck_assert(!start_step(&view).defers_archive && !start_step(&view).holds);
+    view.pg.down.searched_for = 3;
+    ck_assert(admission_needs_search(&view));
 }
 END_TEST
 
-START_TEST(a_standby_searches_only_for_wal_that_it_may_trim)
+START_TEST(without_a_leader_the_newest_history_file_decides)
+{
+    struct view view;
+    leader_on_two(&view);
+    const struct timeline later = *history_of_leader(&view);
+    view_of_leaderless(&view);
+    down(&view, false, true);
+    view.pg.position = VIEW_LSN - 100;
+    ck_assert(start_step(&view).defers_archive);
+    view.pg.down.later_history = later;
+    DECIDES(&view, "read-wal", ACT_READ_WAL);
+    view.pg.down.fork_checked = true;
+    view.pg.down.continues_at = VIEW_LSN;
+    ck_assert(start_step(&view).holds);
+}
+END_TEST
+
+START_TEST(a_delayed_standby_replays_up_to_the_fork_first)
 {
     struct view view;
     leader_on_two(&view);
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
-    ck_assert(history_needs_wal_search(&view));
-    view.policy.use_rewind = false;
-    ck_assert(!history_needs_wal_search(&view));
+    view.pg.down.fork_checked = view.pg.down.delayed = true;
+    view.pg.down.continues_at = VIEW_LSN;
+    ck_assert(start_step(&view).holds);
+    admission_update_memory(&view);
+    const struct memory memory = view.memory;
+    leader_on_two(&view);
+    view.memory = memory;
+    view.pg.held = true;
+    view.pg.position = view.pg.standby.replayed = VIEW_LSN - 100;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.position = view.pg.standby.replayed = VIEW_LSN;
+    DECIDES(&view, "stop-uncompared", ACT_REWIND);
+}
+END_TEST
+
+START_TEST(a_member_past_the_last_fork_does_not_lead)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.dcs.confirmed_exists = false;
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN };
+    view.pg.position = view.pg.standby.replayed = VIEW_LSN;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.pg.position = view.pg.standby.replayed = VIEW_LSN + 100;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.confirmed_exists = true; /* so /history is not this cluster's */
+    view.dcs.confirmed_lsn = VIEW_LSN + 100;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -577,8 +637,10 @@ int main(void)
     tcase_add_test(tests, mends_only_in_the_known_dcs);
     tcase_add_test(tests, clones_for_missing_wal);
     tcase_add_test(tests, a_fork_before_the_kept_entries_is_unknown);
-    tcase_add_loop_test(tests, surplus_wal_is_not_always_trimmed, 0, 2);
-    tcase_add_test(tests, a_standby_searches_only_for_wal_that_it_may_trim);
+    tcase_add_loop_test(tests, every_stopped_standby_is_searched, 0, 2);
+    tcase_add_test(tests, without_a_leader_the_newest_history_file_decides);
+    tcase_add_test(tests, a_delayed_standby_replays_up_to_the_fork_first);
+    tcase_add_test(tests, a_member_past_the_last_fork_does_not_lead);
     tcase_add_test(tests, a_record_before_the_fork_proves_no_divergence);
     tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept, 0, 2);
     tcase_add_test(tests, a_recovery_target_that_is_not_this_members_own_protects_nothing);

@@ -1,7 +1,7 @@
 #pragma once
 /* A model of one data directory under PostgreSQL's recovery (xlogrecovery.c) and pg_rewind. It knows
  * what is really in the files, and nothing of what the sidecar believes. The directory was written
- * by the primary of timeline 2, and timeline 3 has forked from that. */
+ * by the primary or a standby of timeline 2, and timeline 3 has forked from that. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,7 +21,8 @@ struct server {
     bool label;    /* backup_label */
     uint8_t signal;
     uint8_t process;
-    bool latest; /* it runs with recovery_target_timeline = latest */
+    bool latest;        /* it runs with recovery_target_timeline = latest */
+    bool own_wal_first; /* no archive has shown it timeline 3 at its start */
 };
 
 static inline lsn_t lsn_at(uint8_t position)
@@ -67,7 +68,8 @@ static inline void server_start_standby(struct server *server, bool latest)
  * cannot be fetched. Replay that writes no page leaves the minimum recovery point alone. */
 static inline void server_replay(struct server *server, uint8_t offered, uint8_t fork)
 {
-    uint8_t replayed = server->process == WAITS ? server->wal_end : server->minimum_recovery;
+    uint8_t replayed = server->process == WAITS || server->own_wal_first ? server->wal_end
+                                                                         : server->minimum_recovery;
     if (server->state == CONTROL_IN_CRASH_RECOVERY) {
         server->state = CONTROL_IN_ARCHIVE_RECOVERY;
         server->minimum_recovery = server->wal_end;

@@ -259,7 +259,7 @@ START_TEST(rewinds_against_the_remote)
     struct view view;
     diverged(&view);
     PLANS(&view, ACT_REWIND,
-          "reach the leader:" REMOTE_NAME ", fast stop?, kill, archive pending WAL:" REMOTE_NAME
+          "reach the leader:" REMOTE_NAME ", kill, archive pending WAL:" REMOTE_NAME
           ", write data id, crash recovery:" REMOTE_NAME ", pg_rewind:" REMOTE_NAME
           ", " START_REMOTE);
     view.policy.pause = true;
@@ -333,6 +333,8 @@ START_TEST(without_a_leader)
     view.pg.start_failures = 1;
     view.remote = (struct remote_view){ 42, forked };
     view.pg.position = forked.entries[0].switch_at;
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:" REMOTE_NAME);
+    view.pg.down.fork_checked = true;
     PLANS(&view, ACT_START_STANDBY, START_REMOTE);
     view.pg.down.was_primary = true; /* its last record lies past the fork */
     DECIDES(&view, "follow-remote", ACT_REWIND);

@@ -81,18 +81,6 @@ START_TEST(a_shutdown_checkpoint_does_not_rule_out_prepared_transactions)
 }
 END_TEST
 
-START_TEST(rows_and_their_commits_can_be_trimmed)
-{
-    ck_assert(!record_type_needs_rewind("Heap/INSERT+INIT      1 ( 50.00)"));
-    ck_assert(!record_type_needs_rewind("Transaction/COMMIT    1 ( 50.00)"));
-    ck_assert(record_type_needs_rewind("Transaction/ABORT_PREPARED 1 ( 50.00)"));
-    ck_assert(record_type_needs_rewind("Transaction/PREPARE 1 ( 50.00)"));
-    ck_assert(record_type_needs_rewind("ReplicationOrigin/DROP 1 ( 50.00)"));
-    ck_assert(record_type_needs_rewind("XLOG/PARAMETER_CHANGE 1 ( 50.00)"));
-    ck_assert(record_type_needs_rewind("custom128/UNKNOWN (0) 1 ( 50.00)"));
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("core/rewind_evidence");
@@ -104,7 +92,6 @@ int main(void)
     tcase_add_test(tests,
                    a_promoted_standby_is_rejected_while_an_old_transaction_is_logged_as_running);
     tcase_add_test(tests, a_shutdown_checkpoint_does_not_rule_out_prepared_transactions);
-    tcase_add_test(tests, rows_and_their_commits_can_be_trimmed);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -1,0 +1,174 @@
+/* Plans that bring a member back as a standby (docs/internals/design/rejoin.md). */
+#include "sidecar/core/plan/plan_build.h"
+#include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/cluster_kind.h"
+#include "sidecar/core/view/superseded.h"
+
+/* The member key that the decision rests on may be from before the leader's latest promotion. */
+static void add_reach_member(struct plan_builder *plan, const char *name)
+{
+    const struct peer *leader = view_peer(plan->view, name);
+    struct step *step = add_step_for_member(plan, STEP_REACH_LEADER, REACH_MS, name);
+    if (leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY)
+        step->timeline = leader->member.timeline;
+}
+
+static void add_reach_leader(struct plan_builder *plan)
+{
+    add_reach_member(plan, plan->decision->peer);
+}
+
+/* No other plan ends a hold (W3). A comparison of the files has reached the source already. */
+void plan_start_standby(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    const struct cluster_kind *kind = cluster_kind(view);
+    bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
+                   view->pg.down.clean_stop && !view->pg.held;
+    bool admits = view->pg.held && admission_of(view) == ADMISSION_GRANTED;
+    if (admits && !view->pg.down.files_match)
+        add_reach_member(plan, admission_source(view));
+    if (!demoted) {
+        enum archive_start archive = admission_archive_start(view);
+        if (archive == ARCHIVE_AFTER_REPLAY)
+            add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
+        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        start->admits = admits;
+        start->holds = admission_holds(view) && !admits;
+        start->defers_archive = archive == ARCHIVE_AFTER_START;
+        return;
+    }
+    /* After a clean stop every connected standby has all WAL, and the archive gets the rest
+     * (R1). */
+    add_optional_step(plan, STEP_SEAL_WAL, QUICK_MS);
+    add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
+    add_delete_sync_keys(plan);
+    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
+}
+
+/* Starts the standby after a clone or a rewind. decision->peer is the leader. */
+static void add_start_as_standby(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS,
+                        view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer)
+        ->defers_archive = true;
+}
+
+static void add_clone(struct plan_builder *plan)
+{
+    add_step_for_member(
+        plan, STEP_BASE_BACKUP, UNBOUNDED,
+        is_remote_primary_name(plan->decision->peer) ? REMOTE_NAME : view_clone_source(plan->view));
+    add_start_as_standby(plan);
+}
+
+/* Writes a new data ID, which fails while /sync names this member, and then clones (S2). */
+void plan_clone(struct plan_builder *plan)
+{
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    add_clone(plan);
+}
+
+static void add_archive_wal(struct plan_builder *plan)
+{
+    struct step *step = add_step_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED);
+    step->lsn = history_fork_lsn(plan->view);
+    step->timeline = history_last_common_timeline(plan->view);
+}
+
+void plan_reclone(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    bool keeps_data = plan->decision->keeps_data;
+    bool has_server = !remote_is_wal_source(view) || view->policy.remote_streams;
+    /* In strict mode commits may block from here on, so the clone must be able to start. */
+    if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
+        add_reach_leader(plan);
+    add_leave_sync(plan, true);
+    if (has_server)
+        add_reach_leader(plan);
+    if (keeps_data)
+        add_step_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
+    if (view->guard.tree_alive)
+        add_planned_stop(plan, STOP_MS);
+    add_archive_wal(plan);
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    if (has_server) /* the stop and the archiving may have outlasted it */
+        add_reach_leader(plan);
+    if (keeps_data)
+        add_step_for_peer(
+            plan, upgrade_keeps_data_until_cloned(view) ? STEP_KEEP_OLD_DATA : STEP_SET_ASIDE,
+            UNBOUNDED);
+    else /* the source selects the list of replica methods, and with it keep_data */
+        add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);
+    add_clone(plan);
+}
+
+/* A fast shutdown writes a restartpoint. Past the fork, that saves wrong hint bits, and removes WAL
+ * that pg_rewind needs. But crash recovery replays only the timeline that the control file names. */
+static void add_stop_for_repair(struct plan_builder *plan, bool past_fork)
+{
+    if (!past_fork || plan->view->pg.standby.control_lags) {
+        add_planned_stop(plan, STOP_MS);
+        return;
+    }
+    add_before_stop_script(plan);
+    add_step(plan, STEP_KILL_TREE, KILL_MS);
+}
+
+/* Scans the local WAL before a crashed primary restarts in place (S7), or before a server follows a
+ * newer timeline. Before the last leader resumes, looks for later WAL in the archive (V2). */
+void plan_read_wal(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (view->guard.tree_alive && !view->pg.held)
+        add_reach_leader(plan);
+    if (view->guard.tree_alive)
+        add_stop_for_repair(plan, !view->pg.held || admission_of(view) == ADMISSION_DIVERGED);
+    else if (plan->decision->resumes)
+        add_step(plan, STEP_CHECK_ARCHIVE, FETCH_MS);
+    else if (view->lease.owns_key && !admission_needs_search(view) &&
+             !is_remote_primary_name(plan->decision->peer))
+        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
+    else
+        add_step_for_member(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS, admission_source(view))
+            ->lsn = admission_fork_lsn(view);
+}
+
+/* May crash recovery run on this data? Not on a standby that has not diverged, which it
+ * would make diverge. Nor on a rewound directory that is not consistent yet: it would be marked as
+ * clean, and pg_rewind would then miss the pages that were copied. */
+static bool may_run_crash_recovery(const struct view *view)
+{
+    if (admission_holds(view))
+        return true;
+    if (view->pg.in_backup || (view->pg.down.was_primary && view->pg.down.clean_stop))
+        return false;
+    return remote_is_wal_source(view) ? has_diverged_from_remote(view)
+                                      : history_compare_with_leader(view) == HISTORY_DIVERGED;
+}
+
+/* Rewinds the local data and starts it as a standby. pg_rewind waits for the leader's first
+ * checkpoint, because that checkpoint removes WAL from before the fork and pg_rewind deletes its
+ * own copy of a file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline
+ * from that checkpoint. The new data ID asks the leader for the checkpoint (core/plan/checkpoint.h), and
+ * crash recovery runs meanwhile. */
+void plan_rewind(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    add_reach_leader(plan);
+    if (view->guard.tree_alive)
+        add_stop_for_repair(plan, may_run_crash_recovery(view));
+    add_archive_wal(plan);
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    if (may_run_crash_recovery(view))
+        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED);
+    if (!remote_is_wal_source(view))
+        add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
+    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->lsn = admission_fork_lsn(view);
+    add_start_as_standby(plan);
+}

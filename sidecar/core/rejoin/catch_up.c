@@ -1,0 +1,99 @@
+#include "sidecar/core/rejoin/catch_up.h"
+
+#include "base/text.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+/* More cannot be received and replayed in time, and a promotion waits for a stream that is faster
+ * than its replay. */
+enum { CATCH_UP_BYTES = 48 << 20 };
+
+/* A WAL receiver connects only once replay has reached the end of the local WAL. */
+static bool may_catch_up(const struct view *view)
+{
+    bool named = view_failover_due(view) && text_equal(view->dcs.failover.candidate, view->self);
+    return view->pg.state == PG_UP && view_needs_promotion(view) && !view->policy.pause && !named &&
+           !view_replay_is_held_up(view) && history_is_latest(view) &&
+           !text_equal(view->dcs.holder.name, view->self);
+}
+
+/* The last leader's WAL is only taken under the conditions of W1. */
+static bool is_trusted(const struct view *view, const struct peer *peer)
+{
+    const struct member *member = &peer->member;
+    return peer->has_key && member->state == MEMBER_RUNNING &&
+           member->role == MEMBER_ROLE_REPLICA && !member->damaged && !member->unproven &&
+           !member->upgrade.superseded && !text_equal(member->name, view->dcs.holder.name) &&
+           !text_equal(member->name, view->dcs.sync.leader);
+}
+
+static bool has_answered_on_timeline(const struct view *view, const struct peer *peer)
+{
+    return peer->answered && peer->in_recovery && peer->timeline.tli == view->pg.timeline.tli;
+}
+
+/* Just after a crash, a standby's first response can be from before its last WAL arrived. */
+const struct peer *catch_up_source(const struct view *view)
+{
+    const struct peer *best = NULL;
+    for (size_t i = 0; may_catch_up(view) && i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (is_trusted(view, peer) && has_answered_on_timeline(view, peer) &&
+            peer->position <= view->pg.position + CATCH_UP_BYTES &&
+            (best == NULL || peer->position > best->position))
+            best = peer;
+    }
+    return best != NULL && (best->position > view->pg.position || view->dcs.holder.crashed) ? best
+                                                                                            : NULL;
+}
+
+/* A source that has begun to follow this member reports less, because it receives its last segment again. */
+bool catch_up_is_done(const struct view *view, const char *source, lsn_t seen)
+{
+    const struct peer *peer = view_peer(view, source);
+    bool has_more =
+        peer != NULL && has_answered_on_timeline(view, peer) && peer->position > view->pg.position;
+    return view->pg.position >= seen && !has_more;
+}
+
+/* Only the one synchronous standby does. Where there are rivals, their race needs later responses. */
+bool catch_up_polls_ahead(const struct view *view)
+{
+    const struct names *standbys = &view->dcs.sync.standbys;
+    if (!view_other_leads(view) || view->dcs.renewed_ttl_ms == 0 || standbys->n != 1 ||
+        !names_has(standbys, view->self) || !may_catch_up(view) ||
+        mono_diff(view->now, view->memory.catch_up.renewed_at) < view->policy.ttl_ms / 2)
+        return false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (is_trusted(view, &view->dcs.peers[i]))
+            return true;
+    return false;
+}
+
+bool catch_up_decide_wait(const struct view *view, struct decision *decision)
+{
+    struct mono since = view->memory.catch_up.vacant_since;
+    if (!may_catch_up(view) || since.ms == 0 || mono_diff(view->now, since) >= CATCH_UP_ASK_MS)
+        return false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (!is_trusted(view, peer) || peer->asked)
+            continue;
+        decision->poll_peers = true;
+        return set_decision(decision, ACT_WAIT, "no leader: asking %s whether it has more WAL",
+                            peer->member.name);
+    }
+    return false;
+}
+
+void catch_up_update_memory(struct view *view)
+{
+    struct catch_up_memory *memory = &view->memory.catch_up;
+    if (memory->renewal != view->dcs.renewed_mod_revision)
+        memory->renewed_at = view->now;
+    memory->renewal = view->dcs.renewed_mod_revision;
+    bool vacant = view->dcs.reachable && !view->dcs.leader_exists && view->pg.state == PG_UP &&
+                  lease_may_acquire(&view->dcs.holder, view->lease.id);
+    mono_track_since(&memory->vacant_since, vacant, view->now);
+}

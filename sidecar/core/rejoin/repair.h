@@ -1,0 +1,30 @@
+#pragma once
+/* Chooses the repair of a member that cannot follow the leader: a rewind, a clone, or an alarm. It
+ * also limits how often those are tried (docs/internals/design/rejoin.md). */
+#include "sidecar/core/decide.h"
+#include "sidecar/core/rejoin/history.h"
+
+/* Decides how to handle a verdict other than HISTORY_SAME: stop, rewind, clone again, or wait and
+ * give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */
+bool repair_decide(const struct view *view, struct decision *decision,
+                   enum history_verdict verdict);
+
+/* Decides to clone again if the leader no longer has the WAL that this standby needs and the
+ * configuration allows a clone. Otherwise returns false. */
+bool repair_decide_wal_missing(const struct view *view, struct decision *decision);
+
+/* Makes a paused member's wait report that it would need "pgvigilctl reinit" after the pause too. */
+void repair_review_pause(const struct view *view, struct decision *decision);
+
+/* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
+bool repair_rewind_failed(const struct view *view);
+
+/* May auto_reclone move the old data aside and clone? */
+bool repair_may_move_data_aside(const struct view *view);
+/* Once per cycle. Notes that a clone has streamed. */
+void repair_update_memory(struct view *view);
+/* Two clones in a row have not streamed, as when a replica method restores a diverged backup. */
+bool repair_clones_are_futile(const struct view *view);
+
+/* Returns a clause for a decision's reason if a lack of space prevents auto_reclone, or "". */
+const char *repair_no_space_text(const struct view *view);

@@ -1,0 +1,26 @@
+#include "sidecar/core/sync/senders.h"
+
+/* A WAL sender leaves an earlier timeline at its end. Only one that ran before the promotion can
+ * have sent more: a part of a record, which its standby either cannot replay or has in full. */
+static void apply_timeline(struct walsender *sender, lsn_t begin)
+{
+    if (sender->sent <= begin && sender->flush > begin) {
+        sender->diverged = sender->streaming && sender->replay > begin;
+        sender->flush = sender->replay = LSN_NONE;
+    }
+    sender->streaming &= sender->replay > begin && sender->flush <= sender->sent;
+}
+
+void senders_apply_timeline(struct pg_view *pg)
+{
+    const struct timeline *own = &pg->timeline;
+    for (size_t i = 0; own->n > 0 && i < pg->n_walsenders; i++)
+        apply_timeline(&pg->walsenders[i], own->entries[own->n - 1].switch_at);
+}
+
+bool sender_replays_timeline(const struct view *view, const struct walsender *sender,
+                             const struct peer *peer)
+{
+    const struct timeline *own = &view->pg.timeline;
+    return own->n == 0 || peer->member.timeline == own->tli || sender->replay == sender->sent;
+}

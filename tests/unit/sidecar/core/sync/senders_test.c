@@ -1,0 +1,75 @@
+/* S10: only a standby that receives the leader's own timeline confirms commits. */
+#include "sidecar/core/sync/senders.h"
+
+#include <check.h>
+
+#include "sidecar/core/sync/sync.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+enum { FORK = VIEW_LSN - 1000 };
+
+static struct view view;
+
+static bool may_join(lsn_t sent, lsn_t flush, lsn_t replay, uint32_t published)
+{
+    view_of_leader(&view);
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, FORK } } };
+    struct walsender *sender = view_edit_walsender(&view, "b");
+    sender->sent = sent;
+    sender->flush = flush;
+    sender->replay = replay;
+    view_edit_peer(&view, "b")->member.timeline = published;
+    senders_apply_timeline(&view.pg);
+    return sync_may_join(&view, view_peer(&view, "b"));
+}
+
+START_TEST(a_standby_on_this_timeline_joins)
+{
+    ck_assert(may_join(VIEW_LSN, VIEW_LSN - 8, FORK + 56, 2));
+    ck_assert(may_join(VIEW_LSN, VIEW_LSN, VIEW_LSN, 1)); /* its key is out of date */
+}
+END_TEST
+
+START_TEST(no_other_standby_joins)
+{
+    ck_assert(!may_join(FORK, FORK, FORK, 2));
+    ck_assert(!may_join(FORK, FORK + 100, FORK + 100, 2));
+    ck_assert(!may_join(FORK + 100, FORK + 100, FORK, 2)); /* a part of a record */
+    ck_assert(!may_join(FORK + 100, FORK + 200, FORK + 200, 2));
+    ck_assert(!may_join(VIEW_LSN, VIEW_LSN, FORK + 100, 1)); /* it cannot replay what it gets */
+}
+END_TEST
+
+START_TEST(a_diverged_standby_leaves_sync_even_in_strict_mode)
+{
+    ck_assert(!may_join(FORK, VIEW_LSN + 100, VIEW_LSN + 100, 1));
+    view.policy.sync_strict = true;
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), LSN_NONE);
+    ck_assert_uint_eq(DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE).names.n, 0);
+}
+END_TEST
+
+START_TEST(an_unfinished_backup_is_no_last_resort)
+{
+    ck_assert(may_join(VIEW_LSN, VIEW_LSN, VIEW_LSN, 0));
+    struct peer *peer = view_edit_peer(&view, "b");
+    view.policy.sync_strict = true;
+    peer->member.state = MEMBER_STARTING;
+    ck_assert(sync_may_join(&view, peer));
+    peer->member.unproven = true;
+    ck_assert(!sync_may_join(&view, peer));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("senders");
+    TCase *tests = tcase_create("timeline");
+    tcase_add_test(tests, a_standby_on_this_timeline_joins);
+    tcase_add_test(tests, no_other_standby_joins);
+    tcase_add_test(tests, a_diverged_standby_leaves_sync_even_in_strict_mode);
+    tcase_add_test(tests, an_unfinished_backup_is_no_last_resort);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
