@@ -120,9 +120,9 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         if (!sender->connected || pg->state != PG_UP)
             continue;
         struct walsender *row = &view->walsenders[view->n_walsenders++];
+        *row = (struct walsender){ .only_one = true };
         put_name(row->name, s);
         row->streaming = sender->flush != LSN_NONE;
-        row->only_one = true;
         row->holds_slot = true;
         row->sync_priority = repl_priority(sender, s);
         row->sync = chosen >> s & 1;

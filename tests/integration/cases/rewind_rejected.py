@@ -49,7 +49,7 @@ def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0):
         end loop; end $$""", (subtransactions,))
     context.writer.wait_writes()
     catch_up(old, new)
-    new.cut_wal(old)
+    new.cut_wal(old, third)
     session.commit()
     old.sql("drop table junk", options=LOCAL)  # its replay advances the minimum recovery point
     catch_up(old, third)
@@ -168,7 +168,8 @@ def site_short_transaction(context):
 
 @case("rewind-standby-recovery-unfinished")
 def recovery_unfinished(context):
-    """A crashed standby has lost a dirty page, and is stopped for its rewind before it has replayed that again."""
+    """A crashed standby has lost a dirty page, and is stopped for its rewind before it has replayed that again.
+    The crash recovery before the rewind rebuilds the page."""
     def edit(node, config):
         if not node.witness:
             config["postgresql"]["recovery_conf"] = {"restore_command": f"test -e {DATA}/slow-%f && sleep 600; false"}
@@ -179,7 +180,7 @@ def recovery_unfinished(context):
     segment = old.sql("select pg_walfile_name(pg_current_wal_lsn())")[0][0]
     old.sql("checkpoint", timeout=60)
     catch_up(old, new)
-    new.cut_wal(old)
+    new.cut_wal(old, third)
     old.sql("drop table junk", options=LOCAL)
     catch_up(old, third)
     third.exec("touch", f"{DATA}/slow-{segment}")
@@ -187,7 +188,7 @@ def recovery_unfinished(context):
     wait_for("recovery waits", lambda: third.pids("^sleep 600"), 60, 0.2)
     third.exec("rm", f"{DATA}/slow-{segment}")
     fail_over(context, old, new)
-    check_rejoined(third, new, "its recovery was stopped")
+    check_rejoined(third, new, None)
     old.start()
     context.settle()
 
@@ -229,6 +230,7 @@ def backup_end_lost(context):
     new.cut_wal(old)
     restore_after_failover(context, old, new, cursor)
     assert "discarded the end of its backup" in old.alarms()["reinit-required"]
+    assert not context.cluster.sync_standbys(), "a copy that cannot be promoted confirms commits"
     new.ctl("reinit", old.name, "--force", "--from-leader")
     context.cluster.wait_healthy()
     context.settle()

@@ -235,10 +235,10 @@ START_TEST(only_a_failure_of_pg_rewind_or_its_recovery_is_remembered)
     begin(ACT_REWIND, STEP_REWIND);
     finish(ERR_LIMIT);
     for (int attempt = 0; attempt < 3; attempt++) {
-    ck_assert(!view.memory.rewind_failed);
-    begin(ACT_REWIND, STEP_REWIND);
-    finish(ERR_SYSTEM);
-}
+        ck_assert(!view.memory.rewind_failed);
+        begin(ACT_REWIND, STEP_REWIND);
+        finish(ERR_SYSTEM);
+    }
     run_to(ACT_REWIND, ERR_CANCELLED);
     observe();
     ck_assert(view.memory.rewind_failed);

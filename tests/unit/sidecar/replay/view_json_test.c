@@ -60,6 +60,7 @@ static void fill_pg(struct pg_view *pg)
     pg->dir = DATA_DIR_BROKEN;
     pg->system_id = UINT64_MAX - 5;
     fill_timeline(&pg->timeline);
+    fill_timeline(&pg->down.later_history);
     memset(pg->standby.upstream, 0, LIMIT_NAME);
     text_copy(pg->standby.upstream, LIMIT_NAME, "a");
     pg->standby.replay_wait = REPLAY_BLOCKED;
@@ -74,7 +75,7 @@ static void fill_pg(struct pg_view *pg)
     memset(pg->walsenders, 0, sizeof(pg->walsenders));
     pg->n_walsenders = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        pg->walsenders[i] = (struct walsender){ "b", true, true, true, true, 2, 0xffffffff };
+        pg->walsenders[i] = (struct walsender){ "b", true, true, true, true, true, 2, 0xffffffff };
     pg->state_since = MONO_NEVER;
 }
 
@@ -118,6 +119,7 @@ static void fill_memory(struct memory *memory)
 {
     memset(memory, 1, sizeof(*memory));
     memory->replay.stall = REPLAY_STALL_NO_WAL;
+    memory->admission = ADMISSION_DELAYED;
     memset(memory->failsafe_ack_to, 0, LIMIT_NAME);
     memset(memory->rewinder, 0, LIMIT_NAME);
     memset(memory->former_stall, 0, MEMBER_STALL_MAX);
