@@ -55,10 +55,20 @@ static void warn_unknown_keys(const struct config *config, const char *name, str
     option_check_unknown(option_table(), tree, OPTION_FILE, name, warnings);
 }
 
+/* As in Patroni, postgresql.name counts unless the file or the environment sets name. */
+static void move_postgresql_name(json_t *tree)
+{
+    json_t *section = json_object_get(tree, "postgresql"), *name = json_object_get(section, "name");
+    if (name != NULL && json_object_get(tree, "name") == NULL)
+        json_object_set(tree, "name", name);
+    json_object_del(section, "name");
+}
+
 static enum err_code read_config(struct config *config, const char *path, const char *name,
                                  bool unset, struct text *warnings, struct err *err)
 {
     enum err_code code = read_config_tree(path, unset, &config->tree, warnings, err);
+    move_postgresql_name(config->tree);
     if (code == ERR_OK && config_split_auth(config->tree, err) != ERR_OK)
         code = err_wrap(err, "%s", name);
     if (code == ERR_OK)

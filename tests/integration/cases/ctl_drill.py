@@ -50,7 +50,7 @@ def switchover(context):
     status, report = Drill(cluster.witness, pooled, "--max-gap=0.01", duration=1).result()
     assert (status, report["missing"], report["server_changes"]) == (FAILED, 0, 0), report
     said = cluster.witness.exec("sh", "-c", "pgvigilctl drill --uri-file - --switchover --duration 10 2>&1",
-                                stdin=f"{pooled}\ny\n", timeout=120)
+                                stdin=f"\ufeff\r\n {pooled} \r\ny\n", timeout=120)
     assert f"from {new} to {old}" in said and not context.settle().sql(TABLES), said
 
 
