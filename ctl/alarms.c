@@ -56,6 +56,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         auto_free char *url = ctl_url_with_path(ctl_member_url(fetch->member), REST_PATRONI);
         const struct http_request request = { .method = "GET",
                                               .url = url,
+                                              .member = json_string_at(fetch->member, "name"),
                                               .timeout_ms = FETCH_MS,
                                               .connect_timeout_ms = FETCH_MS,
                                               .tls = ctl->tls };

@@ -24,10 +24,10 @@ static void on_done(void *arg, const struct http_result *result)
     loop_stop(blocking_call->loop);
 }
 
-struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const char *api_url,
-                                   const char *path, const json_t *body, int64_t timeout_ms)
+/* Takes ownership of `url`. */
+static struct ctl_answer send_request(struct ctl *ctl, const char *method, char *url,
+                                      const char *member, const json_t *body, int64_t timeout_ms)
 {
-    char *url = path != NULL ? ctl_url_with_path(api_url, path) : mem_strdup(api_url);
     auto_text struct text text = json_to_text(body, LIMIT_HTTP_BODY);
     struct blocking_call blocking_call = { .loop = ctl->loop, .answer.url = url };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
@@ -35,6 +35,7 @@ struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const ch
     struct http_request request = {
         .method = method,
         .url = url,
+        .member = member,
         .headers = headers,
         .body = unsafe ? text_str(&text) : NULL,
         .body_len = text.len,
@@ -48,6 +49,21 @@ struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const ch
     loop_run(ctl->loop);
     http_call_free(call);
     return blocking_call.answer;
+}
+
+struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const char *api_url,
+                                   const char *path, const json_t *body, int64_t timeout_ms)
+{
+    char *url = path != NULL ? ctl_url_with_path(api_url, path) : mem_strdup(api_url);
+    return send_request(ctl, method, url, "", body, timeout_ms);
+}
+
+struct ctl_answer ctl_member_request(struct ctl *ctl, const char *method, const json_t *member,
+                                     const char *path, const json_t *body, int64_t timeout_ms)
+{
+    return send_request(ctl, method,
+                        ctl_url_with_path(json_string_or_empty(member, "api_url"), path),
+                        json_string_or_empty(member, "name"), body, timeout_ms);
 }
 
 void ctl_answer_done(struct ctl_answer *answer)

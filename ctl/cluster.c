@@ -130,6 +130,7 @@ static void build_cluster_from_keys(struct keys *keys)
 
 static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
 {
+    http_set_scope(ctl->http, ctl->scope);
     struct keys keys = {
         .ctl = ctl, .cluster = cluster, .members = json_object(), .witnesses = json_object()
     };
@@ -183,6 +184,7 @@ static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster
     cluster->pause = json_true_at(cluster->cluster, "pause");
     cluster->all_paused = cluster->pause;
     cluster->none_paused = !cluster->pause;
+    http_set_scope(ctl->http, json_string_at(cluster->cluster, "scope"));
     if (ctl->scope == NULL)
         ctl->scope = mem_strdup(json_string_or_empty(cluster->cluster, "scope"));
     return ERR_OK;
@@ -257,7 +259,7 @@ static bool request_member(struct ctl *ctl, const json_t *member, const char *me
                            const char *path, const json_t *body, struct text *reply)
 {
     auto_answer struct ctl_answer answer =
-        ctl_rest_request(ctl, method, ctl_member_url(member), path, body, REQUEST_TIMEOUT_MS);
+        ctl_member_request(ctl, method, member, path, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
     text_clear(reply);
     if (good)

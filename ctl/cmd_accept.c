@@ -75,8 +75,9 @@ int ctl_cmd_accept(struct ctl *ctl)
                      ctl->args.revert_upgrade ? "revert the upgrade" : "accept this etcd"))
         return ctl_fail("Aborted");
     auto_json json_t *body = ctl_accept_request_body(&ctl->args);
+    auto_json json_t *member = json_pack("{s:s,s:s}", "name", name, "api_url", base);
     auto_answer struct ctl_answer answer =
-        ctl_rest_request(ctl, "POST", base, REST_ACCEPT, body, ACCEPT_TIMEOUT_MS);
+        ctl_member_request(ctl, "POST", member, REST_ACCEPT, body, ACCEPT_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s: %s", answer.url, answer.error);
     if (answer.status >= 300)

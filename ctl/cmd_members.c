@@ -49,8 +49,8 @@ static void print_success(const struct job *job, const char *name)
 static struct ctl_answer send_member_request(struct ctl *ctl, const json_t *member,
                                              const struct job *job)
 {
-    return ctl_rest_request(ctl, job->method != NULL ? job->method : "POST", ctl_member_url(member),
-                            job->path, job->body, job->timeout_ms);
+    return ctl_member_request(ctl, job->method != NULL ? job->method : "POST", member, job->path,
+                              job->body, job->timeout_ms);
 }
 
 /* Prints the outcome. False: the request failed. */

@@ -16,8 +16,8 @@ int ctl_cmd_reconnect(struct ctl *ctl)
     if (leader == NULL)
         return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
     auto_json json_t *body = json_object();
-    auto_answer struct ctl_answer answer = ctl_rest_request(
-        ctl, "POST", ctl_member_url(leader), REST_POOLER_RECONNECT, body, RECONNECT_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_member_request(ctl, "POST", leader, REST_POOLER_RECONNECT, body, RECONNECT_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s: %s", answer.url, answer.error);
     if (answer.status == 501)

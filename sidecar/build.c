@@ -91,6 +91,7 @@ static void build_etcd_client(struct sidecar *sidecar)
     for (size_t i = 0; i < config->etcd.endpoints.n && i < LIMIT_ENDPOINTS; i++)
         endpoints[i] = config->etcd.endpoints.item[i];
     sidecar->http = http_new(sidecar->loop, DEAD_PEER_MS);
+    http_set_scope(sidecar->http, sidecar->config->scope);
     /* A member whose URL has a host name listens on all addresses (etcd_listen_url). */
     const struct config_member *self = etcd_argv_own_member(&config->managed);
     if (self != NULL)

@@ -77,6 +77,8 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
+    if (sidecar->pooler_role != NULL)
+        pooler_role_reload(sidecar->pooler_role);
     control_dcs_set_config(sidecar->control_dcs, config, sidecar->peer_tls);
     char host[LIMIT_URL];
     struct api_settings rest;

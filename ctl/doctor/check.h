@@ -12,6 +12,7 @@ struct check {
     const json_t *primary; /* NULL unless exactly one member that answers is a running primary */
     enum level level;
     json_t *findings;
+    json_t *advice;      /* a string that leaves the status alone; NULL: none */
     struct text summary; /* shown if there is no finding */
 };
 

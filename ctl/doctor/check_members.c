@@ -82,6 +82,26 @@ static size_t count_responding_members(const json_t *members)
     return n;
 }
 
+static void advise_rewind(struct check *check)
+{
+    auto_text struct text names = text_new(LIMIT_LOG_LINE);
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        if (json_is_false(json_at_path(member, "status.details.use_pg_rewind")))
+            text_addf(&names, "%s%s", names.len > 0 ? ", " : "", name_of(member));
+    if (names.len == 0)
+        return;
+    auto_text struct text advice = text_newf(
+        LIMIT_FILE,
+        "use_pg_rewind is off on %s, so a member may need a full copy after a failover. %s.",
+        text_str(&names),
+        json_true_at(check->survey, "kubernetes")
+            ? "Set the Helm value settings.postgresql.use_pg_rewind to true"
+            : "Run \"pgvigilctl edit-config -s postgresql.use_pg_rewind=true\", and remove the key from the members' files");
+    check->advice = printable(text_str(&advice));
+}
+
 void check_members(struct check *check)
 {
     size_t i, answered = count_responding_members(check->members);
@@ -106,6 +126,7 @@ void check_members(struct check *check)
         else if (!json_true_at(member, "witness"))
             check_data_member(check, member);
     }
+    advise_rewind(check);
     text_addf(&check->summary, "%zu of %zu members are up", answered,
               json_array_size(check->members));
 }

@@ -1,6 +1,5 @@
 /* Replication as the primary sees it in pg_stat_replication. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/clean.h"
 #include "cluster/roster_json.h"
@@ -65,8 +64,7 @@ static const char await_delay[] =
 
 static bool replays_with_delay(const json_t *member)
 {
-    return strstr(json_text_at_path(member, "status.pgvigil.reason"), "recovery_min_apply_delay") !=
-           NULL;
+    return json_true_at_path(member, "status.pgvigil.replay_delayed");
 }
 
 static void report_not_streaming(struct check *check, const json_t *standby)

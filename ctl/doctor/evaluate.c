@@ -68,9 +68,10 @@ json_t *doctor_evaluate(const json_t *survey)
                               (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
                                                 "Run doctor again when a member is found." },
                               "no member was found");
-        json_array_append_new(results, json_pack("{s:s,s:s,s:o,s:o}", "id", checks[i].id, "status",
-                                                 level_names[check.level], "summary",
-                                                 summary_of(&check), "findings", check.findings));
+        json_array_append_new(results,
+                              json_pack("{s:s,s:s,s:o,s:o,s:o*}", "id", checks[i].id, "status",
+                                        level_names[check.level], "summary", summary_of(&check),
+                                        "findings", check.findings, "advice", check.advice));
         worst = check.level > worst ? check.level : worst;
         text_done(&check.summary);
     }

@@ -31,6 +31,8 @@ static void write_check(struct text *to, const json_t *check)
             0) /* another check has the remedy */
             text_addf(to, "%-26s   Remedy: %s\n", "", remedy);
     }
+    if (json_string_at(check, "advice") != NULL)
+        text_addf(to, "%-26s   Advice: %s\n", "", json_string_at(check, "advice"));
 }
 
 static void write_pretty(struct text *to, const json_t *report)
@@ -58,9 +60,9 @@ static void write_tsv(struct text *to, const json_t *report)
     text_add(to, "Check\tStatus\tCode\tMember\tMessage\tRemedy\n");
     json_array_foreach (json_at_path(report, "checks"), i, check) {
         if (json_array_size(json_at_path(check, "findings")) == 0)
-            text_addf(to, "%s\t%s\t\t\t%s\t\n", json_string_or_empty(check, "id"),
-                      json_string_or_empty(check, "status"),
-                      json_string_or_empty(check, "summary"));
+            text_addf(to, "%s\t%s\t\t\t%s\t%s\n", json_string_or_empty(check, "id"),
+                      json_string_or_empty(check, "status"), json_string_or_empty(check, "summary"),
+                      json_string_or_empty(check, "advice"));
         json_array_foreach (json_at_path(check, "findings"), j, finding)
             text_addf(
                 to, "%s\t%s\t%s\t%s\t%s\t%s\n", json_string_or_empty(check, "id"),

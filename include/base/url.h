@@ -23,3 +23,6 @@ bool url_parse(const char *text, struct url *ret_url);
  * or `base` is malformed. A malformed base appends nothing, so a request to the resulting URL
  * fails. */
 bool url_with_path(struct text *to, const char *base, const char *path);
+
+/* Appends `value` with every byte but letters, digits and "-._~" percent-encoded. */
+void url_add_encoded(struct text *to, const char *value);

@@ -20,6 +20,7 @@
     X(POSTGRES_STALLED, "postgres-stalled")                                                        \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(LOGIN_FAILING, "login-failing")                                                              \
+    X(POOLER_FAILING, "pooler-failing")                                                            \
     X(DATABASE_UNAVAILABLE, "database-unavailable")                                                \
     X(WATCHDOG_FAILED, "watchdog-failed")                                                          \
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
@@ -49,6 +50,7 @@
     X(SCRIPT_FAILED, "script-failed")                                                              \
     X(PASSWORD_FAILED, "password-failed")                                                          \
     X(PEER_LOGIN_FAILING, "peer-login-failing")                                                    \
+    X(FILE_INACCESSIBLE, "file-inaccessible")                                                      \
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(PLAINTEXT, "plaintext")                                                                      \

@@ -22,6 +22,7 @@ struct pooler_answer {
     char database[LIMIT_NAME]; /* the database that contains POOLER_LOOKUP */
     bool login_ready;          /* this primary has set up POOLER_ROLE */
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
+    int major;                 /* of PostgreSQL; 0: not known */
     struct pooler_report report;
     size_t n_members; /* the other data members */
     struct pooler_member members[LIMIT_MEMBERS];

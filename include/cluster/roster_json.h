@@ -28,6 +28,8 @@ json_t *roster_find(const json_t *roster, const char *name);
 /* Returns a new reference to the URL of the member's status. If its address is unknown, sets
  * `error` and returns NULL. */
 json_t *roster_status_url(json_t *entry);
+/* The name that must answer at the entry's address, or "" if it has only an etcd member's name. */
+const char *roster_registered_name(const json_t *entry);
 /* Stores a reply in the entry's `status`. Sets `error` instead if the request failed or the reply
  * is not from that member of cluster `scope` (NULL: any). */
 void roster_record_reply(json_t *entry, const char *scope, int http_status, const char *body);

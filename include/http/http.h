@@ -32,6 +32,8 @@ void http_set_loopback_host(struct http *http, const char *url);
  * the host is known to have none, or NULL to use DNS. The text is borrowed until the next call. */
 typedef const char *http_hosts_fn(void *arg, const char *host);
 void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
+/* Names the cluster in requests that have a `member`. `scope` is copied. */
+void http_set_scope(struct http *http, const char *scope);
 /* Resolves the URL's host now, so that its address is known if DNS fails before the first
  * request. */
 void http_resolve_ahead(struct http *http, const char *url);
@@ -81,9 +83,11 @@ void http_tls_allow_plaintext(struct http_tls *tls, bool allowed);
 /* True if the file holds a certificate that is not valid for the URL's host. Reads the file. */
 bool http_tls_name_mismatch(const char *cert_file, const char *url);
 
+enum { HTTP_MISDIRECTED = 421 };
+
 struct http_result {
     /* ERR_OK: a complete response arrived, whatever its status.
-     * ERR_UNREACHABLE: nothing was sent, so the request had no effect.
+     * ERR_UNREACHABLE: nothing was sent, or not to the `member`, so the request had no effect.
      * ERR_TIMEOUT: data was sent, so the request may have taken effect.
      * ERR_LIMIT: the body or a line is too long, or too many requests are in progress.
      * ERR_PROTOCOL: the response is not HTTP. ERR_INVALID: the URL is invalid. */
@@ -105,6 +109,9 @@ typedef void http_line_fn(void *arg, const char *line, size_t len);
 struct http_request {
     const char *method; /* NULL: GET */
     const char *url;
+    /* The member that is meant, because its address may now be another's. Any other sidecar refuses
+     * with HTTP_MISDIRECTED, and the host is resolved again. "": any of the cluster; NULL: anyone. */
+    const char *member;
     const char *const *headers; /* "Name: value", NULL-terminated; NULL: none */
     const void *body;           /* NULL: none */
     size_t body_len;

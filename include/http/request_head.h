@@ -5,13 +5,18 @@
 
 #include "base/limits.h"
 
+/* The intended recipient of a request, percent-encoded. */
+#define HEADER_MEMBER "Pgvigil-Member"
+#define HEADER_SCOPE "Pgvigil-Scope"
+
 struct request_head {
     size_t len; /* bytes up to the body */
     char *text; /* owns the strings below */
     const char *method;
-    const char *path;          /* decoded, with one leading slash */
-    char *query;               /* for request_head_next_argument */
-    const char *authorization; /* NULL: none */
+    const char *path;           /* decoded, with one leading slash */
+    char *query;                /* for request_head_next_argument */
+    const char *authorization;  /* NULL: none */
+    const char *member, *scope; /* decoded; NULL: any */
     bool has_length;
     size_t content_length; /* SIZE_MAX: more than that */
     bool chunked;          /* has any Transfer-Encoding */

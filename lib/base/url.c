@@ -80,3 +80,11 @@ bool url_with_path(struct text *to, const char *base, const char *path)
         text_addf(to, "%.*s%s", (int)strlen(root) - 1, root, path);
     return ok && !to->overflow;
 }
+
+void url_add_encoded(struct text *to, const char *value)
+{
+    char *encoded = curl_easy_escape(NULL, value, 0);
+    if (encoded != NULL)
+        text_add(to, encoded);
+    curl_free(encoded);
+}

@@ -92,6 +92,11 @@ json_t *roster_status_url(json_t *entry)
     return NULL;
 }
 
+const char *roster_registered_name(const json_t *entry)
+{
+    return is_registered(entry) ? json_string_or_empty(entry, "name") : "";
+}
+
 /* Checks that the expected member replied. After a restart, its address may belong to another. */
 static enum err_code check_identity(const json_t *entry, const char *scope, const json_t *status,
                                     struct err *err)

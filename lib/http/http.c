@@ -17,6 +17,8 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/url.h"
+#include "http/request_head.h"
 #include "http_internal.h"
 
 enum {
@@ -213,6 +215,14 @@ static void fail_certificate_verification(struct http_call *call, enum err_code 
     log_warn("tls: %s. %s", call->failure.text, call->tls_remedy);
 }
 
+/* The sidecar has closed the connection, so the next request uses the address that is found now. */
+static void fail_misdirected(struct http_call *call)
+{
+    resolver_mark_unreachable(call->http->resolver, &call->target);
+    http_call_fail(call, ERR_UNREACHABLE, text_str(&call->response));
+    text_make_printable(call->failure.text);
+}
+
 static void finish_transfer(struct http_call *call, CURLcode code)
 {
     long status = 0;
@@ -225,6 +235,8 @@ static void finish_transfer(struct http_call *call, CURLcode code)
     }
     call->status = (int)status;
     call->finished = true;
+    if (code == CURLE_OK && status == HTTP_MISDIRECTED && call->names_member)
+        fail_misdirected(call);
     if (code == CURLE_OK)
         return;
     enum err_code failure = classify_failure(call, code);
@@ -368,8 +380,15 @@ struct http *http_free(struct http *http)
     resolver_free(http->resolver);
     source_free(http->timer);
     source_free(http->defer);
+    free(http->scope);
     free(http);
     return NULL;
+}
+
+void http_set_scope(struct http *http, const char *scope)
+{
+    free(http->scope);
+    http->scope = mem_strdup(scope);
 }
 
 static void link_call(struct http *http, struct http_call *call)
@@ -443,11 +462,23 @@ static bool needs_new_connection(const struct http_request *request)
     return !read && (request->body == NULL || request->body_len == 0);
 }
 
+static void add_encoded_header(struct http_call *call, const char *name, const char *value)
+{
+    if (value == NULL || value[0] == '\0')
+        return;
+    auto_text struct text header = text_newf(LIMIT_HTTP_HEADER, "%s: ", name);
+    url_add_encoded(&header, value);
+    call->headers = curl_slist_append(call->headers, text_str(&header));
+}
+
 static void set_headers(CURL *easy, struct http_call *call, const struct http_request *request)
 {
     call->headers = curl_slist_append(NULL, "Expect:"); /* avoid waiting for "100 Continue" */
     for (size_t i = 0; request->headers != NULL && request->headers[i] != NULL; i++)
         call->headers = curl_slist_append(call->headers, request->headers[i]);
+    call->names_member = request->member != NULL;
+    add_encoded_header(call, HEADER_MEMBER, request->member);
+    add_encoded_header(call, HEADER_SCOPE, call->names_member ? call->http->scope : NULL);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, call->headers);
 }
 

@@ -21,6 +21,7 @@ struct http {
     struct loop *loop;
     CURLM *multi;
     struct resolver *resolver;
+    char *scope;
     struct mono next_tls_warning;
     struct source *timer;
     struct source *defer;
@@ -60,6 +61,7 @@ struct http_call {
     http_done_fn *done;
     void *arg;
     bool released; /* the owner has called http_call_abandon */
+    bool names_member;
     bool lines_waiting;
     bool finished;
     bool delivered;

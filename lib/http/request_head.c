@@ -64,13 +64,17 @@ static bool parse_field(char *line, bool http_1_0, struct request_head *head)
     const char *name = strsep(&line, ":");
     if (line == NULL || name[0] == '\0' || strpbrk(name, " \t") != NULL)
         return false;
-    const char *value = line + strspn(line, " \t");
+    char *value = line + strspn(line, " \t");
     if (strcasecmp(name, "Content-Length") == 0)
         return parse_content_length(value, head);
     if (strcasecmp(name, "Transfer-Encoding") == 0)
         head->chunked = true;
     else if (strcasecmp(name, "Authorization") == 0)
         head->authorization = value;
+    else if (strcasecmp(name, HEADER_MEMBER) == 0)
+        head->member = percent_decode(value, false);
+    else if (strcasecmp(name, HEADER_SCOPE) == 0)
+        head->scope = percent_decode(value, false);
     else if (strcasecmp(name, "Expect") == 0)
         head->expects_continue = !http_1_0 && strcasecmp(value, "100-continue") == 0;
     else if (strcasecmp(name, "Connection") == 0)
@@ -157,6 +161,7 @@ const char *http_status_phrase(int status)
         { 411, "Length Required" },
         { 412, "Precondition Failed" },
         { 413, "Request Entity Too Large" },
+        { 421, "Misdirected Request" },
         { 422, "Unprocessable Entity" },
         { 431, "Request Header Fields Too Large" },
         { 500, "Internal Server Error" },

@@ -205,6 +205,7 @@ static void send_failsafe_request(struct failsafe_round *round, size_t at)
     struct http_request request = {
         .method = "POST",
         .url = has_url ? text_str(&url) : "", /* an empty URL fails the request */
+        .member = round->list.members[at].name,
         .headers = headers,
         .body = text_str(&body),
         .body_len = body.len,

@@ -145,6 +145,8 @@ static void query_member(struct control_accept *accept, size_t at, const json_t 
     *answer = (struct accept_answer){ .known_dead = array_has_name(dead, member->name) };
     (void)text_copy(answer->name, sizeof(answer->name), member->name);
     struct http_request request = { .url = member->api_url,
+                                    .member = "", /* the list may have its etcd name */
+                                    .new_connection = true,
                                     .timeout_ms = ACCEPT_PEER_TIMEOUT_MS,
                                     .tls = accept->spec.tls };
     struct query *query = &accept->queries[at];

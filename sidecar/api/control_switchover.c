@@ -209,6 +209,7 @@ static void query_candidates(struct dcs_op *op)
         const struct api_key *key = &state->dcs.members[i];
         auto_json json_t *member = json_loads(key->json, JSON_DECODE_ANY, NULL);
         const struct http_request request = { .url = json_string_at(member, "api_url"),
+                                              .member = key->name,
                                               .timeout_ms = PEER_TIMEOUT_MS,
                                               .tls = op->dcs->spec.tls };
         if (request.url == NULL || !is_candidate(op, state, key->name))

@@ -122,6 +122,7 @@ static void request_member_status(struct overview *overview, json_t *member)
         return;
     }
     const struct http_request request = { .url = json_string_value(url),
+                                          .member = roster_registered_name(member),
                                           .timeout_ms = MEMBER_TIMEOUT_MS,
                                           .tls = overview->spec->tls };
     struct fetch *fetch = &overview->fetches[overview->n_open++];

@@ -29,6 +29,10 @@ struct pooler_polls {
     char refused[LIMIT_URL];
     struct mono refused_until;
     struct {
+        char name[LIMIT_URL], cause[LIMIT_REASON];
+        struct mono until;
+    } failing; /* one of the poolers that cannot log clients in */
+    struct {
         struct api_pending *pending; /* NULL: no request is under way */
         int64_t id;
         struct source *timeout;
@@ -86,6 +90,7 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
     int64_t connections;
     spec->describe(spec->arg, &self, &connections);
     answer.login_ready = connections > 0;
+    answer.major = state->postgres.server_version / 10000;
     if (state->view != NULL)
         answer.report = poolers_build_report(state->view, &spec->machine->run);
     answer.report.share = poolers_share(&polls->roster, connections);
@@ -245,6 +250,30 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
     return 200;
 }
 
+/* A wrong password is a likely cause, so a refused poll counts too, but its text is not used. */
+static void note_failure(struct pooler_polls *polls, const struct api_pooler_poll *poll, int status)
+{
+    struct mono now = loop_now(polls->spec.loop);
+    if (poll->name == NULL || poll->failure == NULL ||
+        (mono_before(now, polls->failing.until) && !text_equal(poll->name, polls->failing.name)))
+        return;
+    (void)text_copy(polls->failing.name, sizeof(polls->failing.name), poll->name);
+    (void)text_copy(polls->failing.cause, sizeof(polls->failing.cause),
+                    status == 401 ? "its password is not this member's pooler.password"
+                                  : poll->failure);
+    polls->failing.until = mono_add(now, POOLER_VALID_MS);
+}
+
+void pooler_polls_add_alarm(const struct pooler_polls *polls, struct alarms *alarms)
+{
+    const struct view *view = polls->spec.machine->view;
+    if (view_is_primary(view) && mono_before(view->now, polls->failing.until))
+        alarm_raise(
+            alarms, ALARM_POOLER_FAILING,
+            "a test login through pooler %s fails, so its clients probably cannot log in either: %s. Its log has the details",
+            polls->failing.name, polls->failing.cause);
+}
+
 /* Handles a pooler's long poll. Even a refusal carries the member's state, which is as public as
  * /cluster, so that a pooler can follow the primary until a new password has reached every pod. */
 static void on_poll(void *arg, const struct api_control_request *request,
@@ -255,6 +284,7 @@ static void on_poll(void *arg, const struct api_control_request *request,
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
     int status = admit_pooler(polls, poll);
+    note_failure(polls, poll, status);
     answer_reconnect(polls, false);
     format_poll_answer(polls, &body, tag);
     bool waits =

@@ -31,6 +31,8 @@ struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono
 const struct pooler_roster *pooler_polls_roster(const struct pooler_polls *polls);
 /* The name of a pooler that was recently refused because the roster is full, or NULL. */
 const char *pooler_polls_last_refused_name(const struct pooler_polls *polls);
+/* On the primary, raises pooler-failing while a pooler reports that its test login fails. */
+void pooler_polls_add_alarm(const struct pooler_polls *polls, struct alarms *alarms);
 /* Answers the polls whose report has changed or that have timed out. Called after each cycle. */
 void pooler_polls_update(struct pooler_polls *polls);
 /* Logs the poolers that have not acknowledged the running plan's pause. */

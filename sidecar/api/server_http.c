@@ -235,6 +235,26 @@ static bool is_refused_plaintext(const struct exchange *exchange)
            (server->plaintext == API_PLAINTEXT_READS && exchange->request.method != METHOD_GET);
 }
 
+static bool differs(const char *meant, const char *own)
+{
+    return meant != NULL && own != NULL && strcmp(meant, own) != 0;
+}
+
+/* Closes the connection too, which the client would otherwise keep using for that host name. */
+static void refuse_if_misdirected(struct exchange *exchange)
+{
+    const struct api_server *server = exchange->server;
+    struct request_head *head = &exchange->head;
+    if (head->member == NULL && head->scope == NULL)
+        return;
+    const struct api_state *state = server->spec.cached_state(server->spec.state_arg);
+    if (differs(head->scope, state->scope))
+        exchange->refusal = reply_textf(421, "its address is used by cluster %s", state->scope);
+    else if (differs(head->member, state->name))
+        exchange->refusal = reply_textf(421, "its address is used by member %s", state->name);
+    head->close |= exchange->refusal.status != 0;
+}
+
 static struct exchange *exchange_new(const struct connection *connection)
 {
     struct exchange *exchange = mem_struct(struct exchange);
@@ -259,7 +279,8 @@ struct exchange *exchange_begin(struct connection *connection, struct request_he
         exchange->route.access = ROUTE_CHECKED;
     if (exchange->route.access == ROUTE_OWN_LOGIN)
         exchange->request.authorization = head->authorization;
-    if (route_needs_access_check(&exchange->route))
+    refuse_if_misdirected(exchange);
+    if (exchange->refusal.status == 0 && route_needs_access_check(&exchange->route))
         check_access(exchange, state_for_route(exchange->server, &exchange->route));
     read_query_parameters(exchange);
     check_body(exchange);

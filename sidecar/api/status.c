@@ -254,6 +254,7 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     add_leadership_fields(object, state, now);
     if (state->view != NULL) {
         add_text(object, "reinit_canceled", state->view->requests.reinit_canceled);
+        add_flag(object, "replay_delayed", state->view->pg.standby.replay_wait == REPLAY_DELAYED);
         add_failover_vote(object, state->view);
     }
     return object;
@@ -323,6 +324,7 @@ static struct reply parse_pooler_poll(const struct request *request)
         .name = request_arg(request, "name"),
         .authorization = request->authorization,
         .tag = request_arg(request, "tag"),
+        .failure = request_arg(request, "failure"),
         .paused = number_arg(request, "paused"),
         .reconnected = number_arg(request, "reconnected"),
         .port = number_arg(request, "port"),

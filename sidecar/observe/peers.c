@@ -115,6 +115,7 @@ static void query_member(struct peers *peers, const struct member *member, int64
         return;
     struct http_request request = {
         .url = member->api_url,
+        .member = member->name,
         .timeout_ms = PEER_TIMEOUT_MS,
         .tls = peers->spec.tls,
         .user = peers->spec.username,

@@ -73,6 +73,7 @@ struct postgres {
     struct declared *declared;
     struct upgrade_survey survey;
     struct transfer_watch transfer;
+    struct upkeep file_access;
     struct upgrade_sweep sweep;
     struct upgrade_analyze analyze;
     struct upgrade_warnings warnings;

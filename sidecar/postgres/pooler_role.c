@@ -4,9 +4,10 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/pooler.h"
+#include "sidecar/postgres/routine.h"
 #include "sidecar/postgres/upkeep.h"
 
-enum { QUERY_MS = 5000, RETRY_MS = 5000 };
+enum { QUERY_MS = 5000, RETRY_MS = 5000, RECHECK_MS = 10000, CONFIRM_MS = 2000 };
 
 /* Creates the pooler's role and its password lookup function, in one transaction. The function
  * hides the verifiers of roles that can read the server's files or take over the cluster:
@@ -36,7 +37,16 @@ static const char setup_sql[] =
     "REVOKE ALL ON FUNCTION " POOLER_LOOKUP " FROM PUBLIC;"
     "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
     "GRANT EXECUTE ON FUNCTION " POOLER_LOOKUP " TO " POOLER_ROLE ";"
-    "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
+    "ALTER ROLE " POOLER_ROLE " LOGIN CONNECTION LIMIT -1 VALID UNTIL 'infinity' PASSWORD ";
+
+/* A digest of all that setup_sql establishes; no row if the role or the function is missing. */
+static const char digest_sql[] =
+    "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit, a.rolvaliduntil,"
+    " has_database_privilege(a.oid, current_database(), 'CONNECT'),"
+    " pg_has_role(a.oid, to_regrole('pg_use_reserved_connections'), 'USAGE'), n.nspowner, n.nspacl,"
+    " p.proowner, p.proacl, p.prosecdef, p.proconfig, p.prosrc)::text)), 'base64')"
+    " FROM pg_authid a, pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace"
+    " WHERE a.rolname = '" POOLER_ROLE "' AND p.oid = to_regprocedure('" POOLER_LOOKUP "(text)')";
 
 static const char connections_sql[] =
     "SELECT current_setting('max_connections')::int - sum(setting::int) FROM pg_settings"
@@ -47,6 +57,8 @@ struct pooler_role {
     char *password;       /* the pooler role's password; NULL: this member need not set it */
     unsigned recreations; /* of the database, which then lacks the lookup function */
     int64_t connections;
+    char digest[LIMIT_NAME]; /* after the last setup */
+    bool suspect;            /* the next difference is repaired */
     bool ready;
     bool warned;
 };
@@ -66,9 +78,17 @@ static void finish_setup(struct pooler_role *role, const char *failure)
     pg_server_changed(role->upkeep.server);
 }
 
+static const char *digest_in(const struct session_answer *answer)
+{
+    return PQntuples(answer->result) > 0 ? PQgetvalue(answer->result, 0, 0) : "";
+}
+
 static void on_setup_done(void *arg, const struct session_answer *answer)
 {
-    finish_setup(arg, answer->code == ERR_OK ? NULL : answer->err->text);
+    struct pooler_role *role = arg;
+    if (answer->code == ERR_OK)
+        (void)text_copy(role->digest, sizeof(role->digest), digest_in(answer));
+    finish_setup(role, answer->code == ERR_OK ? NULL : answer->err->text);
 }
 
 static void on_connected(void *arg, const struct session_answer *answer)
@@ -88,8 +108,31 @@ static void on_connected(void *arg, const struct session_answer *answer)
         return;
     }
     auto_free char *literal = session_quote_literal(verifier);
-    auto_text struct text sql = text_newf(LIMIT_FILE, "%s%s", setup_sql, literal);
+    auto_text struct text sql =
+        text_newf(LIMIT_FILE, "%s%s;" SESSION_UNAUDITED "%s", setup_sql, literal, digest_sql);
     session_run(role->upkeep.session, text_str(&sql), QUERY_MS, on_setup_done, role);
+}
+
+/* A difference must be seen twice, because pg_restore may be about to create what it has dropped. */
+static void on_rechecked(void *arg, const struct session_answer *answer)
+{
+    struct pooler_role *role = arg;
+    if (answer->code != ERR_OK || !role->ready || session_busy(role->upkeep.session))
+        return;
+    bool differs = !text_equal(digest_in(answer), role->digest);
+    if (differs && role->suspect) {
+        log_warn("pooler: the role " POOLER_ROLE " or its function was changed; restoring it");
+        session_run(role->upkeep.session, connections_sql, QUERY_MS, on_connected, role);
+    } else if (differs) {
+        upkeep_schedule_in(&role->upkeep, CONFIRM_MS);
+    }
+    role->suspect = differs && !role->suspect;
+}
+
+void pooler_role_reload(struct pooler_role *role)
+{
+    role->suspect = true;
+    upkeep_schedule_in(&role->upkeep, 0);
 }
 
 void pooler_role_update(struct pooler_role *role, const struct view *view)
@@ -105,9 +148,14 @@ void pooler_role_update(struct pooler_role *role, const struct view *view)
         free(role->password);
         *role = (struct pooler_role){ *upkeep, mem_strdup(wanted), recreations };
     }
-    if (wanted != NULL && !role->ready && !view_just_promoted(view) &&
-        upkeep_is_due(upkeep, view->now))
+    if (wanted == NULL || view_just_promoted(view) || !upkeep_is_due(upkeep, view->now))
+        return;
+    if (!role->ready) {
         session_run(upkeep->session, connections_sql, QUERY_MS, on_connected, role);
+    } else if (routine_is_free(upkeep->server) && !upkeep->server->database.unavailable) {
+        upkeep_schedule_in(upkeep, RECHECK_MS);
+        routine_run(upkeep->server, digest_sql, on_rechecked, role);
+    }
 }
 
 int64_t pooler_role_connections(const struct pooler_role *role)

@@ -10,6 +10,7 @@
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/routine.h"
+#include "sidecar/postgres/storage/file_access.h"
 
 enum {
     FOLLOW_STUCK_MS = 5000
@@ -83,7 +84,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->stall = stall_watch_new(server, conf_role(conf), postgres->login);
     postgres->damage = damage_check_new(server);
     postgres->replay = replay_watch_new(server, conf_role(conf));
-    postgres->peer_logins = peer_logins_new(server);
+    postgres->peer_logins = peer_logins_new(server, parts->http, parts->peer_tls);
     postgres->ssl = ssl_check_new(server, conf);
     postgres->checkup = checkup_new(server);
     grants_init(&postgres->grants, server);
@@ -98,6 +99,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->survey =
         (struct upgrade_survey){ server, conf, postgres->archiver, postgres->ssl, postgres->slots };
     postgres->sweep.upkeep.server = server;
+    postgres->file_access.server = server;
     postgres->transfer = (struct transfer_watch){ { server }, &postgres->activity };
     upgrade_warnings_init(&postgres->warnings, server);
     upgrade_analyze_init(&postgres->analyze, server, &postgres->warnings);
@@ -122,6 +124,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     slot_upkeep_free(postgres->slot_upkeep);
     slots_free(postgres->slots);
     passwords_free(postgres->passwords);
+    upkeep_done(&postgres->file_access);
     upkeep_done(&postgres->oid_gap);
     upkeep_done(&postgres->grants);
     checkup_free(postgres->checkup);
@@ -161,6 +164,8 @@ void postgres_config_changed(struct postgres *postgres, const struct config *con
     postgres->server.config = config;
     session_close(postgres->server.routine); /* the database may have changed */
     declared_reload(postgres->declared);
+    upkeep_schedule_in(&postgres->grants, 0);
+    upkeep_schedule_in(&postgres->file_access, 0);
     postgres->pending.round = 0;
     conf_config_changed(postgres->conf);
 }
@@ -406,6 +411,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     grants_update(&postgres->grants, view);
     oid_gap_update(&postgres->oid_gap, view);
     transfer_watch_update(&postgres->transfer, view->now);
+    file_access_update(&postgres->file_access, view);
     peer_logins_update(postgres->peer_logins, view);
     fill_upgrade_view(postgres, view);
 }

@@ -5,25 +5,34 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "base/url.h"
+#include "cluster/rest.h"
+#include "sidecar/core/health/peer_identity.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/routine.h"
+#include "sidecar/postgres/steps/options.h"
 
 enum {
     INTERVAL_MS =
         10000,        /* after a reload or a change of roles, and the least between two members */
     ROUND_MS = 40000, /* otherwise, for all members */
     RETRY_MS = 3000,
+    REST_MS = 1000,
     TIMEOUT_MS = 5000,
     REFUSED_MS = 15000,     /* longer than the primary needs to restore a privilege */
     UNREACHABLE_MS = 60000, /* for a failure that may pass, such as a full server */
 };
 
-enum purpose { FOR_STREAMING, FOR_REWIND, FOR_PRIVILEGES };
+enum purpose { FOR_REST, FOR_STREAMING, FOR_REWIND, FOR_PRIVILEGES };
 
 /* The members are tested in turn. One that fails is tested until it passes or stops running. */
 struct peer_logins {
     const struct pg_server *server;
+    struct http *http;
+    const struct http_tls *tls;
+    struct http_call *call;
     struct tool_call *tool;
+    struct peer_identity expected;
     struct mono due;
     size_t turn, n_peers;
     size_t passed; /* tests since the last reload or change */
@@ -38,7 +47,8 @@ static void finish_peer(struct peer_logins *logins)
 {
     logins->tool = tool_call_free(logins->tool);
     logins->peer[0] = '\0';
-    logins->purpose = FOR_STREAMING;
+    logins->purpose = FOR_REST;
+    logins->call = http_call_free(logins->call);
     logins->failing_since = (struct mono){ 0 };
     logins->due = mono_add(loop_now(logins->server->loop), INTERVAL_MS);
     alarm_clear(logins->server->alarms, ALARM_PEER_LOGIN_FAILING);
@@ -90,6 +100,40 @@ static void record_failure(struct peer_logins *logins, const char *error)
                                                                                      : RETRY_MS);
 }
 
+static void record_wrong_address(struct peer_logins *logins, const char *section, const char *why)
+{
+    struct mono now = loop_now(logins->server->loop);
+    mono_track_since(&logins->failing_since, true, now);
+    if (mono_true_for(logins->failing_since, now, REFUSED_MS))
+        alarm_raise(logins->server->alarms, ALARM_PEER_LOGIN_FAILING,
+                    "in a failover, this member would not reach %s, because %.300s. Correct "
+                    "%s.connect_address on %s, or the DNS entry of its host",
+                    logins->peer, why, section, logins->peer);
+    logins->due = mono_add(now, RETRY_MS);
+}
+
+/* A sidecar that does not answer may be restarting, and doctor reports it. */
+static void on_rest_tested(void *arg, const struct http_result *result)
+{
+    struct peer_logins *logins = arg;
+    if (result->status == HTTP_MISDIRECTED)
+        record_wrong_address(logins, "restapi", result->error);
+    else
+        logins->purpose = FOR_STREAMING;
+    logins->call = http_call_free(logins->call);
+    pg_server_changed(logins->server);
+}
+
+static void test_rest_address(struct peer_logins *logins, const struct peer *peer)
+{
+    auto_text struct text url = text_new(LIMIT_PATH);
+    (void)url_with_path(&url, peer->member.api_url, REST_LIVENESS);
+    const struct http_request request = {
+        .url = text_str(&url), .member = logins->peer, .timeout_ms = REST_MS, .tls = logins->tls
+    };
+    logins->call = http_start(logins->http, &request, on_rest_tested, logins);
+}
+
 static void on_privileges_read(void *arg, const struct session_answer *answer)
 {
     struct peer_logins *logins = arg;
@@ -117,9 +161,14 @@ static void on_tested(void *arg, const struct tool_result *result)
     struct peer_logins *logins = arg;
     struct err err = { .code = ERR_OK };
     (void)tool_check_result(result, "psql", &err);
+    const char *stranger = err.code == ERR_OK && logins->purpose == FOR_STREAMING
+                               ? peer_identity_mismatch(&logins->expected, result->output)
+                               : NULL;
     logins->tool = tool_call_free(logins->tool);
     if (err.code != ERR_OK)
         record_failure(logins, err.text);
+    else if (stranger != NULL)
+        record_wrong_address(logins, "postgresql", stranger);
     else if (logins->purpose == FOR_REWIND)
         logins->purpose = FOR_PRIVILEGES;
     else if (logins->rewinds)
@@ -140,9 +189,16 @@ static void test_login(struct peer_logins *logins, const struct peer *peer)
     }
     target.host = host;
     pg_server_conninfo(logins->server, logins->peer, &target, &conninfo);
-    logins->tool = pg_server_psql(logins->server, text_str(&conninfo),
-                                  logins->purpose == FOR_STREAMING ? "IDENTIFY_SYSTEM" : ";",
-                                  TIMEOUT_MS, on_tested, logins);
+    auto_arguments struct arguments arguments = { .n = 0 };
+    arguments_add_psql_query(&arguments, text_str(&conninfo),
+                             target.walsender ? "IDENTIFY_SYSTEM" : ";");
+    if (target.walsender) {
+        arguments_add(&arguments, "--command=SHOW in_hot_standby");
+        arguments_add(&arguments, "--command=SHOW primary_slot_name");
+        arguments_add(&arguments, "--expanded");
+    }
+    logins->tool = pg_server_run_program(
+        logins->server, "psql", (const char *const *)arguments.item, TIMEOUT_MS, on_tested, logins);
 }
 
 static bool may_become_upstream(const struct peer *peer)
@@ -174,25 +230,30 @@ void peer_logins_update(struct peer_logins *logins, const struct view *view)
     }
     logins->settings_round = settings_round;
     logins->n_peers = view->dcs.n_peers;
-    bool due = logins->tool == NULL && !mono_before(view->now, logins->due);
+    bool due = logins->tool == NULL && logins->call == NULL && !mono_before(view->now, logins->due);
     logins->rewinds = view->policy.use_rewind;
     if (due)
         choose_next_peer(logins, &view->dcs);
     const struct peer *peer = view_peer(view, logins->peer);
+    if (due && peer != NULL)
+        logins->expected = peer_identity_of(view, peer);
     if (!steady || (logins->peer[0] != '\0' && !may_become_upstream(peer)))
         finish_peer(logins);
     else if (tool_call_delays_others(logins->tool))
         logins->tool = tool_call_free(logins->tool);
     else if (logins->purpose == FOR_PRIVILEGES)
         read_privileges(logins);
+    else if (due && peer != NULL && logins->purpose == FOR_REST)
+        test_rest_address(logins, peer);
     else if (due && peer != NULL && !tools_busy(logins->server->tools))
         test_login(logins, peer);
 }
 
-struct peer_logins *peer_logins_new(const struct pg_server *server)
+struct peer_logins *peer_logins_new(const struct pg_server *server, struct http *http,
+                                    const struct http_tls *tls)
 {
     struct peer_logins *logins = mem_struct(struct peer_logins);
-    logins->server = server;
+    *logins = (struct peer_logins){ .server = server, .http = http, .tls = tls };
     return logins;
 }
 
@@ -201,6 +262,7 @@ struct peer_logins *peer_logins_free(struct peer_logins *logins)
     if (logins == NULL)
         return NULL;
     tool_call_free(logins->tool);
+    http_call_free(logins->call);
     free(logins);
     return NULL;
 }

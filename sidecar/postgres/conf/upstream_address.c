@@ -21,6 +21,7 @@ struct upstream_address {
     const struct conf_role *role;
     char host[LIMIT_URL];         /* the name that `list` belongs to */
     char list[CONF_HOSTADDR_MAX]; /* "10.0.0.1,fd00::1"; "": PostgreSQL resolves the name */
+    bool taken;                   /* another member's name has these addresses */
     struct mono changed_at;
     struct mono resolve_at; /* when to resolve the members' names again */
 };
@@ -111,6 +112,7 @@ static bool update_addresses(struct upstream_address *address, bool unreachable)
     (void)text_copy(address->host, sizeof(address->host), host);
     memcpy(address->list, list, sizeof(list));
     address->changed_at = now;
+    address->taken = false;
     return true;
 }
 
@@ -123,11 +125,11 @@ void upstream_address_before_write(struct upstream_address *address, bool starti
 }
 
 /* Looks the upstream up again, but not while the standby streams: DNS caches can alternate between
- * a replaced pod's old and new address. */
+ * a replaced pod's old and new address. A stream from another member's address does not count. */
 bool upstream_address_refresh(struct upstream_address *address)
 {
     const struct probe_state *probe = probe_state(address->server->probe);
-    bool streams = probe->queryable && probe->view.standby.streaming;
+    bool streams = probe->queryable && probe->view.standby.streaming && !address->taken;
     bool has_list = upstream_address_list(address)[0] != '\0';
     bool trying = mono_diff(loop_now(address->server->loop), address->changed_at) < TRY_MS;
     if (!follows_member(address->role) || (has_list && (streams || trying)))
@@ -138,17 +140,26 @@ bool upstream_address_refresh(struct upstream_address *address)
     return changed;
 }
 
+static void resolve_member(struct upstream_address *address, const char *host, int port)
+{
+    char list[CONF_HOSTADDR_MAX];
+    hostaddr_format(http_host_addresses(address->http, host, false).list, list);
+    address->taken |= list[0] != '\0' && port == address->role->upstream_port &&
+                      !text_equal(host, address->host) && hostaddr_same(list, address->list);
+}
+
 void upstream_address_resolve_members(struct upstream_address *address, const struct view *view)
 {
     if (mono_before(view->now, address->resolve_at))
         return;
+    address->taken = false;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         char host[LIMIT_URL];
         int port;
         const struct member *member = &view->dcs.peers[i].member;
         if (text_equal(member->name, view->self) || !conf_parse_url(member->conn_url, host, &port))
             continue;
-        (void)http_host_addresses(address->http, host, false);
+        resolve_member(address, host, port);
         address->resolve_at = mono_add(view->now, RESOLVE_MS);
     }
 }

@@ -21,6 +21,7 @@ enum {
     START_MS = 250, /* lets clients reconnect first after a promotion */
     POLL_MS = 2000,
     POLL_SLACK_MS = 3000,
+    RECHECK_MS = 300000, /* for changes made with SQL */
     RETRY_MS = 1000,
     RETRY_MAX_MS = 30000,
     MISSING_ATTEMPTS = 4, /* before a missing file is reported; a volume may be populated late */
@@ -213,6 +214,7 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
+        upkeep_schedule_in(&declared->upkeep, RECHECK_MS);
         poll_later(declared);
     } else {
         alarm_raise(alarms, ALARM_RECONCILE_FAILED,

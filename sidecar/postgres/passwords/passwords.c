@@ -159,18 +159,20 @@ static void add_verifier_query(const struct passwords *passwords, struct text *s
     const struct config_postgresql *pg = &passwords->upkeep.server->config->postgresql;
     text_add(
         sql, SESSION_UNAUDITED
-        "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
+        "SELECT a.rolpassword, a.oid IS NOT NULL AND a.rolcanlogin"
+        " AND (a.rolreplication OR a.rolsuper OR NOT r.streams) AND (NOT r.rewinds OR"
         " has_function_privilege(a.oid, 'pg_read_binary_file(text)', 'EXECUTE')) FROM (VALUES ");
     for (size_t at = 0; at < ROLES; at++) {
         const struct config_login *login = passwords_login(passwords, at);
         const char *role = login != NULL ? login->username : "";
         auto_free char *name = session_quote_literal(role);
-        text_addf(sql, "%s(%zu, %s, %s)", at > 0 ? ", " : "", at, name,
-                  text_equal(role, pg->rewind.username) ? "true" : "false");
+        text_addf(sql, "%s(%zu, %s, %s, %s)", at > 0 ? ", " : "", at, name,
+                  text_equal(role, pg->rewind.username) ? "true" : "false",
+                  text_equal(role, pg->replication.username) ? "true" : "false");
     }
     text_add(
         sql,
-        ") r(n, name, rewinds) LEFT JOIN pg_authid a ON a.rolname = r.name::name ORDER BY r.n");
+        ") r(n, name, rewinds, streams) LEFT JOIN pg_authid a ON a.rolname = r.name::name ORDER BY r.n");
 }
 
 static bool is_password_in_effect(const struct passwords *passwords,

@@ -139,6 +139,7 @@ static void request_piece(struct pg_op *op)
     const struct http_request request = {
         .method = "POST",
         .url = text_str(&url),
+        .member = op->step.name,
         .headers = headers,
         .body = text_str(&body),
         .body_len = body.len,

@@ -19,7 +19,7 @@ static const char *originals_dir_path(char buffer[LIMIT_PATH], const struct pg_p
     return buffer;
 }
 
-static bool is_postgres_directory(const char *name)
+bool is_postgres_directory(const char *name)
 {
     return strcmp(name, "base") == 0 || strcmp(name, "global") == 0 ||
            (text_starts_with(name, "pg_") && strchr(name, '.') == NULL &&

@@ -4,6 +4,9 @@
  * <data>.rewind-kept while pg_rewind works on writable copies. Thread pool only. */
 #include "sidecar/postgres/datadir/paths.h"
 
+/* True for those names in the data directory whose contents are never moved aside. */
+bool is_postgres_directory(const char *name);
+
 /* pg_rewind would replace the log, which explains a crash, with the source's. If `log_directory` is
  * in the data directory, this moves it to the originals. `ret_moved` is its former path, or "". */
 void rewind_obstacles_keep_log(const struct pg_paths *paths, const char *log_directory,

@@ -254,6 +254,16 @@ START_TEST(every_format_keeps_control_characters_out)
 }
 END_TEST
 
+START_TEST(advice_does_not_fail)
+{
+    auto_json json_t *report = report_after(STATUS("b", "details: {use_pg_rewind: false}"));
+    auto_text struct text text = text_new(LIMIT_FILE);
+    doctor_write(&text, report, (enum ctl_format)_i);
+    ck_assert_ptr_nonnull(strstr(text_str(&text), "postgresql.use_pg_rewind=true"));
+    ck_assert_int_eq(doctor_exit_status(report), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("doctor");
@@ -261,6 +271,7 @@ int main(void)
     tcase_add_loop_test(tcase, findings, 0, (int)(sizeof(cases) / sizeof(cases[0])));
     tcase_add_loop_test(tcase, nothing_is_ok_without_answers, 0, 2);
     tcase_add_loop_test(tcase, every_format_keeps_control_characters_out, 0, CTL_YAML + 1);
+    tcase_add_loop_test(tcase, advice_does_not_fail, 0, CTL_YAML + 1);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -28,7 +28,8 @@ struct world {
     struct source *cycle;
     struct api_control control;
     struct control_dcs *dcs;
-    struct api_server *server;
+    struct api_server *server, *server_of_b;
+    struct api_state state_of_b;
     struct config *config;
     char config_file[64];
 
@@ -57,6 +58,14 @@ static const struct api_state *world_state(void *arg)
     stub->state.dcs.failover = cluster_value(world->node.cluster, "failover");
     stub->lease.held_until = mono_add(clock_mono(), 8000);
     return &stub->state;
+}
+
+static const struct api_state *state_of_b(void *arg)
+{
+    struct world *world = arg;
+    world->state_of_b = *world_state(world);
+    world->state_of_b.name = "b";
+    return &world->state_of_b;
 }
 
 static void on_event(void *arg, const struct machine_event *event)
@@ -119,7 +128,7 @@ static void put_member(struct world *world, const char *name, const char *role)
              "{\"conn_url\":\"postgres://127.0.0.1:5432/postgres\",\"api_url\":"
              "\"http://127.0.0.1:%d/patroni\",\"state\":\"running\",\"role\":\"%s\","
              "\"version\":\"4.1.4\",\"xlog_location\":83886080,\"timeline\":1}",
-             api_server_port(world->server), role);
+             api_server_port(strcmp(name, "b") == 0 ? world->server_of_b : world->server), role);
     put(world, key, value);
 }
 
@@ -157,6 +166,8 @@ static struct world *world_new(void)
                                     .state_arg = world,
                                     .control = &world->control };
     ck_assert_int_eq(api_server_new(&spec, &world->server, &err), ERR_OK);
+    spec.state = state_of_b;
+    ck_assert_int_eq(api_server_new(&spec, &world->server_of_b, &err), ERR_OK);
     world->rest = (struct rest_client){ .loop = world->loop,
                                         .http = world->node.http,
                                         .port = api_server_port(world->server) };
@@ -176,6 +187,7 @@ static void world_free(struct world *world)
     source_free(world->cycle);
     control_dcs_free(world->dcs);
     api_server_free(world->server);
+    api_server_free(world->server_of_b);
     dcs_node_stop(&world->node);
     etcd_cluster_stop(&world->servers);
     config_free(world->config);
