@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "pooler/files.h"
 #include "pooler/status.h"
+#include "pooler/test_login.h"
 #include "status/status.h"
 
 enum { TICK_MS = 1000, RELOAD_MS = 3000, HUNG_S = 10 };
@@ -35,6 +36,7 @@ struct agent {
     char rejected[ERR_TEXT_MAX]; /* why the last reload failed; "" if it succeeded */
     struct members *members;
     struct bouncer *bouncer;
+    struct test_login *test_login;
     struct status_server *server;
     struct source *tick, *stop_delay;
     bool has_watchdog;
@@ -71,6 +73,10 @@ static void follow_primary(struct agent *agent)
         follow_apply_member_reports(follow, members_last_reports(agent->members), MEMBERS_MAX,
                                     loop_now(agent->loop), agent->config->hold_timeout_s * 1000);
     bouncer_update(agent->bouncer, change);
+    test_login_update(agent->test_login, agent->config,
+                      follow->intent == INTENT_SERVE && change != TARGET_REPLACED &&
+                          agent->phase == PHASE_RUNNING);
+    members_report_failure(agent->members, test_login_failure(agent->test_login));
     if (change != TARGET_SAME)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,
                  follow->target.port);
@@ -202,6 +208,7 @@ static int on_status_request(void *arg, const char *path, struct text *to)
         .holds = agent->holds,
         .registered = members_registered_with(agent->members, agent->follow.target.member),
         .config_rejected = agent->rejected[0] != '\0',
+        .login_failing = test_login_failure(agent->test_login)[0] != '\0',
         .stopping = agent->phase != PHASE_RUNNING,
     };
     return status_handle_request(&status, path, to);
@@ -228,6 +235,7 @@ static enum err_code start_components(struct agent *agent, int version, struct e
     agent->follow = follow_initial_state(&former, loop_now(agent->loop));
     agent->bouncer = bouncer_new(&(struct bouncer_spec){
         agent->loop, &agent->config, &agent->follow, version, on_state_change, agent });
+    agent->test_login = test_login_new(agent->loop);
     agent->stop_delay = loop_timer(agent->loop, on_stop_delay, agent);
     agent->tick = loop_timer(agent->loop, on_tick, agent);
     source_arm_in(agent->tick, 0);
@@ -254,6 +262,7 @@ void agent_free(struct agent *agent)
     source_free(agent->tick);
     source_free(agent->stop_delay);
     status_server_free(agent->server);
+    test_login_free(agent->test_login);
     bouncer_free(agent->bouncer);
     members_free(agent->members);
     if (agent->lock_fd >= 0)

@@ -16,6 +16,8 @@
 
 enum {
     RECONNECT_MS = 10,
+    RESIZE_MS = 1000,
+    TOTALS_MS = 2000,
     RESTART_MS = 1000,       /* minimum time between two starts */
     UNRESPONSIVE_MS = 10000, /* PgBouncer is killed after this long without a response */
     EVICT_MAX = 4096,        /* most clients disconnected in one pass */
@@ -47,6 +49,7 @@ struct bouncer {
     enum task task;
     struct pool_counts counting;
     struct pool_demand demand;
+    char database[LIMIT_NAME]; /* the last that `demand` has counted */
     struct remaining remaining;
     struct adapted adapted;
     int64_t reconnecting; /* the request behind the last RECONNECT */
@@ -94,17 +97,24 @@ static void add_pool_counts(struct pool_counts *counts, const PGresult *row)
         counts->longest_wait_us = wait_us;
 }
 
-/* When a hold ends, every client may want a server connection at once. */
-static void add_pool_demand(struct pool_demand *demand, const PGresult *row, bool holding)
+/* When a hold ends, every client of a busy pool may want a server connection at once. The rows are
+ * sorted by database. */
+static void add_pool_demand(struct bouncer *bouncer, const PGresult *row)
 {
-    int64_t waiting = column_int(row, "cl_waiting");
+    const char *database = console_value(row, "database");
+    int64_t waiting = column_int(row, "cl_waiting"), active = column_int(row, "sv_active");
+    int64_t idle = column_int(row, "sv_idle") + column_int(row, "sv_used");
+    struct pool_demand *demand = &bouncer->demand;
     if (strcmp(console_value(row, "user"), POOLER_ROLE) == 0)
         return;
-    if (holding)
+    if (bouncer->drive.intent == INTENT_HOLD && active + waiting > 0)
         adapt_count_pool(demand, 0, 0, waiting + column_int(row, "cl_active"));
     else
-        adapt_count_pool(demand, column_int(row, "sv_active"),
-                         column_int(row, "sv_idle") + column_int(row, "sv_used"), waiting);
+        adapt_count_pool(demand, active, idle, waiting);
+    if (active + idle > 0 && (demand->databases == 0 || !text_equal(database, bouncer->database))) {
+        demand->databases++;
+        (void)text_copy(bouncer->database, sizeof(bouncer->database), database);
+    }
 }
 
 /* The column "wait" counts from the start of a statement until its result. */
@@ -129,11 +139,12 @@ static void read_totals_row(struct bouncer_status *status, const PGresult *row)
 static void on_row(void *arg, const PGresult *row)
 {
     struct bouncer *bouncer = arg;
-    if (strcmp(console_value(row, "database"), "pgbouncer") == 0)
+    const char *database = console_value(row, "database");
+    if (text_equal(database, "pgbouncer") || text_equal(database, FILES_TEST_DATABASE))
         return;
     if (bouncer->task == TASK_POOLS) {
         add_pool_counts(&bouncer->counting, row);
-        add_pool_demand(&bouncer->demand, row, bouncer->drive.intent == INTENT_HOLD);
+        add_pool_demand(bouncer, row);
     }
     if (bouncer->task == TASK_REMAINING)
         add_remaining_client(&bouncer->remaining, row);
@@ -151,14 +162,17 @@ static void on_row(void *arg, const PGresult *row)
 static void resize_pools(struct bouncer *bouncer)
 {
     enum intent intent = bouncer->drive.intent;
-    if (intent == INTENT_UNDECIDED ||
-        (intent == INTENT_SERVE && mono_before(now_of(bouncer), bouncer->resize_at)))
+    if (intent == INTENT_UNDECIDED)
         return;
-    bouncer->resize_at = mono_add(now_of(bouncer), DRIVE_IDLE_POLL_MS / 2);
     bool fixed = pooler_config_setting(config_of(bouncer), "default_pool_size") != NULL ||
                  pooler_config_setting(config_of(bouncer), "reserve_pool_size") != NULL;
-    if (adapt_pool_size(&bouncer->adapted, &bouncer->demand,
-                        fixed ? 0 : bouncer->spec.follow->share))
+    int64_t share = fixed ? 0 : bouncer->spec.follow->share;
+    if (adapt_idle_limits(&bouncer->adapted, &bouncer->demand, share))
+        bouncer->drive.unsent = FILES_ADAPTED;
+    if (intent == INTENT_SERVE && mono_before(now_of(bouncer), bouncer->resize_at))
+        return;
+    bouncer->resize_at = mono_add(now_of(bouncer), RESIZE_MS);
+    if (adapt_pool_size(&bouncer->adapted, &bouncer->demand, share))
         bouncer->drive.unsent = FILES_ADAPTED;
 }
 
@@ -318,7 +332,7 @@ static void idle_and_poll(struct bouncer *bouncer, struct mono at)
     source_arm_at(bouncer->timer, at);
     if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
         return;
-    bouncer->totals_at = mono_add(now_of(bouncer), DRIVE_IDLE_POLL_MS);
+    bouncer->totals_at = mono_add(now_of(bouncer), TOTALS_MS);
     send_command(bouncer, TASK_TOTALS, "SHOW TOTALS");
 }
 

@@ -106,8 +106,14 @@ struct console *console_new(const struct console_spec *spec)
 {
     char port[sizeof("65535")];
     (void)snprintf(port, sizeof(port), "%hu", (unsigned short)spec->port);
+    bool admin = spec->user == NULL;
     const char *const keys[] = { "host", "port", "user", "dbname", "password", NULL };
-    const char *const values[] = { spec->dir, port, "pgbouncer", "pgbouncer", "unused", NULL };
+    const char *const values[] = { spec->dir,
+                                   port,
+                                   admin ? "pgbouncer" : spec->user,
+                                   admin ? "pgbouncer" : spec->database,
+                                   admin ? "unused" : spec->password,
+                                   NULL };
     struct console *console = mem_struct(struct console);
     console->spec = *spec;
     console->lost = loop_defer(spec->loop, on_lost, console);

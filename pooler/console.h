@@ -1,6 +1,6 @@
 #pragma once
-/* One connection to PgBouncer's admin console, one command at a time. PgBouncer admits its own user
- * on the Unix socket without a password. Rows are delivered singly, so memory does not grow with
+/* One connection to PgBouncer's Unix socket, one command at a time. The admin console admits
+ * PgBouncer's own user without a password. Rows are delivered singly, so memory does not grow with
  * the number of clients. */
 #include <libpq-fe.h>
 #include <stdbool.h>
@@ -20,6 +20,7 @@ struct console_spec {
     struct loop *loop;
     const char *dir; /* directory of the Unix socket */
     int port;
+    const char *user, *database, *password;      /* all NULL: the admin console */
     void (*row)(void *arg, const PGresult *row); /* must not free the console */
     /* Called from the loop, and may free the console. `error` is "" on success. */
     void (*event)(void *arg, enum console_event event, const char *error);

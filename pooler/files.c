@@ -15,7 +15,7 @@
 #define FILES_HBA "pg_hba.conf"
 #define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
 
-enum { LOOKUP_POOL_SIZE = 4, SERVER_LIFETIME_S = 3600 /* PgBouncer's default */ };
+enum { SERVER_LIFETIME_S = 3600, SERVER_IDLE_S = 600 }; /* PgBouncer's defaults */
 
 enum { AFTER_HOLD_S = 30 }; /* for the queue of held clients to drain */
 
@@ -77,6 +77,25 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
+/* Only what the server reports can be tracked. With another parameter in the list, PgBouncer would
+ * accept it at login and silently ignore it. PgBouncer reads the list only when it starts. */
+static void add_tracked_parameters(const struct target *target, int version, struct text *to)
+{
+    if (version >= 120)
+        text_addf(to, "track_extra_parameters = IntervalStyle, default_transaction_read_only%s%s\n",
+                  target->major >= 16 ? ", scram_iterations" : "",
+                  target->major >= 18 && version >= PGBOUNCER_SUPPORTED ? ", search_path" : "");
+}
+
+/* The short lifetime makes each test log in to the server again. */
+static void add_test_database(const struct target *target, int version, struct text *to)
+{
+    text_addf(to, FILES_TEST_DATABASE " = host=%s port=%d dbname='", target->host, target->port);
+    for (const char *at = target->database; *at != '\0'; at++)
+        text_addf(to, "%c%s", *at, *at == '\'' ? "'" : "");
+    text_add(to, version >= PGBOUNCER_SUPPORTED ? "' server_lifetime=1\n" : "'\n");
+}
+
 /* PgBouncer's default limits must not end the wait of a client that is being held. */
 static void add_wait_limit(const struct pooler_config *config, const char *name, int64_t default_s,
                            struct text *to)
@@ -91,13 +110,15 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
 {
     const struct {
         const char *name;
-        int64_t value;
+        double value;
         bool overrides; /* the user's value */
     } rows[FILES_ADAPTED] = {
         { "default_pool_size", adapted->pool_size > 0 ? adapted->pool_size : ADAPT_POOL_SIZE_MAX },
         /* Holds back a burst until the pool size follows. Alone, it would let busy pools starve
          * others. */
-        { "max_db_connections", adapted->share > 0 ? adapted->share + LOOKUP_POOL_SIZE : 0 },
+        { "max_db_connections", (double)adapted->per_database },
+        { "server_idle_timeout",
+          adapted->crowded ? ADAPT_CROWDED_IDLE_MS / 1000.0 : SERVER_IDLE_S },
         { "server_lifetime", adapted->recycle ? 1 : SERVER_LIFETIME_S, adapted->recycle },
         { "client_idle_timeout", adapted->close_idle ? ADAPT_IDLE_S : 0, adapted->close_idle },
     };
@@ -105,7 +126,7 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
     if (configured != NULL && !rows[index].overrides)
         text_addf(to, "%s = %s%s%s", rows[index].name, quote, configured, quote);
     else
-        text_addf(to, "%s = %lld", rows[index].name, (long long)rows[index].value);
+        text_addf(to, "%s = %s%.15g%s", rows[index].name, quote, rows[index].value, quote);
 }
 
 static void add_adapted_settings(const struct pooler_config *config, const struct adapted *adapted,
@@ -130,11 +151,13 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
     json_write(to, record);
     text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
               target->host, target->port);
+    add_test_database(target, version, to);
     /* Set query_timeout, as KILL_CLIENT misses a client whose auth_query hangs on a lost node. */
     text_addf(to, "[users]\n" POOLER_ROLE " = %s=%d%s\n[pgbouncer]\n",
               version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
-              LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
+              ADAPT_LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
     add_managed_settings(config, target, version, to);
+    add_tracked_parameters(target, version, to);
     add_wait_limit(config, "query_wait_timeout", 120, to);
     add_wait_limit(config, "client_login_timeout", 60, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
@@ -162,6 +185,7 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
     for (const char *at = config->password; *at != '\0'; at++)
         text_addf(&users, "%c%s", *at, *at == '"' ? "\"" : "");
     text_add(&users, "\"\n");
+    text_add(&hba, "local " FILES_TEST_DATABASE " " POOLER_ROLE " scram-sha-256\n");
     for (size_t i = 0; i < config->hba.n; i++)
         text_addf(&hba, "%s\n", config->hba.item[i]);
     files_render_ini(config, target, adapted, version, &ini);

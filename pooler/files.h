@@ -7,6 +7,7 @@
 
 #define FILES_MAX_CLIENT_CONN "1000"
 #define FILES_INI "pgbouncer.ini"
+#define FILES_TEST_DATABASE "pgvigil_test_login" /* an alias with a pool of its own */
 
 /* PgBouncer versions are encoded as major * 100 + minor. This is the oldest version with every
  * feature that the agent uses. */
@@ -15,9 +16,8 @@ enum { PGBOUNCER_SUPPORTED = 124 };
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
 
-/* Appends "name = value" of one of the settings that follow the load. `quote` surrounds a value of
- * the user's. */
-enum { FILES_ADAPTED = 4 };
+/* Appends "name = value" of one of the settings that follow the load. `quote` surrounds the value. */
+enum { FILES_ADAPTED = 5 };
 void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
                                size_t index, const char *quote, struct text *to);
 

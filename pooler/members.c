@@ -44,6 +44,7 @@ struct members {
     struct http_tls *tls;
     bool login_ready;
     bool leaving;
+    char failure[LIMIT_REASON];
     char bracketed[LIMIT_NAME + 2];
     struct link links[MEMBERS_MAX];
     struct member_report sightings[MEMBERS_MAX];
@@ -72,13 +73,18 @@ static void send_poll(void *arg)
     const struct pooler_config *config = *members->spec.config;
     char authorization[POOLER_AUTHORIZATION_MAX];
     auto_text struct text header = text_new(LIMIT_URL);
-    auto_text struct text url = text_new(LIMIT_PATH);
+    auto_text struct text url = text_new(LIMIT_HTTP_HEADER);
     pooler_authorization_header(config->password, authorization);
     text_addf(&header, "Authorization: %s", authorization);
     text_addf(&url, "%s?name=%s&tag=%s&paused=%" PRId64 "%s", link->url, config->name, link->tag,
               link->paused, members->leaving ? "&leaving=1" : "");
     text_addf(&url, "&port=%d&reconnected=%" PRId64, config->clients.port, link->reconnected);
-    const char *const headers[] = { text_str(&header), NULL };
+    if (members->failure[0] != '\0')
+        text_add(&url, "&failure=");
+    url_add_encoded(&url, members->failure);
+    /* After a failure, a kept connection may lead to the wrong server. */
+    const char *const headers[] = { text_str(&header),
+                                    link->status == 0 ? "Connection: close" : NULL, NULL };
     const struct http_request request = {
         .url = text_str(&url),
         .headers = headers,
@@ -188,7 +194,8 @@ static enum err_code read_server_address(const struct link *link,
     bool by_address = strcmp(parts.host, link->host) == 0 && text_is_address(address) &&
                       !text_equal(sslmode, "verify-full");
     *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432,
-                                   .verified_tls = answer->verified_tls };
+                                   .verified_tls = answer->verified_tls,
+                                   .major = answer->major };
     (void)text_copy(ret_server->member, sizeof(ret_server->member), answer->name);
     (void)text_copy(ret_server->host, sizeof(ret_server->host), by_address ? address : parts.host);
     (void)text_copy(ret_server->database, sizeof(ret_server->database), answer->database);
@@ -196,14 +203,29 @@ static enum err_code read_server_address(const struct link *link,
     return ERR_OK;
 }
 
-/* Parses a poll response, and rejects one from another cluster's member that now has the address.
- * Even with the same scope, that member does not know the password and has another URL. */
+static bool is_url_of(const struct link *link, const char *api_url)
+{
+    char url[LIMIT_URL];
+    return build_poll_url(api_url, url) && text_equal(url, link->url);
+}
+
+/* True if the link's URL is one that another member has published. Under any other URL, such as a
+ * configured alias, every member may answer; one that is then missing gets a link of its own. */
+static bool answers_for_another(const struct link *link, const struct pooler_answer *answer)
+{
+    for (size_t i = 0; i < answer->n_members; i++)
+        if (is_url_of(link, answer->members[i].api_url))
+            return !is_url_of(link, answer->api_url);
+    return false;
+}
+
+/* Parses a poll response, and rejects one from a member that has taken over the address. Even with
+ * the same scope, another cluster's member does not know the password and has another URL. */
 static enum err_code parse_poll_response(const struct link *link, const struct http_result *result,
                                          struct pooler_answer *ret_answer, struct err *err)
 {
     const char *scope = (*link->members->spec.config)->scope;
     auto_json json_t *json = NULL;
-    char url[LIMIT_URL];
     if (result->code != ERR_OK)
         return err_set(err, result->code, "%s", result->error);
     if (json_parse(result->body, result->body_len, "response", &json, NULL) != ERR_OK ||
@@ -215,8 +237,9 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
     if (strcmp(ret_answer->scope, scope) != 0)
         return err_set(err, ERR_REFUSED, "its scope is \"%s\", not \"%s\"", ret_answer->scope,
                        scope);
-    if (result->status == 401 &&
-        !(build_poll_url(ret_answer->api_url, url) && text_equal(url, link->url)))
+    if (answers_for_another(link, ret_answer))
+        return err_set(err, ERR_CONFLICT, "its address is used by member %s", ret_answer->name);
+    if (result->status == 401 && !is_url_of(link, ret_answer->api_url))
         return err_set(err, ERR_REFUSED,
                        "it rejects the password; set the same one as its pooler.password");
     return ERR_OK;
@@ -369,6 +392,11 @@ void members_acknowledge_reconnect(struct members *members, const char *member, 
         link->reconnected = reconnect;
         send_poll(link);
     }
+}
+
+void members_report_failure(struct members *members, const char *failure)
+{
+    (void)text_copy(members->failure, sizeof(members->failure), failure);
 }
 
 void members_deregister(struct members *members)

@@ -3,7 +3,8 @@
  * discovered from the responses of the configured ones.
  *
  * A member is reached at the address that last worked, so DNS is not needed during a handover.
- * After a failure, DNS and the address that the primary reports are tried in turn. */
+ * After a failure, or if another member answers there, DNS and the address that the primary reports
+ * are tried in turn. */
 #include "loop/loop.h"
 #include "pooler/config.h"
 #include "pooler/core/follow.h"
@@ -41,5 +42,7 @@ bool members_registered_with(const struct members *members, const char *member);
 /* Acknowledges the member's pause request, immediately and in every later poll. */
 void members_acknowledge_pause(struct members *members, const char *member, int64_t pause);
 void members_acknowledge_reconnect(struct members *members, const char *member, int64_t reconnect);
+/* Tells the members in later polls why clients cannot log in. "": they can. */
+void members_report_failure(struct members *members, const char *failure);
 /* Deregisters and stops polling; `responding` falls to 0 within a second. */
 void members_deregister(struct members *members);

@@ -50,6 +50,8 @@ static void add_metrics(const struct pooler_status *status, struct text *to)
         { "pgvigil_pooler_config_rejected",
           "Value is 1 if the configuration file cannot be applied.",
           status->config_rejected || bouncer->rejected },
+        { "pgvigil_pooler_login_failing", "Value is 1 while test logins through PgBouncer fail.",
+          status->login_failing },
         { "pgvigil_pooler_members", "Data members that respond.", status->members.responding },
         { "pgvigil_pooler_clients_active", "Client connections that are idle or in a transaction.",
           (double)pools->clients_active },

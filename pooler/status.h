@@ -17,6 +17,7 @@ struct pooler_status {
     struct hold_totals holds;
     bool registered; /* registered with the primary */
     bool config_rejected;
+    bool login_failing;
     bool stopping;
 };
 

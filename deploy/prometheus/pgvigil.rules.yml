@@ -456,6 +456,15 @@ groups:
           summary: "The pooler {{ $labels.name }} ({{ $labels.scope }}) needs attention"
           description: "It is not ready, is not registered with the primary, or has rejected its configuration."
           runbook_url: "docs/runbook.md#pgvigilpoolernotready"
+      - alert: PgvigilPoolerLoginFailing
+        expr: pgvigil_pooler_login_failing == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Clients cannot log in through the pooler {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Its test login fails. Its log and pgvigilctl doctor have the cause."
+          runbook_url: "docs/runbook.md#pooler-failing"
       - alert: PgvigilPoolerDown
         expr: up{job="pooler", scope!=""} == 0
         for: 5m

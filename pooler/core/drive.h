@@ -12,7 +12,7 @@
 enum {
     DRIVE_LOGIN_WAIT_MS = 250, /* a planned PAUSE or RELOAD waits this long for logins to finish */
     DRIVE_URGENT_POLL_MS = 2,  /* interval of SHOW POOLS during a wait for logins or draining */
-    DRIVE_IDLE_POLL_MS = 2000,
+    DRIVE_IDLE_POLL_MS = 250,  /* many tenants can fill max_connections within a second or two */
 };
 
 enum command {

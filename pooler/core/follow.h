@@ -14,6 +14,7 @@ struct target {
     int port;
     char database[LIMIT_NAME]; /* for auth_query */
     bool verified_tls;         /* verify the server's TLS; never cleared, even by a forged report */
+    int major;                 /* of PostgreSQL; 0: not known */
 };
 
 /* The last response of one member. */

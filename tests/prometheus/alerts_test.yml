@@ -213,6 +213,10 @@ tests:
         values: '1x10'
       - series: 'pgvigil_pooler_longest_wait_seconds{scope="demo", name="p3"}'
         values: '8x10'
+      - series: 'pgvigil_pooler_login_failing{scope="demo", name="p4"}'
+        values: '1x10'
+      - series: 'pgvigil_pooler_login_failing{scope="demo", name="in-a-failover"}'
+        values: '0 0 0 0 0 1 1 0'
       - series: 'pgvigil_pooler_registered{scope="demo", name="in-a-failover"}'
         values: '1 1 1 1 1 0 0 1'
       - series: 'pgvigil_pooler_longest_wait_seconds{scope="demo", name="in-a-failover"}'
@@ -222,4 +226,5 @@ tests:
         eval_time: 6m
         exp_samples:
           - {labels: '{alertname="PgvigilPoolerNotReady"}', value: 3}
+          - {labels: '{alertname="PgvigilPoolerLoginFailing"}', value: 1}
           - {labels: '{alertname="PgvigilPoolerClientsWaiting"}', value: 1}

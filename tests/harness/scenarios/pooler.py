@@ -4,8 +4,10 @@ import threading
 from typing import Any
 
 from lab.cluster import Cluster, Node
-from lab.pooler import Pooler, accept_poolers, create_app, start_pooler
+from lab.pooler import APP_PASSWORD, Pooler, accept_poolers, create_app, start_pooler
 from scenarios import Config, Context
+
+CHART_LIMITS = {"postgresql": {"parameters": {"max_connections": 100, "reserved_connections": 4}}}
 
 
 def set_up(context: Context, poolers: int = 1, config: Config | None = None, **options: Any) -> Any:
@@ -48,3 +50,18 @@ def works(connection: Any) -> bool:
     with connection.cursor() as cursor:
         cursor.execute("select pg_is_in_recovery()")
         return cursor.fetchone() == (False,)
+
+
+def create_tenants(primary: Node, count: int, databases: int) -> list[dict[str, str]]:
+    """Returns their logins, which take the databases in turn."""
+    for number in range(databases):
+        primary.sql(f"create database tenants{number}", timeout=60)
+    primary.sql(";".join(f"create role tenant{n} login password '{APP_PASSWORD}'" for n in range(count)), timeout=60)
+    return [{"user": f"tenant{n}", "dbname": f"tenants{n % databases}"} for n in range(count)]
+
+
+def connect_tenants(stack: contextlib.ExitStack, logins: list[Any], poolers: list[Pooler]) -> None:
+    """Each runs one query through every pooler, and stays connected."""
+    for login in logins:
+        for pooler in poolers:
+            assert works(stack.enter_context(contextlib.closing(pooler.connect(**login))))

@@ -17,7 +17,7 @@ static struct pool_demand demand_of(int busy, int quiet)
 START_TEST(quiet_pools_do_not_limit_a_busy_one)
 {
     struct adapted adapted = { 0 };
-    const struct pool_demand demand = demand_of(1, 15);
+    const struct pool_demand demand = demand_of(1, 200);
     ck_assert(adapt_pool_size(&adapted, &demand, 38));
     ck_assert_int_eq(adapted.pool_size, ADAPT_POOL_SIZE_MAX);
     ck_assert(!adapted.recycle);
@@ -42,6 +42,33 @@ START_TEST(busy_pools_shrink_at_once_and_grow_in_steps)
 }
 END_TEST
 
+START_TEST(idle_connections_stay_while_there_is_room)
+{
+    struct adapted adapted = { 0 };
+    struct pool_demand demand = demand_of(2, 5);
+    demand.databases = 7;
+    ck_assert(adapt_idle_limits(&adapted, &demand, 38));
+    ck_assert(adapted.per_database == 38 + ADAPT_LOOKUP_POOL_SIZE && !adapted.crowded);
+    ck_assert(!adapt_idle_limits(&adapted, &demand, 38));
+}
+END_TEST
+
+START_TEST(idle_connections_give_way)
+{
+    struct adapted adapted = { 0 };
+    struct pool_demand demand = demand_of(0, 14);
+    demand.databases = 2;
+    ck_assert(adapt_idle_limits(&adapted, &demand, 38));
+    ck_assert(adapted.per_database == 19 && !adapted.crowded);
+    demand = demand_of(1, 30);
+    demand.databases = 31;
+    ck_assert(adapt_idle_limits(&adapted, &demand, 38));
+    ck_assert(adapted.per_database == ADAPT_POOL_SIZE_MAX + 1 && adapted.crowded);
+    ck_assert(adapt_idle_limits(&adapted, &demand, 0));
+    ck_assert(adapted.per_database == 0 && !adapted.crowded);
+}
+END_TEST
+
 START_TEST(a_slow_statement_suspends_the_idle_timeout)
 {
     struct mono state = { 0 };
@@ -55,7 +82,7 @@ END_TEST
 
 START_TEST(recycling_ends_when_the_pools_fit)
 {
-    struct adapted adapted = { .share = 38, .pool_size = 12, .recycle = true };
+    struct adapted adapted = { .pool_size = 12, .recycle = true };
     struct pool_demand demand = demand_of(3, 0);
     demand.most_active = 12;
     ck_assert(adapt_pool_size(&adapted, &demand, 38));
@@ -71,6 +98,8 @@ int main(void)
     tcase_add_test(tests, busy_pools_shrink_at_once_and_grow_in_steps);
     tcase_add_test(tests, a_slow_statement_suspends_the_idle_timeout);
     tcase_add_test(tests, recycling_ends_when_the_pools_fit);
+    tcase_add_test(tests, idle_connections_stay_while_there_is_room);
+    tcase_add_test(tests, idle_connections_give_way);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -1,0 +1,208 @@
+"""What applications and administrators do on an ordinary day either works, or is reported."""
+import contextlib
+import tempfile
+
+import psycopg2
+import pytest
+
+from lab.cluster import DATA, PASSWORDS, PG, wait_for
+from lab.pooler import APP, Pgbench, start_pooler
+from scenarios import evidence, roles
+from scenarios.in_place import findings, other
+from scenarios.members import wait_alarm, wait_no_alarms
+from scenarios.pooler import CHART_LIMITS, connect_tenants, create_tenants, set_up, switch_over, works
+
+from . import case
+
+PGDATA = f"{DATA}/pg/data"
+RESTORED = "or its function was changed; restoring it"
+
+
+def value(connection, sql):
+    with connection.cursor() as cursor:
+        cursor.execute(sql)
+        return cursor.fetchone()[0]
+
+
+def reload(node, edit=lambda _: None):
+    config = node.cluster.config_of(node)
+    edit(config)
+    node.configure(config)
+    assert node.rest("/reload", "POST", {})[0] == 202
+
+
+@case("pooler-role-restored")
+def role_restored(context):
+    """A restored dump, or SQL, breaks the poolers' role. The primary repairs it by itself, and at a reload."""
+    cluster, pooler = set_up(context)
+    primary = cluster.leader()
+
+    def repaired(times):
+        wait_for("the repair", lambda: primary.logs().count(evidence.message(RESTORED)) == times, 40, 0.3)
+        primary.ctl("reconnect")
+        wait_for("a login", lambda: works(pooler.connect()), 20)
+
+    primary.exec("env", "PGHOST=/tmp", f"PGPASSWORD={PASSWORDS['postgres']}", "sh", "-ec",
+                 "pg_dump -Fc -N pgvigil -T load -f /tmp/dump; pg_restore -c --no-owner --no-acl -d postgres /tmp/dump")
+    repaired(1)
+    changes = ("alter role {} password 'other'", "alter role {} nologin", "alter role {} valid until '2001-01-01'",
+               "alter role {} connection limit 0", "drop schema {} cascade", "drop owned by {0}; drop role {0}",
+               "alter function {}.credentials security invoker", "revoke all on database postgres from {}, public")
+    primary.sql(f"grant connect on database postgres to {APP}")
+    for times, change in enumerate(changes, 2):
+        primary.sql(change.format("pgvigil_pooler"))
+        reload(primary)
+        repaired(times)
+    context.settle()
+
+
+@case("roles-rechecked", soak=True)
+def roles_rechecked(context):
+    """A declared role that SQL has changed is restored within five minutes, without a reload."""
+    cluster = context.up(edit=roles.use_file)
+    context.load(lanes=1, pause=1)
+    primary = cluster.leader()
+    roles.write(cluster, roles.FILE, "roles: [{name: shop, password: declared}]")
+    wait_for("the role", lambda: roles.logs_in(primary, "shop", "declared"), 60, 1)
+    primary.sql("alter role shop nologin")
+    wait_for("its repair", lambda: roles.logs_in(primary, "shop", "declared"), 330, 3)
+    context.settle()
+
+
+@case("pooler-login-failing")
+def login_failing(context):
+    """pg_hba.conf, or a wrong password, locks a pooler out. Doctor and its metric say so, but not of the other one."""
+    cluster, pooler = set_up(context)
+    sound = start_pooler(cluster, 2, pgbouncer={"hba": [f"host all {APP} 0.0.0.0/0 scram-sha-256"]})
+    context.others.append(sound)
+    primary = switch_over(cluster)
+    assert works(pooler.connect())
+    reload(primary, lambda config: config["postgresql"]["pg_hba"].insert(0, f"host all all {pooler.ip}/32 reject"))
+    wait_alarm(primary, "pooler-failing", "pg_hba.conf")
+    assert "pooler-failing" in findings(cluster.witness) and pooler.metric("pgvigil_pooler_login_failing") == 1
+    reload(primary)
+    wait_no_alarms(primary)
+    pooler.configure({**pooler.default_config(), "password": "mistyped"})
+    wait_alarm(primary, "pooler-failing", "pooler.password")
+    pooler.configure(pooler.default_config())
+    wait_no_alarms(primary)
+    assert pooler.metric("pgvigil_pooler_login_failing") == 0
+    assert ["a test login fails" in each.logs() for each in (pooler, sound)] == [True, False]
+    assert evidence.message(RESTORED) not in primary.logs()
+    context.settle()
+
+
+def serve_tenants(context, databases):
+    cluster, *poolers = set_up(context, poolers=2, dcs=CHART_LIMITS)
+    primary = cluster.leader()
+    logins = create_tenants(primary, 120, databases)
+    with tempfile.NamedTemporaryFile("w") as script, contextlib.ExitStack() as stack:
+        connect_tenants(stack, logins, poolers)
+        print("select pg_sleep(0.5)", file=script, flush=True)
+        with Pgbench(poolers[0], "-n", "-M", "simple", "-f", script.name) as bench:
+            for step in (lambda _: None, switch_over):
+                step(cluster)
+                wait_for("a connection for each busy client", lambda: cluster.wait_leader().sql(
+                    "select count(*) from pg_stat_activity where wait_event = 'PgSleep'") == [(16,)], 30, 0.3)
+    assert bench.result.clean, bench.result.output
+    assert evidence.message("a console command failed", "pooler") not in poolers[0].logs()
+    context.settle()
+
+
+@case("pooler-tenants")
+def tenants(context):
+    """120 roles in two databases use both poolers once. None is refused, and a busy role gets a full pool."""
+    serve_tenants(context, 2)
+
+
+@case("pooler-tenant-databases")
+def tenant_databases(context):
+    """The same in thirty databases."""
+    serve_tenants(context, 30)
+
+
+@case("pooler-session-state")
+def session_state(context):
+    """Reported parameters stay with their client. A reconnect cures the other state, as the manual says."""
+    cluster, pooler = set_up(context)
+    primary = cluster.leader()
+    reader, writer = pooler.connect(), pooler.connect()
+    reader.readonly = True
+    writer.cursor().execute("create table kept (n int)")
+    with pytest.raises(psycopg2.errors.ReadOnlySqlTransaction):
+        reader.cursor().execute("insert into kept values (1)")
+
+    reader.cursor().execute("select set_config('search_path', '', false), pg_advisory_lock(1)")  # as pg_restore does
+    login = {"options": "-c search_path=public", "password": reader.info.password}
+    if int(PG) >= 18:
+        assert value(writer, "select count(*) from kept") == 0
+        assert value(reader, "select current_schema") is None
+        with psycopg2.connect(reader.dsn, **login) as connection:
+            assert value(connection, "select current_schema") == "public"
+    else:
+        with pytest.raises(psycopg2.errors.UndefinedTable):
+            value(writer, "select count(*) from kept")
+        with pytest.raises(psycopg2.OperationalError, match="search_path"):  # and not ignored
+            psycopg2.connect(reader.dsn, **login)
+    primary.sql(f"alter role {APP} set work_mem = '7MB'")
+    primary.ctl("reconnect")
+    assert value(writer, "select count(*) from kept") == 0 and value(writer, "show work_mem") == "7MB"
+    wait_for("the advisory lock", lambda: primary.sql("select pg_try_advisory_lock(1)")[0][0], 10)
+
+    for zone in ("Asia/Calcutta", "US/Eastern"):
+        assert value(writer, f"set timezone = '{zone}'; show timezone") == zone
+    primary.sql("create database english template template0 locale_provider libc locale 'en_US.UTF-8'", timeout=60)
+    assert primary.sql("select datcollate from pg_database where datname = 'postgres'") == [("C.UTF-8",)]
+    context.settle()
+
+
+@case("file-inaccessible")
+def file_inaccessible(context):
+    """Doctor names root's files that block a rewind or clone, but not one that does no harm."""
+    cluster = context.up()
+    context.load(lanes=1)
+    primary = cluster.leader()
+    primary.exec("touch", f"{PGDATA}/readable", user="root")
+    for node, command, path in ((primary, "install -m 600 /dev/null", "postgresql.conf.bak"),
+                                (other(primary), "mkdir -m 700", "saved"), (primary, "touch", "base/1/notes")):
+        node.exec(*command.split(), f"{PGDATA}/{path}", user="root")
+        wait_alarm(node, "file-inaccessible", f"{path} (1 of 1)")
+        assert path in cluster.witness.ctl("doctor", ok=False)
+        node.exec("chown", "postgres", f"{PGDATA}/{path}", user="root")
+        node.ctl("reload", "--force", node.name)
+        wait_no_alarms(node)
+    context.settle()
+
+
+@case("published-address-wrong")
+def published_address_wrong(context):
+    """A standby publishes another one's addresses. The primary says so, and a reinit does not hit the wrong one."""
+    def name_in_section(node, config):
+        if not node.witness:
+            config["postgresql"]["name"] = config.pop("name")
+
+    cluster = context.up(data=3, edit=name_in_section)
+    context.load(lanes=1)
+    primary = cluster.leader()
+    innocent, mistaken = (node for node in cluster.data if node is not primary)
+    wait_for("all members", lambda: all(node.rest("/readiness")[0] == 200 for node in cluster.data), 90)
+
+    def restart(**addresses):
+        config = cluster.config_of(mistaken)
+        for section, port in addresses.items():
+            config[section]["connect_address"] = f"{innocent.ip}:{port}"
+        mistaken.stop()
+        mistaken.configure(config)
+        mistaken.start()
+
+    for section, port in (("postgresql", 5432), ("restapi", 8008)):
+        restart(**{section: port})
+        remedy = f"{section}.connect_address on {mistaken}"
+        wait_for(remedy, lambda r=remedy: r in primary.alarms().get("peer-login-failing", ""), 120, 1)
+    postmaster = innocent.postmaster()
+    assert f"used by member {innocent}" in primary.ctl("reinit", "--force", mistaken.name, ok=False)
+    restart()
+    wait_no_alarms(primary)
+    context.compare_copies()
+    assert innocent.postmaster() == postmaster
+    context.settle()
