@@ -1,4 +1,4 @@
-# A trial cluster on one machine: two members, a witness and a pooler. See docs/install/compose.md.
+# A trial cluster on one machine: two members, a witness, a pooler and a direct route. See docs/install/compose.md.
 name: pgvigil
 
 x-container: &container
@@ -57,6 +57,13 @@ services:
     ports: ["127.0.0.1:${DATABASE_PORT:-6432}:6432"]
     configs: [{source: pooler, target: /etc/pgvigil/pooler.yml}]
     healthcheck: {test: "curl -fsS --noproxy '*' localhost:8009/readiness", interval: 2s, start_period: 5m}
+  primary:
+    <<: *container
+    entrypoint: haproxy -W -f /etc/pgvigil/haproxy.cfg
+    depends_on: [n1, n2]
+    ports: ["127.0.0.1:${DIRECT_PORT:-6433}:5432"]
+    configs: [{source: haproxy, target: /etc/pgvigil/haproxy.cfg}]
+    healthcheck: {test: "pg_isready -h 127.0.0.1 -U app", interval: 2s, start_period: 5m}
 
 volumes: {n1: {}, n2: {}, witness: {}}
 
@@ -85,3 +92,20 @@ configs:
       members: [http://n1:8008, http://n2:8008]
       password: trial-pooler
       run_dir: /run/pgvigil/pooler
+  haproxy:
+    content: |
+      global
+        maxconn 200
+      resolvers docker
+        parse-resolv-conf
+      listen primary
+        bind :5432
+        timeout connect 2s
+        timeout check 5s
+        timeout client 24d
+        timeout server 24d
+        option httpchk GET /primary
+        default-server check port 8008 inter 500ms rise 1 fall 3 on-marked-down shutdown-sessions
+        default-server resolvers docker init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip
+        server n1 n1:5432
+        server n2 n2:5432

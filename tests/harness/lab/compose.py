@@ -1,4 +1,5 @@
 """compose.yaml, run by an ordinary member of the group docker."""
+import contextlib
 import os
 import pwd
 import shutil
@@ -17,9 +18,9 @@ VERSION = "5.5"
 ENGINE = "/var/run/docker.sock"
 
 
-def _free_ports() -> tuple[int, int]:
-    with socket.create_server(("127.0.0.1", 0)) as one, socket.create_server(("127.0.0.1", 0)) as other:
-        return one.getsockname()[1], other.getsockname()[1]
+def _free_ports() -> list[int]:
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(3)]
 
 
 class Compose:
@@ -32,7 +33,7 @@ class Compose:
         except CommandFailed as error:
             pytest.skip(f"needs Compose from conda-forge: {error.said}")
         self.name = name
-        self.pg_port, self.rest_port = _free_ports()
+        self.pg_port, self.direct_port, self.rest_port = _free_ports()
         self.user = pwd.getpwnam("nobody")
         self.home = Path(tempfile.mkdtemp())
         os.chown(self.home, self.user.pw_uid, -1)
@@ -54,7 +55,8 @@ class Compose:
     def __call__(self, *argv: str, stdin: str = "", timeout: float = 240) -> str:
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.home), "COMPOSE_PROJECT_NAME": self.name,
                        "COMPOSE_FILE": f"compose.yaml:{self.home}/override.yaml",
-                       "DATABASE_PORT": str(self.pg_port), "STATUS_PORT": str(self.rest_port)}
+                       "DATABASE_PORT": str(self.pg_port), "STATUS_PORT": str(self.rest_port),
+                       "DIRECT_PORT": str(self.direct_port)}
         done = subprocess.run(["docker", "compose", *argv], cwd=REPOSITORY, env=environment, input=stdin, text=True,
                               user=self.user.pw_uid, group=self.user.pw_gid, extra_groups=[os.stat(ENGINE).st_gid],
                               capture_output=True, timeout=timeout, check=False)

@@ -19,9 +19,9 @@ NEEDS = "compose-program"
 URI = "postgresql://app:trial-app@pooler:6432/app"
 
 
-def connect(compose):
-    return Session(SimpleNamespace(ip="127.0.0.1", pg_port=compose.pg_port), 30, user="app", password="trial-app",
-                   dbname="app")
+def connect(compose, port=None):
+    return Session(SimpleNamespace(ip="127.0.0.1", pg_port=port or compose.pg_port), 30, user="app",
+                   password="trial-app", dbname="app")
 
 
 def get(compose, path):
@@ -58,6 +58,11 @@ def check_rows(compose, acknowledged):
     with connect(compose) as session:
         assert not expected - set(session.query("table load"))
 
+    def direct_route_writes():
+        with connect(compose, compose.direct_port) as session:
+            return session.query("select pg_is_in_recovery()") == [(False,)]
+    wait_for("the direct route", direct_route_writes, 30)
+
 
 def follow_the_manual(context, image):
     compose = Compose(f"{context.name}-compose", image)
@@ -67,7 +72,7 @@ def follow_the_manual(context, image):
     acknowledged = start_writer(context, compose)
     ports = [port for each in labelled("/containers/json", f"pgvigil={compose.name}") for port in each["Ports"]]
     assert {(port["IP"], port["PublicPort"]) for port in ports if "PublicPort" in port} == {
-        ("127.0.0.1", compose.pg_port), ("127.0.0.1", compose.rest_port)}
+        ("127.0.0.1", port) for port in (compose.pg_port, compose.direct_port, compose.rest_port)}
     assert b"<title>pgvigil" in get(compose, "/ui")
     assert compose("exec", "witness", "psql", URI, "-Atc", "select 1") == "1\n"
 
@@ -97,6 +102,33 @@ def follow_the_manual(context, image):
 def on_the_test_image(context):
     """An ordinary user starts compose.yaml. Every row survives a switchover, a failover, and "down" and "up"."""
     return follow_the_manual(context, IMAGE)
+
+
+@case("compose-addresses-swapped")
+def addresses_swapped(context):
+    """The members come back at each other's addresses. Both routes follow two switchovers, and a dump is restored."""
+    compose = Compose(f"{context.name}-compose", IMAGE)
+    context.others.append(compose)
+    context.more.append(compose.remove)
+    compose("up", "--wait")
+    acknowledged = start_writer(context, compose)
+    member(compose, "sync_standby")
+
+    def by_address():
+        return sorted(("n1", "n2"), key=lambda name: compose("exec", name, "hostname", "-i"))
+    low, high = by_address()
+    compose("stop", low, high)
+    for name in (high, low):
+        compose("start", name)
+    assert by_address() == [high, low]
+    check_rows(compose, acknowledged)
+    for _ in range(2):
+        wait_for("a switchover", lambda: compose("exec", "witness", "pgvigilctl", "switchover", "--force"), 90, 2)
+        check_rows(compose, acknowledged)
+    compose("exec", "witness", "sh", "-ec", """psql $0 -c 'create table kept (n int)'
+        pg_dump -Fc -t kept -f /tmp/dump $0; pg_restore --clean -d $0 /tmp/dump""",
+            "postgresql://app:trial-app@primary/app")
+    check_rows(compose, acknowledged)
 
 
 @case("compose-build", soak=True)
