@@ -21,7 +21,7 @@ PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mu
 PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
-OUTER += drivers-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
+OUTER += applications-image drivers-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
@@ -91,6 +91,8 @@ kube-neighbors:
 	@tests/kube/build kube-router flux || true
 release-tools:
 	@for tool in syft cosign actionlint; do scripts/setup/tool.sh $$tool >/dev/null || true; done
+applications-image:
+	@tests/applications/build || true
 drivers-image:
 	@tests/drivers/build || true
 s3-server:

@@ -22,7 +22,7 @@ MAX_EXCESS = 0.3  # seconds above the direct gap
 SERVICES = ("primary", "pooler")
 ROUTES = ("direct", "multihost", *SERVICES)
 # From the chart's NOTES.txt and from docs/configure/pooler.md.
-SETTINGS = "connect_timeout=3 tcp_user_timeout=5000 keepalives_idle=5 keepalives_interval=2 keepalives_count=3"
+SETTINGS = "connect_timeout=3 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
 POOLER_SETTINGS = "connect_timeout=7 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
 
 
