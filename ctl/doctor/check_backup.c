@@ -12,6 +12,8 @@ static void summarize(struct check *check, const json_t *backup)
               ctl_format_utc(json_int_at_path(backup, "last.stop"), last),
               ctl_format_utc(json_int_at_path(backup, "recoverable_from"), from),
               ctl_format_utc(json_int_at_path(backup, "recoverable_until"), until));
+    if (json_object_get(backup, "gap") != NULL)
+        text_add(&check->summary, ", with a gap that \"pgvigilctl backup list\" shows");
     if (json_true_at_path(backup, "verification.ok"))
         text_addf(&check->summary, "; verified %s in %" PRId64 " s",
                   ctl_format_utc(json_int_at_path(backup, "verification.time"), last),
@@ -50,7 +52,13 @@ void check_backup(struct check *check)
     int64_t next_s = json_int_at_path(backup, "next.time");
     if (details == NULL)
         return;
-    if (json_true_at(backup, "restore_unfinished"))
+    if (json_is_false(json_object_get(backup, "restore_undoable")))
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "restore-unfinished", NULL,
+                              "When the data is right, run \"pgvigilctl restore --finish\"." },
+            "no backup expires and the replaced data directory is kept until the restore is finished");
+    else if (json_true_at(backup, "restore_unfinished"))
         check_add_finding(
             check,
             (struct finding){

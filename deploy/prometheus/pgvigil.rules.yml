@@ -82,7 +82,9 @@ groups:
           description: "A recreated pod stays down. Restore the new postgres.image."
           runbook_url: "docs/runbook.md#pgvigilimagesuperseded"
       - alert: PgvigilOneCopy
-        expr: max by (cluster, namespace, scope, name) (pgvigil_one_copy) == 1
+        expr: >-
+          max by (cluster, namespace, scope, name) (pgvigil_one_copy) == 1
+          unless on (cluster, namespace, scope) pgvigil_etcd_configured_voters == 1
         for: 1m
         labels:
           severity: warning
@@ -109,7 +111,9 @@ groups:
           description: "Prometheus cannot scrape its REST API. Check the node, the container and the sidecar."
           runbook_url: "docs/runbook.md#pgvigilmemberdown"
       - alert: PgvigilMemberMissing
-        expr: count by (cluster, namespace, scope) (max by (cluster, namespace, scope, name) (pgvigil_etcd_voter)) < 3
+        expr: >-
+          count by (cluster, namespace, scope) (max by (cluster, namespace, scope, name) (pgvigil_etcd_voter)) < 3
+          unless on (cluster, namespace, scope) pgvigil_etcd_configured_voters == 1
         for: 10m
         labels:
           severity: warning

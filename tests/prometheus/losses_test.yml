@@ -14,6 +14,18 @@ tests:
           - {labels: '{alertname="PgvigilNoLeader"}', value: 1}
           - {labels: '{alertname="PgvigilMemberMissing"}', value: 1}
 
+  - name: a single instance misses nobody
+    interval: 1m
+    input_series:
+      - {series: 'patroni_primary{scope="demo", name="db-0"}', values: '1x15'}
+      - {series: 'pgvigil_one_copy{scope="demo", name="db-0"}', values: '1x15'}
+      - {series: 'pgvigil_etcd_voter{scope="demo", name="db-0"}', values: '1x15'}
+      - {series: 'pgvigil_etcd_configured_voters{scope="demo", name="db-0"}', values: '1x15'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS)
+        eval_time: 12m
+        exp_samples: []
+
   - name: two monitors scrape one primary
     interval: 1m
     input_series:
