@@ -11,6 +11,7 @@
 #include "ctl/alarms.h"
 #include "ctl/ctl.h"
 #include "ctl/operation.h"
+#include "ctl/site_timelines.h"
 #include "settings/standby_cluster.h"
 
 enum { WAIT_S = 600, POLL_MS = 200, ASK_MS = 3000 };
@@ -99,6 +100,26 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
                     change->noun, (long long)wait_s);
 }
 
+/* A remote that does not respond must not keep a second primary from being demoted. */
+static bool may_demote(const struct ctl *ctl, const json_t *leader, const json_t *remote)
+{
+    struct err err;
+    enum err_code code =
+        ctl->args.accept_loss ? ERR_OK : ctl_compare_site_timelines(ctl, leader, remote, &err);
+    if (code == ERR_CONFLICT)
+        ctl_fail(
+            "%s, so the remote's WAL can make the local data unreadable. Nothing was changed. "
+            "Check --host, dump or back up what you need, repeat the command with --accept-loss, "
+            "and then run \"pgvigilctl reinit\" for every member, the leader first",
+            err.text);
+    else if (code != ERR_OK)
+        fprintf(stderr,
+                "Warning: could not compare the sites' timelines: %s. If both sites have begun a "
+                "timeline since they separated, the demotion can make the local data unreadable.\n",
+                err.text);
+    return code != ERR_CONFLICT;
+}
+
 static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluster,
                                const struct change *change)
 {
@@ -116,11 +137,13 @@ static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluste
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
         return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
+    if (demotes && !may_demote(ctl, ctl_cluster_leader(cluster), change->section))
+        return CTL_FAILED;
     puts("Current cluster topology");
     ctl_cluster_print(ctl, cluster);
     if (!ctl_confirm(ctl, "Are you sure you want to %s %s cluster?%s%s", change->verb, scope,
                      demotes ? "" : " The remote primary must be demoted or stopped.",
-                     ctl->args.accept_loss ? " WAL that has not arrived is lost." : ""))
+                     ctl->args.accept_loss && !demotes ? " WAL that has not arrived is lost." : ""))
         return ctl_fail("Aborted cluster %s", change->noun);
     auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);
     if (!ctl_request_any_member(ctl, cluster, "PATCH", REST_CONFIG, patch, &message))

@@ -8,15 +8,18 @@
 #include "base/mem.h"
 #include "settings/password.h"
 
+bool ctl_has_configured_login(const struct ctl *ctl, const char *path)
+{
+    return ctl->config != NULL && json_at_path(ctl->config->tree, path) != NULL &&
+           (ctl->config->scope == NULL || text_equal(ctl->config->scope, ctl->scope));
+}
+
 /* Returns the superuser login from a member's configuration file, or NULL if there is none or the
  * user named another role or cluster. */
 static const struct config_login *configured_login(const struct ctl *ctl)
 {
     const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
-    if (ctl->config == NULL ||
-        json_at_path(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
-        return NULL;
-    if (ctl->config->scope != NULL && !text_equal(ctl->config->scope, ctl->scope))
+    if (!ctl_has_configured_login(ctl, "postgresql.authentication.superuser"))
         return NULL;
     const struct config_login *superuser = &ctl->config->postgresql.superuser;
     return user == NULL || text_equal(user, superuser->username) ? superuser : NULL;
@@ -25,9 +28,6 @@ static const struct config_login *configured_login(const struct ctl *ctl)
 enum err_code ctl_login_choose(const struct ctl *ctl, struct ctl_login *login, struct err *err)
 {
     const struct config_login *configured = configured_login(ctl);
-    /* These variables would send the SQL to another server than the chosen member. */
-    unsetenv("PGHOSTADDR");
-    unsetenv("PGSERVICE");
     login->is_superuser = configured != NULL;
     login->database = ctl->args.dbname;
     login->role.username = (char *)(uintptr_t)ctl->args.username;
@@ -76,6 +76,8 @@ PGconn *ctl_login_connect(const struct ctl_login *login, const json_t *member, c
         { "port", port },
         { "dbname", database },
         { "options", options },
+        { "replication", login->replication ? "true" : NULL },
+        { "target_session_attrs", login->needs_primary ? "primary" : NULL },
         { "user", role->username },
         { "password", role->password },
         { "sslmode", role->sslmode },
@@ -101,5 +103,8 @@ PGconn *ctl_login_connect(const struct ctl_login *login, const json_t *member, c
         names[i] = pairs[i][0];
         values[i] = pairs[i][1];
     }
+    /* These variables would send the SQL to another server than the chosen member. */
+    unsetenv("PGHOSTADDR");
+    unsetenv("PGSERVICE");
     return PQconnectdbParams(names, values, 0);
 }

@@ -10,8 +10,11 @@ struct ctl_login {
     bool is_superuser;        /* it is the superuser of the configuration file */
     const char *database;
     char *password; /* typed, or read from password_file */
+    bool replication, needs_primary;
 };
 
+/* Whether the configuration file is this cluster's, and has the login at this dotted path. */
+bool ctl_has_configured_login(const struct ctl *ctl, const char *path);
 /* Chooses the role from -U, the environment or the configuration file. May ask for a password. */
 enum err_code ctl_login_choose(const struct ctl *ctl, struct ctl_login *login, struct err *err);
 void ctl_login_done(struct ctl_login *login);

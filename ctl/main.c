@@ -63,7 +63,7 @@ static const struct {
     { "pause", ctl_cmd_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
     { "resume", ctl_cmd_resume, "[--wait]", "Enable automatic failover again" },
     { "demote-cluster", ctl_cmd_demote_cluster,
-      "[--host HOST] [--port PORT] [--restore-command COMMAND] [--primary-slot-name SLOT] [--timeout S]",
+      "[--host HOST] [--port PORT] [--restore-command COMMAND] [--primary-slot-name SLOT] [--accept-loss] [--timeout S]",
       "Stop the primary cleanly and make this a standby cluster" },
     { "promote-cluster", ctl_cmd_promote_cluster, "[--accept-loss] [--timeout S]",
       "Promote the leader of a standby cluster once it has all available WAL" },

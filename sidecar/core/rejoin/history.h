@@ -3,6 +3,7 @@
  * stopped server's WAL can go on past its control file's position; admission.h covers that. */
 #include <stdbool.h>
 
+#include "cluster/timeline_reuse.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view/view.h"
 
@@ -28,10 +29,6 @@ bool received_ends_record(const struct pg_view *pg);
 /* This running standby has a record past the point where the cluster left its timeline. Unlike the
  * verdicts, this needs no leader. */
 bool history_is_past_last_fork(const struct view *view);
-
-/* The history of `source` has a different timeline with the number of `own`. PostgreSQL streams it
- * over the local WAL, so pg_rewind either does nothing or cannot find the changed pages. */
-bool history_reuses_number(const struct timeline *source, const struct timeline *own);
 
 /* Returns the highest timeline on which this cluster is known to have had a primary (V3). */
 uint32_t history_latest_timeline(const struct dcs_view *dcs);

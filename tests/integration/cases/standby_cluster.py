@@ -128,7 +128,7 @@ def standby_cluster_diverged(context):
 
 @case("standby-cluster-same-timeline")
 def standby_cluster_same_timeline(context):
-    """Both sites begin a timeline 2. The demoted one is not rewound, and the command in its alarms repairs it."""
+    """Both sites begin a timeline 2. The demotion needs consent and no rewind, and the alarms' command repairs it."""
     cluster, a, b = two_sites(context, dcs={"postgresql": {"use_pg_rewind": True, "auto_reclone": False}})
     wait_rows(context.load().stop(), b)  # both sites are about to accept writes
     other = cluster.wait_leader()
@@ -145,7 +145,9 @@ def standby_cluster_same_timeline(context):
     history = "select pg_read_file('pg_wal/00000002.history')"
     assert leader.sql(history) != remote.sql(history)
 
-    assert "successfully demoted" in leader.ctl("demote-cluster", "--force", "--host", hosts(b))
+    assert "--accept-loss" in leader.ctl("demote-cluster", "--force", "--host", hosts(b), ok=False)
+    assert "standby_cluster" not in leader.rest("/config")[1]
+    assert "successfully demoted" in leader.ctl("demote-cluster", "--force", "--accept-loss", "--host", hosts(b))
     for node in (leader, other):
         alarm = wait_for(f"the alarm of {node}", lambda n=node: n.alarms().get("reinit-required"), 60)
         assert "same number" in alarm and f'"pgvigilctl reinit {node.name}"' in alarm, alarm
