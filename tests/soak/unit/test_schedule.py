@@ -2,10 +2,10 @@
 import dataclasses
 
 from soak.configuration import Configuration, draw_configuration
-from soak.kinds import KINDS
+from soak.kinds import FORK, KINDS
 from soak.schedule import draw_schedule
 
-SEEDS = range(1, 200)
+SEEDS = range(1, 500)
 
 
 def schedule(seed, rounds=8):
@@ -20,6 +20,11 @@ def test_every_kind_is_drawn_and_only_where_it_is_possible():
     drawn = {(seed, step.kind) for seed in SEEDS for steps in schedule(seed) for step in steps}
     assert {kind for _, kind in drawn} == set(KINDS) - {"upgrade"}
     assert all(KINDS[kind].needs(draw_configuration(seed)) for seed, kind in drawn)
+
+
+def test_most_rounds_are_forks():
+    forks = [steps[0].kind == FORK for seed in SEEDS for steps in schedule(seed)]
+    assert sum(forks) > 2 / 3 * len(forks)
 
 
 def test_every_option_varies():
