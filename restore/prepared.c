@@ -3,13 +3,13 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "postgres/twophase.h"
+#include "restore/wal_records.h"
 
 enum { RECORD_MAX = 256 }; /* a checkpoint's, with a page header */
 
-static int on_record(void *start, const char *line)
+static void on_record(void *start, const struct wal_record *record)
 {
-    twophase_read_record(start, line);
-    return 0;
+    twophase_read_record(start, record);
 }
 
 static enum err_code read_checkpoint(const struct recovery *recovery, const char *directory,
@@ -26,22 +26,16 @@ static enum err_code read_checkpoint(const struct recovery *recovery, const char
         if (code == ERR_CANCELLED || (code != ERR_OK && needed))
             return err_wrap(err, "could not fetch WAL file %s", name);
     }
-    auto_command struct command_line command = { .n = 0 };
-    const struct subprocess_spec spec = { &command, .line = on_record, .arg = start };
-    int status;
-    command_add(&command, "%spg_waldump", recovery->server.bin_dir);
-    command_add(&command, "--limit=1");
-    command_add(&command, "--path=%s", directory);
-    command_add(&command, "--timeline=%u", start->timeline);
-    command_add(&command, "--start=%s", lsn_format(start->checkpoint, position));
-    enum err_code code = subprocess_run(&spec, &status, err);
+    const struct waldump_query query = { directory, start->timeline, start->checkpoint,
+                                         .only_first = true };
+    enum err_code code = wal_records_read(recovery, &query, on_record, start, err);
     if (code != ERR_OK || start->next_xid != 0)
         return code;
     return err_set(
         err, ERR_SYSTEM,
         "pg_waldump could not read the backup's checkpoint at %s, which is needed to keep "
         "its prepared transactions; try again, or choose another backup",
-        position);
+        lsn_format(start->checkpoint, position));
 }
 
 enum err_code prepared_remove_future_files(const struct recovery *recovery, struct err *err)

@@ -8,20 +8,21 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "cluster/failover.h"
+#include "restore/wal_records.h"
 
 enum {
     SEARCH_MS = 10000,
     SEGMENT_MAX = 256 << 20, /* a pod is evicted if two segments exceed the limit of its /tmp */
+    GLOBAL_TABLESPACE = 1664,
 };
-#define SHARED_RELATION " rel 1664/0/"
 
 /* ---- reading segments ---- */
 
 struct reader {
     const struct recovery *recovery;
     struct mono deadline;
-    const char *managers[2];
-    subprocess_line_fn *line;
+    const char *managers[WALDUMP_MANAGERS];
+    wal_record_fn *visit;
     void *arg;
 };
 
@@ -45,78 +46,44 @@ static bool fetch(const struct recovery *recovery, uint64_t segment)
 }
 
 /* Shows the records from the start of the segment, and some that follow it, because one can span two
- * segments. Errors of pg_waldump are shown too: it always ends with one where the WAL ends. */
+ * segments. */
 static bool read_segment(const struct reader *reader, uint64_t segment)
 {
     const struct recovery *recovery = reader->recovery;
     uint64_t size = catalog_segment_size(&recovery->catalog);
-    auto_command struct command_line command = { .n = 0 };
-    const struct subprocess_spec spec = { &command, .line = reader->line, .arg = reader->arg,
-                                          .background_child = recovery->server.postmaster };
-    char lsn[LSN_TEXT_MAX], path[LIMIT_PATH];
-    int status;
+    char path[LIMIT_PATH];
     (void)unlink(copy_path(recovery, segment - 1, path));
     (void)unlink(copy_path(recovery, segment + 2, path));
     if (size > SEGMENT_MAX || !mono_before(clock_mono(), reader->deadline) ||
         !fetch(recovery, segment))
         return false;
     lsn_t end = (segment + 1) * size + (fetch(recovery, segment + 1) ? size / 2 : 0);
-    (void)setenv("TZ", "UTC0", 1);
-    command_add(&command, "%spg_waldump", recovery->server.bin_dir);
-    command_add(&command, "--path=%s", recovery->work);
-    command_add(&command, "--timeline=%u", recovery->timeline);
-    command_add(&command, "--start=%s", lsn_format(segment * size, lsn));
-    command_add(&command, "--end=%s", lsn_format(end, lsn));
-    for (size_t i = 0; i < 2 && reader->managers[i] != NULL; i++)
-        command_add(&command, "--rmgr=%s", reader->managers[i]);
-    return subprocess_run(&spec, &status, NULL) == ERR_OK && status <= 1;
-}
-
-/* Returns what follows the label, or "". Release 15 prints fewer colons. */
-static const char *after(const char *line, const char *label)
-{
-    const char *at = strstr(line, label);
-    return at != NULL ? at + strlen(label) + strspn(at + strlen(label), ": ") : "";
-}
-
-static unsigned long number_after(const char *line, const char *label)
-{
-    return strtoul(after(line, label), NULL, 10);
-}
-
-static lsn_t record_lsn(const char *line)
-{
-    char text[LSN_TEXT_MAX];
-    const char *at = after(line, ", lsn");
-    lsn_t lsn;
-    (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(at, ","), at);
-    return lsn_parse(text, &lsn) ? lsn : LSN_NONE;
+    const struct waldump_query query = { recovery->work, recovery->timeline, segment * size, end,
+                                         .managers = { reader->managers[0], reader->managers[1] } };
+    return wal_records_read(recovery, &query, reader->visit, reader->arg, NULL) == ERR_OK;
 }
 
 /* ---- the records of DROP DATABASE ---- */
 
 struct row_search {
-    unsigned long xid; /* finds this transaction's last DELETE; 0: the last INPLACE of `row` */
+    uint32_t xid; /* finds this transaction's last DELETE; 0: the last INPLACE of `row` */
     struct database_row row;
     lsn_t before, found;
 };
 
-static int on_heap_record(void *arg, const char *line)
+static void on_heap_record(void *arg, const struct wal_record *record)
 {
     struct row_search *search = arg;
-    if (strstr(line, SHARED_RELATION) == NULL || record_lsn(line) >= search->before)
-        return 0;
-    const struct database_row row = { number_after(line, SHARED_RELATION),
-                                      number_after(line, " blk "), number_after(line, " off") };
-    bool matches = search->xid != 0 ? strstr(line, "desc: DELETE ") != NULL &&
-                                          number_after(line, ", tx") == search->xid
-                                    : strstr(line, "desc: INPLACE ") != NULL &&
+    if (record->row.tablespace != GLOBAL_TABLESPACE || record->lsn >= search->before)
+        return;
+    const struct database_row row = { record->row.file, record->row.block, record->row.offset };
+    bool matches = search->xid != 0 ? record->kind == WAL_DELETE_ROW && record->xid == search->xid
+                                    : record->kind == WAL_OVERWRITE_ROW &&
                                           memcmp(&row, &search->row, sizeof(row)) == 0;
     if (matches) {
         search->row = row;
-        search->found = record_lsn(line);
+        search->found = record->lsn;
     }
-    return 0;
 }
 
 static lsn_t search_backward(const struct recovery *recovery, struct row_search *search)
@@ -130,7 +97,7 @@ static lsn_t search_backward(const struct recovery *recovery, struct row_search 
     for (uint64_t segment = search->before / size; segment >= first && search->found == LSN_NONE;
          segment--)
         if (!read_segment(&reader, segment))
-            break;
+            return LSN_NONE;
     return search->found;
 }
 
@@ -152,17 +119,15 @@ struct commits {
 /* The microseconds beyond the milliseconds, which struct wall lacks. */
 static long microseconds(const char *time)
 {
-    return (long)(number_after(time, ".") % 1000);
+    const char *point = strchr(time, '.');
+    return point != NULL ? strtol(point + 1, NULL, 10) % 1000 : 0;
 }
 
-static void note_transaction_end(struct commits *commits, const char *line)
+static void note_transaction_end(struct commits *commits, const struct wal_record *record)
 {
-    enum { TIME_LEN = sizeof("2026-01-31 14:30:00.000000") - 1 };
-    const char *zone = strstr(line, " UTC");
-    char text[LIMIT_NAME] = "";
+    char text[LIMIT_NAME];
     struct wall time;
-    if (zone != NULL && zone - line >= TIME_LEN)
-        (void)snprintf(text, sizeof(text), "%.*sZ", TIME_LEN, zone - TIME_LEN);
+    (void)snprintf(text, sizeof(text), "%sZ", record->ended_at);
     if (iso_parse(text, &time) != ISO_OK) {
         commits->unreadable = true;
         return;
@@ -171,22 +136,19 @@ static void note_transaction_end(struct commits *commits, const char *line)
                       microseconds(commits->target->text);
     commits->stopped = commits->target->exclusive ? late_us >= 0 : late_us > 0;
     commits->passed |= !commits->stopped;
-    if (!commits->stopped && number_after(line, ", tx") == commits->drop.xid)
+    if (!commits->stopped && record->xid == commits->drop.xid)
         commits->drop.xid = 0;
 }
 
-static int on_record(void *arg, const char *line)
+static void on_record(void *arg, const struct wal_record *record)
 {
     struct commits *commits = arg;
-    const char *what = after(line, "desc");
     if (commits->stopped)
-        return 0;
-    if (text_starts_with(what, "DROP "))
-        commits->drop =
-            (struct row_search){ .xid = number_after(line, ", tx"), .before = record_lsn(line) };
-    else if (text_starts_with(what, "COMMIT") || text_starts_with(what, "ABORT"))
-        note_transaction_end(commits, line);
-    return 0;
+        return;
+    if (record->kind == WAL_DROP_DATABASE)
+        commits->drop = (struct row_search){ .xid = record->xid, .before = record->lsn };
+    else if (record->ended_at[0] != '\0')
+        note_transaction_end(commits, record);
 }
 
 static bool is_stored(const struct wal_path *path, uint64_t segment)

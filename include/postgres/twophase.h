@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
-#include "cluster/lsn.h"
+#include "cluster/wal_record.h"
 
 /* The checkpoint that backup_label names. */
 struct twophase_start {
@@ -17,8 +17,8 @@ struct twophase_start {
 
 /* False if there is nothing to do: `data` has no backup_label, or no state file with an epoch. */
 bool twophase_find_start(const char *data, struct twophase_start *ret_start);
-/* Sets next_xid if this line of pg_waldump is that checkpoint's record. */
-void twophase_read_record(struct twophase_start *start, const char *line);
+/* Sets next_xid if this is that checkpoint's record. */
+void twophase_read_record(struct twophase_start *start, const struct wal_record *record);
 /* Durably removes the files from next_xid on. ERR_NOT_FOUND: next_xid is not known. */
 enum err_code twophase_remove_future_files(const char *data, const struct twophase_start *start,
                                            struct err *err);

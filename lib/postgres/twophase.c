@@ -42,15 +42,10 @@ bool twophase_find_start(const char *data, struct twophase_start *ret_start)
     return lsn_parse(redo, &ret_start->redo) && lsn_parse(checkpoint, &ret_start->checkpoint);
 }
 
-void twophase_read_record(struct twophase_start *start, const char *line)
+void twophase_read_record(struct twophase_start *start, const struct wal_record *record)
 {
-    char position[LSN_TEXT_MAX], epoch[sizeof("4294967295")], xid[sizeof(epoch)], end;
-    lsn_t redo = LSN_NONE;
-    const char *record = strstr(line, "desc: CHECKPOINT_"), *next = strstr(line, "; xid ");
-    if (record != NULL && next != NULL && sscanf(record, "desc: %*s redo %17[^;]", position) == 1 &&
-        lsn_parse(position, &redo) && redo == start->redo &&
-        sscanf(next, "; xid %10[0-9]:%10[0-9]%c", epoch, xid, &end) == 3 && end == ';')
-        start->next_xid = strtoull(epoch, NULL, 10) << 32 | strtoull(xid, NULL, 10);
+    if (record->kind == WAL_CHECKPOINT && record->redo == start->redo)
+        start->next_xid = record->next_xid;
 }
 
 enum err_code twophase_remove_future_files(const char *data, const struct twophase_start *start,

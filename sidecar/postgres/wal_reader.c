@@ -1,12 +1,12 @@
 #include "sidecar/postgres/wal_reader.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/wal_record.h"
+#include "postgres/waldump.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
@@ -89,19 +89,6 @@ static void finish(struct wal_reader *reader, bool complete)
     reader->done(reader->arg, &reading);
 }
 
-/* The statistics begin with a line that ends in the position after the last valid record. Unlike the
- * errors, it is not translated, and it is absent if there was no record. */
-static lsn_t parse_end(const char *output)
-{
-    char text[LSN_TEXT_MAX];
-    lsn_t end = LSN_NONE;
-    const char *line = strstr(output, "WAL statistics between ");
-    if (line == NULL || sscanf(line, "WAL statistics between %*s and %19[0-9A-F/]", text) != 1 ||
-        !lsn_parse(text, &end))
-        return LSN_NONE;
-    return end;
-}
-
 static void read_from(struct wal_reader *reader, lsn_t from);
 
 /* pg_waldump exits with 1 at the first invalid record, which is how WAL normally ends. */
@@ -109,11 +96,13 @@ static void on_span_read(void *arg, const struct tool_result *result)
 {
     struct wal_reader *reader = arg;
     int exit_code = result->code == ERR_OK ? result->exit_code : -1;
-    lsn_t end = parse_end(result->output);
+    lsn_t end = waldump_statistics_end(result->output);
     if (end != LSN_NONE)
         reader->end = end;
     else
         log_debug("pg_waldump found no further WAL: %s", result->output);
+    if (end == LSN_NONE && !waldump_has_only_messages(result->output))
+        exit_code = -1;
     reader->tool = tool_call_free(reader->tool);
     if (exit_code == 0)
         read_from(reader, reader->span.to);
@@ -127,7 +116,7 @@ static void on_span_found(void *arg)
 {
     struct wal_reader *reader = ((struct span *)arg)->reader;
     const struct span *span = &reader->span;
-    char wal[LIMIT_PATH], from[LSN_TEXT_MAX], first[WAL_NAME_MAX], last[WAL_NAME_MAX];
+    char wal[LIMIT_PATH], first[WAL_NAME_MAX], last[WAL_NAME_MAX];
     reader->work = source_free(reader->work);
     reader->span = *(struct span *)arg;
     free(arg);
@@ -138,10 +127,12 @@ static void on_span_found(void *arg)
     wal_file_name(file_at(span, &span->timeline, span->from), span->control.segment_size, first);
     wal_file_name(file_at(span, &span->timeline, span->to - 1), span->control.segment_size, last);
     path_join(wal, span->paths.data, "pg_wal");
-    lsn_format(span->from, from);
-    const char *const args[] = { "--stats", "--path", wal, "--start", from, first, last, NULL };
+    struct waldump_buffer buffer;
+    const struct waldump_query query = { wal, .start = span->from, .first_file = first,
+                                         .last_file = last, .prints = WALDUMP_STATISTICS };
     reader->tool =
-        pg_server_run_program(reader->server, "pg_waldump", args, WALDUMP_MS, on_span_read, reader);
+        pg_server_run_program(reader->server, WALDUMP_PROGRAM, waldump_arguments(&query, &buffer),
+                              WALDUMP_MS, on_span_read, reader);
 }
 
 static void read_from(struct wal_reader *reader, lsn_t from)

@@ -1,54 +1,41 @@
 #include "sidecar/core/rejoin/rewind_evidence.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "base/text.h"
-
-static uint32_t number_after(const char *text, const char *label)
-{
-    const char *at = text != NULL ? strstr(text, label) : NULL;
-    return at != NULL ? (uint32_t)strtoul(at + strlen(label), NULL, 10) : 0;
-}
+#include <stddef.h>
 
 static bool precedes(uint32_t xid, uint32_t other)
 {
     return xid != 0 && (int32_t)(xid - other) < 0;
 }
 
-void rewind_evidence_add_discarded(struct rewind_evidence *evidence, const char *record)
+void rewind_evidence_add_discarded(struct rewind_evidence *evidence,
+                                   const struct wal_record *record)
 {
-    uint32_t xid = strstr(record, "desc: COMMIT ") != NULL ? number_after(record, "tx:")
-                                                           : number_after(record, "_PREPARED ");
-    if (evidence->oldest_commit == 0 || precedes(xid, evidence->oldest_commit))
-        evidence->oldest_commit = xid;
+    bool sets_hints = record->kind == WAL_COMMIT || record->kind == WAL_COMMIT_PREPARED ||
+                      record->kind == WAL_ABORT_PREPARED;
+    if (sets_hints &&
+        (evidence->oldest_commit == 0 || precedes(record->xid, evidence->oldest_commit)))
+        evidence->oldest_commit = record->xid;
 }
 
-void rewind_evidence_add_checkpoint(struct rewind_evidence *evidence, const char *record)
+void rewind_evidence_add_checkpoint(struct rewind_evidence *evidence,
+                                    const struct wal_record *record)
 {
-    char text[LSN_TEXT_MAX];
-    const char *redo = strstr(record, " redo ");
-    if (strstr(record, "desc: CHECKPOINT_") == NULL || redo == NULL)
+    if (record->kind != WAL_CHECKPOINT)
         return;
-    redo += strlen(" redo ");
-    (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(redo, ";"), redo);
-    if (!lsn_parse(text, &evidence->redo))
-        return;
-    evidence->next_xid = number_after(strstr(record, "; xid "), ":");
-    evidence->oldest_running = number_after(record, "oldest running xid ");
+    evidence->redo = record->redo;
+    evidence->next_xid = (uint32_t)record->next_xid;
+    evidence->oldest_running = record->oldest_running;
 }
 
-void rewind_evidence_add_running(struct rewind_evidence *evidence, const char *record)
+void rewind_evidence_add_running(struct rewind_evidence *evidence, const struct wal_record *record)
 {
-    uint32_t xid = number_after(record, "oldestRunningXid ");
-    if (xid != 0)
-        evidence->oldest_running = xid;
+    if (record->kind == WAL_RUNNING_XACTS)
+        evidence->oldest_running = record->oldest_running;
 }
 
-void rewind_evidence_add_source(struct rewind_evidence *evidence, const char *record)
+void rewind_evidence_add_source(struct rewind_evidence *evidence, const struct wal_record *record)
 {
-    evidence->copies_database |= strstr(record, "desc: CREATE_FILE_COPY") != NULL;
+    evidence->copies_database |= record->kind == WAL_COPY_DATABASE;
 }
 
 bool rewind_evidence_needs_running(const struct rewind_evidence *evidence)

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cluster/lsn.h"
+#include "cluster/wal_record.h"
 
 /* Transaction IDs have no epoch, and 0 is none. */
 struct rewind_evidence {
@@ -23,10 +23,12 @@ struct rewind_evidence {
     bool databases_differ; /* the rewind has added or removed a database's directory */
 };
 
-void rewind_evidence_add_discarded(struct rewind_evidence *evidence, const char *record);
-void rewind_evidence_add_checkpoint(struct rewind_evidence *evidence, const char *record);
-void rewind_evidence_add_running(struct rewind_evidence *evidence, const char *record);
-void rewind_evidence_add_source(struct rewind_evidence *evidence, const char *record);
+void rewind_evidence_add_discarded(struct rewind_evidence *evidence,
+                                   const struct wal_record *record);
+void rewind_evidence_add_checkpoint(struct rewind_evidence *evidence,
+                                    const struct wal_record *record);
+void rewind_evidence_add_running(struct rewind_evidence *evidence, const struct wal_record *record);
+void rewind_evidence_add_source(struct rewind_evidence *evidence, const struct wal_record *record);
 
 bool rewind_evidence_needs_checkpoint(const struct rewind_evidence *evidence);
 bool rewind_evidence_needs_running(const struct rewind_evidence *evidence);

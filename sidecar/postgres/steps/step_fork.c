@@ -10,8 +10,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/standby_signal.h"
+#include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
-#include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_waldump.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 struct fork_search {
@@ -89,8 +90,8 @@ static void go_on(struct pg_op *op, bool failed)
 
 static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
-    bool none = result->code == ERR_OK && result->exit_code == 1 &&
-                strstr(result->output, "could not find a valid record after") != NULL;
+    bool none =
+        result->code == ERR_OK && result->exit_code == 1 && waldump_found_no_record(result->output);
     if (result->code == ERR_OK && result->exit_code == 0)
         end_with_record(op);
     else
@@ -102,20 +103,16 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
 static void run_waldump(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct fork_search *search = search_of(op);
-    auto_arguments struct arguments arguments = { .n = 0 };
-    char position[LSN_TEXT_MAX];
     (void)err;
     *search = *(struct fork_search *)op->job;
     if (code != ERR_OK) {
         go_on(op, code != ERR_NOT_FOUND);
         return;
     }
-    arguments_add(&arguments, "--quiet");
-    arguments_add(&arguments, "--limit=1");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
-    arguments_add(&arguments, "--timeline=%u", search->tli);
-    arguments_add(&arguments, "--start=%s", lsn_format(search->from, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
+    const struct waldump_query query = { .timeline = search->tli,
+                                         .start = search->from,
+                                         .only_first = true };
+    pg_run_waldump(op, query, NULL, after_waldump);
 }
 
 /* ERR_NOT_FOUND: this member has never been on that timeline. */

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/steps/step_list.h"
-#include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_waldump.h"
 #include "sidecar/postgres/storage/leftovers.h"
 #include "sidecar/postgres/version.h"
 
@@ -40,10 +40,12 @@ static void conclude(struct pg_op *op, struct fork_check result)
     op_done(op);
 }
 
-static void on_record(struct pg_op *op, const char *line)
+static void on_record(struct pg_op *op, const struct wal_record *record)
 {
     struct comparison *comparison = op_state(op, struct comparison);
-    comparison->oid_limit = leftovers_advance_oid_limit(comparison->oid_limit, line);
+    if (record->kind == WAL_NEXT_OID)
+        comparison->oid_limit =
+            leftovers_advance_oid_limit(comparison->oid_limit, record->next_oid);
 }
 
 static void after_wal_read(struct pg_op *op, const struct tool_result *result)

@@ -119,20 +119,3 @@ int pg_source_version(struct pg_op *op)
 {
     return version_check_state(op)->old_source ? 160000 : pg_server_version(op->server);
 }
-
-void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_line_fn *line, op_tool_fn *after)
-{
-    const struct controldata *control = &op->found->control;
-    auto_arguments struct arguments arguments = { .n = 0 };
-    char position[LSN_TEXT_MAX];
-    const struct timeline *own = &op->found->timeline;
-    lsn_t start = own->n > 0 ? own->entries[own->n - 1].switch_at : LSN_NONE;
-    if (start < control->redo)
-        start = control->redo;
-    arguments_add(&arguments, "%s", line != NULL ? "--rmgr=XLOG" : "--quiet");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
-    arguments_add(&arguments, "--timeline=%u", controldata_timeline(control));
-    arguments_add(&arguments, "--start=%s", lsn_format(start, position));
-    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, line, after);
-}

@@ -17,7 +17,3 @@ void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then);
  * once, if the caller should retry with a connection string for pg_source_version. */
 bool pg_should_retry_for_older_source(struct pg_op *op, const struct tool_result *result);
 int pg_source_version(struct pg_op *op);
-
-/* Reads a stopped server's last timeline with pg_waldump, from the latest checkpoint to `end`.
- * `line` (may be NULL) gets the records of the resource manager XLOG. */
-void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_line_fn *line, op_tool_fn *after);

@@ -66,9 +66,9 @@ static enum err_code sum_databases(const struct pg_paths *paths, uint64_t *sum, 
 
 /* ---- before pg_rewind ---- */
 
-static void on_discarded_record(struct pg_op *op, const char *line)
+static void on_discarded_record(struct pg_op *op, const struct wal_record *record)
 {
-    rewind_evidence_add_discarded(&check_of(op)->evidence, line);
+    rewind_evidence_add_discarded(&check_of(op)->evidence, record);
 }
 
 static void after_discarded_wal(struct pg_op *op, bool complete)
@@ -107,9 +107,9 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
     else if (end <= fork)
         after_discarded_wal(op, true);
     else
-        pg_waldump(op, &(struct waldump){ *own, found->control.segment_size, fork, end,
-                                          "--rmgr=Transaction", on_discarded_record,
-                                          after_discarded_wal });
+        pg_waldump(op,
+                   &(struct waldump){ *own, found->control.segment_size, fork, end, "Transaction",
+                                      on_discarded_record, after_discarded_wal });
 }
 
 void pg_survey_before_rewind(struct pg_op *op, op_fn *then)
@@ -133,9 +133,9 @@ static void conclude(struct pg_op *op, bool source_read)
                 objection);
 }
 
-static void on_source_record(struct pg_op *op, const char *line)
+static void on_source_record(struct pg_op *op, const struct wal_record *record)
 {
-    rewind_evidence_add_source(&check_of(op)->evidence, line);
+    rewind_evidence_add_source(&check_of(op)->evidence, record);
 }
 
 static void read_source_wal(struct pg_op *op, bool complete)
@@ -144,7 +144,7 @@ static void read_source_wal(struct pg_op *op, bool complete)
     (void)complete; /* common WAL that was not read can only cause a rejection */
     pg_waldump(op,
                &(struct waldump){ check->source, check->wal.segment_size, check->wal.fork.switch_at,
-                                  UINT64_MAX, "--rmgr=Database", on_source_record, conclude });
+                                  UINT64_MAX, "Database", on_source_record, conclude });
 }
 
 /* pg_rewind keeps this member's files up to the fork. */
@@ -157,9 +157,9 @@ static void read_common_wal(struct pg_op *op, struct waldump waldump)
     pg_waldump(op, &waldump);
 }
 
-static void on_running(struct pg_op *op, const char *line)
+static void on_running(struct pg_op *op, const struct wal_record *record)
 {
-    rewind_evidence_add_running(&check_of(op)->evidence, line);
+    rewind_evidence_add_running(&check_of(op)->evidence, record);
 }
 
 /* pg_rewind fetches no WAL from before the checkpoint's record. */
@@ -169,7 +169,7 @@ static void after_running(struct pg_op *op, bool complete)
         read_source_wal(op, true);
     else
         read_common_wal(op, (struct waldump){ .start = check_of(op)->wal.checkpoint,
-                                              .filter = "--rmgr=Standby",
+                                              .manager = "Standby",
                                               .record = on_running,
                                               .done = read_source_wal });
 }
@@ -179,16 +179,16 @@ static void read_running(struct pg_op *op, bool has_checkpoint)
     const struct rewind_evidence *evidence = &check_of(op)->evidence;
     if (has_checkpoint && rewind_evidence_needs_running(evidence))
         read_common_wal(op, (struct waldump){ .start = evidence->redo,
-                                              .filter = "--rmgr=Standby",
+                                              .manager = "Standby",
                                               .record = on_running,
                                               .done = after_running });
     else
         read_source_wal(op, false);
 }
 
-static void on_checkpoint(struct pg_op *op, const char *line)
+static void on_checkpoint(struct pg_op *op, const struct wal_record *record)
 {
-    rewind_evidence_add_checkpoint(&check_of(op)->evidence, line);
+    rewind_evidence_add_checkpoint(&check_of(op)->evidence, record);
 }
 
 static enum err_code survey_result(const struct pg_paths *paths, void *arg, struct err *err)
@@ -212,7 +212,6 @@ static void read_checkpoint(struct pg_op *op, enum err_code code, const struct e
         timeline_span_of(&check->source, check->wal.fork.tli).end > check->wal.fork.switch_at;
     if (rewind_evidence_needs_checkpoint(&check->evidence))
         read_common_wal(op, (struct waldump){ .start = check->wal.checkpoint,
-                                              .filter = "--limit=1",
                                               .record = on_checkpoint,
                                               .done = read_running });
     else

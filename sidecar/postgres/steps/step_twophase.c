@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "postgres/twophase.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_waldump.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 struct twophase_job {
@@ -40,6 +40,11 @@ static void after_removal(struct pg_op *op, enum err_code code, const struct err
     op_state(op, struct twophase_job)->then(op);
 }
 
+static void on_record(struct pg_op *op, const struct wal_record *record)
+{
+    twophase_read_record(&op_state(op, struct twophase_job)->start, record);
+}
+
 static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
@@ -47,19 +52,15 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
         op_fail_with(op, tool_check_result(result, "pg_waldump", &err), &err);
         return;
     }
-    twophase_read_record(&op_state(op, struct twophase_job)->start, result->output);
     run_job(op, remove_files, after_removal);
 }
 
 static void read_checkpoint(struct pg_op *op, const struct twophase_start *start)
 {
-    auto_arguments struct arguments arguments = { .n = 0 };
-    char position[LSN_TEXT_MAX];
-    arguments_add(&arguments, "--limit=1");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
-    arguments_add(&arguments, "--timeline=%u", start->timeline);
-    arguments_add(&arguments, "--start=%s", lsn_format(start->checkpoint, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
+    const struct waldump_query query = { .timeline = start->timeline,
+                                         .start = start->checkpoint,
+                                         .only_first = true };
+    pg_run_waldump(op, query, on_record, after_waldump);
 }
 
 static bool has_checkpoint_segment(const char *wal, const struct twophase_job *job)

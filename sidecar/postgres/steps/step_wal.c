@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/steps/step_list.h"
-#include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_waldump.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 /* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest

@@ -1,16 +1,72 @@
 #include "sidecar/postgres/steps/step_waldump.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
+
+/* ---- one timeline ---- */
+
+struct waldump_run {
+    op_record_fn *record;
+    op_tool_fn *after;
+    struct err unreadable;
+};
+
+static void on_line(struct pg_op *op, const char *line)
+{
+    struct waldump_run *run = op_state(op, struct waldump_run);
+    struct wal_record record;
+    if (run->unreadable.code != ERR_OK)
+        return;
+    if (!wal_record_parse(line, &record))
+        (void)err_set(&run->unreadable, ERR_PROTOCOL, "unexpected output: %.200s", line);
+    else if (record.kind != WAL_MESSAGE)
+        run->record(op, &record);
+}
+
+static void after_run(struct pg_op *op, const struct tool_result *result)
+{
+    const struct waldump_run run = *op_state(op, struct waldump_run);
+    struct tool_result checked = *result;
+    if (run.unreadable.code != ERR_OK && (result->exit_code == 0 || result->exit_code == 1)) {
+        checked.exit_code = WALDUMP_EXIT_UNREADABLE;
+        checked.output = run.unreadable.text;
+    }
+    run.after(op, &checked);
+}
+
+void pg_run_waldump(struct pg_op *op, struct waldump_query query, op_record_fn *record,
+                    op_tool_fn *after)
+{
+    char wal[LIMIT_PATH];
+    struct waldump_buffer buffer;
+    if (query.directory == NULL)
+        query.directory = path_join(wal, op->server->paths.data, "pg_wal");
+    query.prints = record != NULL ? WALDUMP_RECORDS : WALDUMP_NOTHING;
+    *op_state(op, struct waldump_run) = (struct waldump_run){ record, after };
+    op_run_tool(op, WALDUMP_PROGRAM, waldump_arguments(&query, &buffer), NULL,
+                record != NULL ? on_line : NULL, after_run);
+}
+
+void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_record_fn *record, op_tool_fn *after)
+{
+    const struct controldata *control = &op->found->control;
+    const struct timeline *own = &op->found->timeline;
+    lsn_t begin = own->n > 0 ? own->entries[own->n - 1].switch_at : LSN_NONE;
+    const struct waldump_query query = { .timeline = controldata_timeline(control),
+                                         .start = begin > control->redo ? begin : control->redo,
+                                         .end = end,
+                                         .managers = { "XLOG" } };
+    pg_run_waldump(op, query, record, after);
+}
+
+/* ---- along a history ---- */
 
 /* PostgreSQL removes this at its start, and pg_rewind and backups ignore it. */
 #define LINKS "base/pgsql_tmp/pgsql_tmp.pgvigil_waldump"
@@ -84,7 +140,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
     struct waldump_job *state = op_state(op, struct waldump_job);
     struct err err = { .code = ERR_OK };
     bool found_end = state->spec.end == UINT64_MAX && result->exit_code == 1 &&
-                     strstr(result->output, "error in WAL record at") != NULL;
+                     waldump_reached_end(result->output);
     if (!found_end && tool_check_result(result, "pg_waldump", &err) != ERR_OK) {
         if (result->exit_code < 0) { /* before pg_rewind, this error is retried */
             op_fail_with(op, ERR_UNREACHABLE, &err);
@@ -99,8 +155,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
 static void after_linking(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct waldump_job *state = op_state(op, struct waldump_job);
-    auto_arguments struct arguments arguments = { .n = 0 };
-    char position[LSN_TEXT_MAX];
+    char position[LSN_TEXT_MAX], links[LIMIT_PATH];
     *state = *(struct waldump_job *)op->job;
     lsn_t end = state->linked < state->spec.end ? state->linked : state->spec.end;
     if (code != ERR_OK || end <= state->spec.start) {
@@ -109,12 +164,13 @@ static void after_linking(struct pg_op *op, enum err_code code, const struct err
         state->spec.done(op, false);
         return;
     }
-    arguments_add(&arguments, "%s", state->spec.filter);
-    arguments_add(&arguments, "--path=%s/" LINKS, op->server->paths.data);
-    arguments_add(&arguments, "--start=%s", lsn_format(state->spec.start, position));
-    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, state->spec.record,
-                after_waldump);
+    const struct waldump_query query = { .directory =
+                                             path_join(links, op->server->paths.data, LINKS),
+                                         .start = state->spec.start,
+                                         .end = end,
+                                         .managers = { state->spec.manager },
+                                         .only_first = state->spec.manager == NULL };
+    pg_run_waldump(op, query, state->spec.record, after_waldump);
 }
 
 void pg_waldump(struct pg_op *op, const struct waldump *waldump)

@@ -124,13 +124,8 @@ static enum err_code add_aborted(const char *data, uint64_t xid, struct text *sq
     return ERR_OK;
 }
 
-uint32_t leftovers_advance_oid_limit(uint32_t limit, const char *line)
+uint32_t leftovers_advance_oid_limit(uint32_t limit, uint32_t next)
 {
-    static const char label[] = ", desc: NEXTOID ";
-    const char *at = strstr(line, ", desc: "); /* the first: a restore point's name can follow */
-    if (!text_starts_with(line, "rmgr: XLOG ") || at == NULL || !text_starts_with(at, label))
-        return limit;
-    uint32_t next = (uint32_t)strtoul(at + strlen(label), NULL, 10);
     return next - limit < OID_HORIZON ? next : limit;
 }
 

@@ -14,8 +14,8 @@ struct leftovers {
     struct text sql;
 };
 
-/* Returns the end of the reserved OIDs after this line of pg_waldump. */
-uint32_t leftovers_advance_oid_limit(uint32_t limit, const char *line);
+/* Returns the end of the reserved OIDs after a NEXTOID record. */
+uint32_t leftovers_advance_oid_limit(uint32_t limit, uint32_t next);
 
 /* `oid_limit` is the checkpoint's next OID, or a later one from the WAL. `found->sql` must be initialized.
  * Fails unless everything could be read. */

@@ -7,8 +7,11 @@
 #include "base/limits.h"
 #include "tests/unit/support/suite.h"
 
-#define RECORD(redo)                                                                               \
-    "rmgr: XLOG lsn: 1/02000080, desc: CHECKPOINT_ONLINE redo " redo "; tli 10; fpw true"
+#define CHECKPOINT(at, xid)                                                                        \
+    &(struct wal_record)                                                                           \
+    {                                                                                              \
+        WAL_CHECKPOINT, .redo = (at), .next_xid = (xid)                                            \
+    }
 
 static char data[] = "/tmp/twophase-XXXXXX", path[LIMIT_PATH];
 
@@ -38,12 +41,11 @@ START_TEST(only_files_from_the_checkpoints_next_xid_on_are_removed)
     ck_assert(twophase_find_start(data, &start));
     ck_assert(start.timeline == 10 && start.checkpoint == 0x102000080);
 
-    twophase_read_record(&start, RECORD("1/1000028") "; xid 1:5; oid 1");
-    twophase_read_record(&start, RECORD("1/2000028") "; xid 1:25");
+    twophase_read_record(&start, CHECKPOINT(0x101000028, 0x100000005));
     ck_assert_int_eq(twophase_remove_future_files(data, &start, NULL), ERR_NOT_FOUND);
     ck_assert(has("pg_twophase/0000000100000100"));
 
-    twophase_read_record(&start, RECORD("1/2000028") "; xid 1:256; oid 1; oldest xid 3");
+    twophase_read_record(&start, CHECKPOINT(0x102000028, 0x100000100));
     ck_assert_int_eq(twophase_remove_future_files(data, &start, NULL), ERR_OK);
     ck_assert(!has("pg_twophase/0000000100000100") && has("pg_twophase/00000001000000FF") &&
               has("pg_twophase/00000000FFFFFFF0") && has("pg_twophase/00000200"));

@@ -66,12 +66,8 @@ END_TEST
 
 START_TEST(numbers_that_the_wal_has_reserved_are_compared)
 {
-#define RECORD                                                                                     \
-    "rmgr: XLOG        len (rec/tot): 30/30, tx: 0, lsn: 0/03000028, prev 0/02000120, desc: "
-    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, RECORD "NEXTOID 56384"), 56384);
-    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, RECORD "NEXTOID 30000"), 40000);
-    ck_assert_uint_eq(
-        leftovers_advance_oid_limit(40000, RECORD "RESTORE_POINT , desc: NEXTOID 56384"), 40000);
+    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, 56384), 56384);
+    ck_assert_uint_eq(leftovers_advance_oid_limit(40000, 30000), 40000);
     put("base/5/39999", "x", 1);
     put("base/5/56383", "x", 1);
     ck_assert_int_eq(

@@ -1,0 +1,183 @@
+#include "cluster/wal_record.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/text.h"
+
+/* Each of these reads at a position and returns the next. NULL is a mismatch, and is passed on. */
+
+static const char *expect(const char *at, const char *text)
+{
+    return at != NULL && text_starts_with(at, text) ? at + strlen(text) : NULL;
+}
+
+static const char *find(const char *at, const char *text)
+{
+    return expect(at != NULL ? strstr(at, text) : NULL, text);
+}
+
+static const char *skip(const char *at, const char *characters)
+{
+    return at != NULL ? at + strspn(at, characters) : NULL;
+}
+
+static const char *read_number(const char *at, uint32_t *number)
+{
+    at = skip(at, " ");
+    const char *end = skip(at, "0123456789");
+    if (at == NULL || end == at || strtoull(at, NULL, 10) > UINT32_MAX)
+        return NULL;
+    *number = (uint32_t)strtoull(at, NULL, 10);
+    return end;
+}
+
+static const char *read_lsn(const char *at, lsn_t *lsn)
+{
+    char text[LSN_TEXT_MAX];
+    const char *end = skip(at, "0123456789ABCDEF/");
+    if (end == NULL || end - at >= LSN_TEXT_MAX)
+        return NULL;
+    (void)snprintf(text, sizeof(text), "%.*s", (int)(end - at), at);
+    return lsn_parse(text, lsn) ? end : NULL;
+}
+
+static const char *read_transaction_end(const char *at, struct wal_record *record)
+{
+    size_t len = sizeof(record->ended_at) - 1;
+    if (at == NULL || record->xid == 0 || strspn(at, "0123456789-:. ") < len)
+        return NULL;
+    memcpy(record->ended_at, at, len);
+    return at + len;
+}
+
+static const char *read_checkpoint(const char *at, struct wal_record *record)
+{
+    uint32_t epoch = 0, xid = 0;
+    at = read_lsn(expect(at, "redo "), &record->redo);
+    at = read_number(find(at, "; xid "), &epoch);
+    at = read_number(expect(at, ":"), &xid);
+    record->next_xid = (uint64_t)epoch << 32 | xid;
+    return expect(read_number(find(at, "; oldest running xid "), &record->oldest_running), ";");
+}
+
+static const char *read_row(const char *at, struct wal_record *record)
+{
+    at = read_number(skip(find(at, "off"), ":"), &record->row.offset); /* release 15 has no colon */
+    at = read_number(find(at, "blkref #0: rel "), &record->row.tablespace);
+    at = read_number(expect(at, "/"), &record->row.database);
+    at = read_number(expect(at, "/"), &record->row.file);
+    return read_number(expect(at, " blk "), &record->row.block);
+}
+
+static const char *read_details(const char *at, struct wal_record *record)
+{
+    switch (record->kind) {
+    case WAL_COMMIT:
+    case WAL_ABORT:
+        return read_transaction_end(at, record);
+    case WAL_COMMIT_PREPARED:
+    case WAL_ABORT_PREPARED:
+        return read_transaction_end(expect(read_number(at, &record->xid), ": "), record);
+    case WAL_CHECKPOINT:
+        return read_checkpoint(at, record);
+    case WAL_NEXT_OID:
+        return read_number(at, &record->next_oid);
+    case WAL_RUNNING_XACTS:
+        return read_number(find(at, " oldestRunningXid "), &record->oldest_running);
+    case WAL_DELETE_ROW:
+    case WAL_OVERWRITE_ROW:
+        return read_row(at, record);
+    case WAL_MESSAGE:
+    case WAL_OTHER:
+    case WAL_COPY_DATABASE:
+    case WAL_DROP_DATABASE:
+        break;
+    }
+    return at;
+}
+
+/* The absence of a record of Transaction or Database is evidence, so all their types are listed. An
+ * empty type stands for a resource manager's remaining ones. */
+static const struct {
+    const char *manager, *type;
+    enum wal_record_kind kind;
+} types[] = {
+    { "Transaction ", "COMMIT ", WAL_COMMIT },
+    { "Transaction ", "ABORT ", WAL_ABORT },
+    { "Transaction ", "COMMIT_PREPARED ", WAL_COMMIT_PREPARED },
+    { "Transaction ", "ABORT_PREPARED ", WAL_ABORT_PREPARED },
+    { "Transaction ", "PREPARE ", WAL_OTHER },
+    { "Transaction ", "ASSIGNMENT ", WAL_OTHER },
+    { "Transaction ", "INVALIDATION ", WAL_OTHER },
+    { "Database ", "CREATE_FILE_COPY ", WAL_COPY_DATABASE },
+    { "Database ", "CREATE_WAL_LOG ", WAL_OTHER },
+    { "Database ", "DROP ", WAL_DROP_DATABASE },
+    { "XLOG ", "CHECKPOINT_ONLINE ", WAL_CHECKPOINT },
+    { "XLOG ", "CHECKPOINT_SHUTDOWN ", WAL_CHECKPOINT },
+    { "XLOG ", "NEXTOID ", WAL_NEXT_OID },
+    { "XLOG ", "", WAL_OTHER },
+    { "Standby ", "RUNNING_XACTS ", WAL_RUNNING_XACTS },
+    { "Standby ", "", WAL_OTHER },
+    { "Heap ", "DELETE ", WAL_DELETE_ROW },
+    { "Heap ", "INPLACE ", WAL_OVERWRITE_ROW },
+    { "Heap ", "", WAL_OTHER },
+};
+
+/* Only the details can contain a user's text, such as the name of a prepared transaction. */
+static const char *read_header(const char *at, struct wal_record *record)
+{
+    lsn_t previous;
+    at = skip(find(at, " len (rec/tot):"), " 0123456789/");
+    at = read_number(expect(at, ", tx:"), &record->xid);
+    at = read_lsn(expect(at, ", lsn: "), &record->lsn);
+    return expect(read_lsn(expect(at, ", prev "), &previous), ", desc: ");
+}
+
+static bool is_message(const char *line)
+{
+    return text_starts_with(line, "pg_waldump: ") ||
+           text_starts_with(line, "first record is after ");
+}
+
+bool wal_record_parse(const char *line, struct wal_record *ret_record)
+{
+    struct wal_record record = { .kind = WAL_MESSAGE };
+    const char *manager = expect(line, "rmgr: "), *type = read_header(manager, &record);
+    bool understood = is_message(line);
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+        if (expect(manager, types[i].manager) != NULL && expect(type, types[i].type) != NULL) {
+            record.kind = types[i].kind;
+            understood = read_details(expect(type, types[i].type), &record) != NULL;
+            break;
+        }
+    if (understood)
+        *ret_record = record;
+    return understood;
+}
+
+bool waldump_found_no_record(const char *output)
+{
+    return strstr(output, "pg_waldump: error: could not find a valid record after") != NULL;
+}
+
+bool waldump_reached_end(const char *output)
+{
+    return strstr(output, "pg_waldump: error: error in WAL record at") != NULL;
+}
+
+bool waldump_has_only_messages(const char *output)
+{
+    for (const char *line = output; line != NULL && *line != '\0'; line = find(line, "\n"))
+        if (!is_message(line))
+            return false;
+    return true;
+}
+
+lsn_t waldump_statistics_end(const char *output)
+{
+    lsn_t lsn = LSN_NONE;
+    const char *at = read_lsn(find(output, "WAL statistics between "), &lsn);
+    return read_lsn(expect(at, " and "), &lsn) != NULL ? lsn : LSN_NONE;
+}

@@ -1,0 +1,111 @@
+#include "cluster/wal_record.h"
+
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "tests/unit/support/suite.h"
+
+/* Each file has that version's real output for the same statements. */
+static const struct {
+    const char *file;
+    uint32_t first_xid;
+    lsn_t redo, statistics_end;
+} versions[] = {
+    { "tests/golden/waldump/16.txt", 731, 0x1497388, 0x10000C0 },
+    { "tests/golden/waldump/17.txt", 739, 0x151FDA8, 0x10000C0 },
+    { "tests/golden/waldump/18.txt", 753, 0x1786BC0, 0x10020F0 },
+};
+
+static struct wal_record next_record(char **lines, enum wal_record_kind kind)
+{
+    struct wal_record record;
+    const char *line = strsep(lines, "\n");
+    ck_assert_msg(wal_record_parse(line, &record) && record.kind == kind, "%s", line);
+    return record;
+}
+
+START_TEST(the_output_of_each_version_is_understood)
+{
+    auto_text struct text output = text_new(LIMIT_FILE);
+    ck_assert_int_eq(file_read(versions[_i].file, &output, NULL), ERR_OK);
+    char *lines = output.data;
+    uint32_t xid = versions[_i].first_xid;
+    struct wal_record record = next_record(&lines, WAL_COMMIT);
+    ck_assert(record.xid == xid && text_starts_with(record.ended_at, "2027-01-02 03:"));
+    ck_assert_uint_eq(next_record(&lines, WAL_ABORT).xid, xid + 1);
+    ck_assert_uint_gt(next_record(&lines, WAL_OTHER).lsn, record.lsn);
+    ck_assert_uint_eq(next_record(&lines, WAL_COMMIT_PREPARED).xid, xid + 2);
+    ck_assert_uint_eq(next_record(&lines, WAL_ABORT_PREPARED).xid, xid + 3);
+    record = next_record(&lines, WAL_CHECKPOINT);
+    ck_assert(record.redo == versions[_i].redo && record.next_xid == xid + 4 &&
+              record.oldest_running == xid + 2);
+    ck_assert_uint_eq(next_record(&lines, WAL_RUNNING_XACTS).oldest_running, xid + 2);
+    ck_assert_uint_eq(next_record(&lines, WAL_NEXT_OID).next_oid, 24576);
+    next_record(&lines, WAL_COPY_DATABASE);
+    next_record(&lines, WAL_OTHER);
+    ck_assert_uint_eq(next_record(&lines, WAL_DROP_DATABASE).xid, xid + 6);
+    for (int i = 0; i < 2; i++) {
+        record = next_record(&lines, i == 0 ? WAL_DELETE_ROW : WAL_OVERWRITE_ROW);
+        ck_assert(record.row.tablespace == 1664 && record.row.file == 1262 &&
+                  record.row.offset == 4);
+    }
+    ck_assert(waldump_reached_end(lines));
+    next_record(&lines, WAL_MESSAGE);
+    next_record(&lines, WAL_MESSAGE);
+    ck_assert_uint_eq(waldump_statistics_end(lines), versions[_i].statistics_end);
+    ck_assert(waldump_found_no_record(lines) && !waldump_reached_end(lines));
+    ck_assert(!waldump_has_only_messages(lines) &&
+              waldump_has_only_messages(strchr(lines, '\n') + 1));
+}
+END_TEST
+
+#define LINE(manager, xid, text)                                                                   \
+    "rmgr: " manager " len (rec/tot): 34/ 34, " xid                                                \
+    ", lsn: 0/03000060, prev 0/03000028, desc: " text
+#define TIME "2027-01-02 03:28:49.726543 UTC"
+
+static const char *const unknown[] = {
+    "",
+    "801 802 803",
+    LINE("Transaction", "xid: 7", "COMMIT " TIME),
+    LINE("Transaction", "tx: 0", "COMMIT " TIME),
+    LINE("Transaction", "tx: 4294967303", "COMMIT " TIME),
+    LINE("Transaction", "tx: 7", "COMMIT_COMPACT " TIME),
+    LINE("Transaction", "tx: 0", "COMMIT_PREPARED xid 7: " TIME),
+    LINE("Xact", "tx: 7", "COMMIT " TIME),
+    LINE("Database", "tx: 7", "CREATE copy dir 1663/1 to 1663/16387"),
+    LINE("XLOG", "tx: 0", "CHECKPOINT_ONLINE redo 0/28; xid 0:9; oldest running xid 7"),
+    LINE("Standby", "tx: 0", "RUNNING_XACTS nextXid 9"),
+};
+
+START_TEST(unknown_text_is_rejected)
+{
+    struct wal_record record;
+    ck_assert(wal_record_parse(LINE("Transaction", "tx: 7", "COMMIT " TIME), &record));
+    ck_assert(!wal_record_parse(unknown[_i], &record));
+}
+END_TEST
+
+START_TEST(a_name_is_not_taken_for_a_record)
+{
+    char text[] = LINE("XLOG", "tx: 0", "RESTORE_POINT , desc: NEXTOID 56384\n")
+        LINE("Transaction", "tx: 7", "PREPARE gid , desc: COMMIT_PREPARED 5: " TIME),
+         *lines = text;
+    next_record(&lines, WAL_OTHER);
+    ck_assert_uint_eq(next_record(&lines, WAL_OTHER).xid, 7);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cluster/wal_record");
+    TCase *tests = tcase_create("wal_record");
+    tcase_add_loop_test(tests, the_output_of_each_version_is_understood, 0,
+                        sizeof(versions) / sizeof(versions[0]));
+    tcase_add_loop_test(tests, unknown_text_is_rejected, 0, sizeof(unknown) / sizeof(unknown[0]));
+    tcase_add_test(tests, a_name_is_not_taken_for_a_record);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
