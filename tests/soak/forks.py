@@ -132,9 +132,11 @@ class Fork:
         (fork,), = wait_for("the fork", lambda: query(successor, FORKED_AT), 5, 0.2)
         round_ = self.site.round
         round_.ahead = {node.name for node, end in self.received.items() if end > fork}
-        if successor in self.behind and fork <= max(self.received.get(node, 0) for node in self.behind):
+        if successor not in self.behind or successor not in self.received:
+            return
+        if fork <= max(self.received.get(node, 0) for node in self.behind):
             round_.discarded = self.record_types
-        elif successor in self.behind and self.ahead and self.ahead.name not in round_.ahead:
+        elif self.ahead and self.ahead.name not in round_.ahead:
             round_.caught_up_with = self.ahead.name
 
     def restore(self) -> None:
