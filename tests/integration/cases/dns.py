@@ -16,7 +16,7 @@ from . import case, now, unharmed, within
 TTL = 6
 
 
-def up_with_names(context, tls=False):
+def up_with_names(context, tls=False, **options):
     """tls: etcd gets certificates that name neither localhost nor 127.0.0.1."""
     scheme = "https" if tls else "http"
 
@@ -35,7 +35,8 @@ def up_with_names(context, tls=False):
     resolv = scratch(context) / "resolv.conf"
     resolv.touch()
     resolv.chmod(0o644)
-    cluster = context.make(ttl=TTL, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"])
+    cluster = context.make(ttl=TTL, edit=edit, docker_options=["-v", f"{host_path(resolv)}:/etc/resolv.conf:ro"],
+                           **options)
     # With the default timeout of 5 s, a response that takes 5 s would be accepted or discarded at random.
     resolv.write_text(f"nameserver {cluster.subnet}.1\noptions timeout:6\n")
     server = NameServer(cluster)
@@ -165,3 +166,23 @@ def slow(context):
     assert context.settle(timeout=60) is primary and primary.postmaster() == postmaster
     assert server.impaired
     return f"PostgreSQL after {started:.1f} s, synchronous after {now() - began:.1f} s"
+
+
+@case("dns-stale-upstream")
+def stale_upstream(context):
+    """Stale DNS leads a standby to another standby. It leaves that stream for the primary's once DNS is right."""
+    server, primary, wrong = up_with_names(context, data=3, dcs={"postgresql": {"use_slots": False}})
+    context.load(lanes=1)
+    strayed = next(node for node in context.cluster.data if node not in (primary, wrong))
+
+    def wait_stream_from(node):
+        wait_for(f"a stream from {node}",
+                 lambda: (strayed.name,) in node.sql("select application_name from pg_stat_replication"), 60, 0.5)
+    context.compare_copies()
+    server.addresses[name_of(primary)] = wrong.ip
+    strayed.stop()
+    strayed.start()
+    wait_stream_from(wrong)
+    server.addresses[name_of(primary)] = primary.ip
+    wait_stream_from(primary)
+    context.settle()
