@@ -28,7 +28,7 @@ def memory_mib(release):
     return found
 
 
-@case("single-instance", own=True, singleInstance=True, pooler={"enabled": True},
+@case("single-instance", own=True, singleInstance=True, pooler={"enabled": True}, podLabels={"stage": "ci"},
       backup={"enabled": True, "volume": {"size": "1Gi"}})
 def everyday(context):
     """helm test, the pooler, doctor, a drain, a restore, and the manual's commands for etcd and the repository."""
@@ -40,8 +40,7 @@ def everyday(context):
     assert "only copy" in plugin(release, "replace", pod, "--force").stderr
     with under_load(context):
         node = release.node_of(pod)
-        release.kubectl("drain", node, "--delete-emptydir-data", "--pod-selector=app.kubernetes.io/instance=db",
-                        timeout=180)
+        release.kubectl("drain", node, "--delete-emptydir-data", "--pod-selector=stage=ci", timeout=180)
         release.kubectl("uncordon", node)
     wait_for("doctor's approval", lambda: plugin(release, "doctor").returncode == 0, 60, 2)
     writer = context.load()

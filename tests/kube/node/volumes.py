@@ -77,6 +77,8 @@ def provision(claim):
 def reclaim(volume):
     if volume.get("status", {}).get("phase") not in ("Released", "Failed"):
         return
+    if volume["spec"]["persistentVolumeReclaimPolicy"] == "Retain":
+        return
     shutil.rmtree(volume["spec"]["local"]["path"], ignore_errors=True)
     call(f"/api/v1/persistentvolumes/{volume['metadata']['name']}", "DELETE")
     print(f"{volume['metadata']['name']}: removed", flush=True)
