@@ -2,11 +2,7 @@
 #
 #   kubectl create secret generic s3-login --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #   helm install db charts/pgvigil -f charts/pgvigil/values-production.yaml --set backup.s3.bucket=BUCKET \
-#     --set routing=slice --set localImages=true --wait
-
-# With slice, db-primary follows a failover almost a second sooner. Set it in your copy for a new release. It is not set
-# here because changing an installed release to it interrupts new connections until the controllers have restarted.
-# routing: slice
+#     --set localImages=true --wait
 
 postgres:
   resources:
