@@ -107,6 +107,7 @@ void member_status_poll(struct member_status *status, const struct rest *rest,
             mono_diff(view->now, reading->sent) < POLL_MS)
             continue;
         const struct rest_request request = { .api_url = member->api_url,
+                                              .member = member->name,
                                               .method = "GET",
                                               .path = REST_PATRONI "?details=1",
                                               .timeout_ms = ANSWER_MS };

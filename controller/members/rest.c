@@ -69,6 +69,7 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_request *
     const struct http_request request = {
         .method = rest_request->method,
         .url = text_str(&url),
+        .member = rest_request->member,
         .headers = headers,
         .body = rest_request->body != NULL ? text_str(&text) : NULL,
         .body_len = text.len,

@@ -16,6 +16,7 @@ void rest_set_tls(struct rest *rest, struct http_tls *tls);
 
 struct rest_request {
     const char *api_url; /* api_url from the member key */
+    const char *member;  /* whose key that is; any other member refuses the request */
     const char *method;
     const char *path;
     const json_t *body; /* borrowed; NULL: none */

@@ -177,9 +177,11 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
         json_pack("{s:s,s:s,s:b}", "leader", leader, "candidate", candidate, "force", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
-    const struct rest_request request = {
-        .api_url = leader_url(cluster), .method = "POST", .path = REST_SWITCHOVER, .body = body
-    };
+    const struct rest_request request = { .api_url = leader_url(cluster),
+                                          .member = cluster->leader,
+                                          .method = "POST",
+                                          .path = REST_SWITCHOVER,
+                                          .body = body };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
@@ -206,9 +208,11 @@ static void restart_member(struct rollout_runner *runner, const struct cluster_v
     auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "restart"),
              "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
-    const struct rest_request request = {
-        .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
-    };
+    const struct rest_request request = { .api_url = member->api_url,
+                                          .member = member->name,
+                                          .method = "POST",
+                                          .path = REST_RESTART,
+                                          .body = body };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
@@ -220,6 +224,7 @@ static void remove_member(struct rollout_runner *runner, const struct cluster_vi
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(runner->removing, sizeof(runner->removing), member);
     const struct rest_request request = { .api_url = leader_url(cluster),
+                                          .member = cluster->leader,
                                           .method = "DELETE",
                                           .path = text_str(&path) };
     runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
@@ -259,6 +264,7 @@ static void request_upgrade(struct rollout_runner *runner)
     log_with(LOG_LEVEL_INFO, begin_action(runner, "upgrade request"),
              "fleet: requesting the upgrade to PostgreSQL %d", major);
     const struct rest_request request = { .api_url = leader_url(runner->view.cluster),
+                                          .member = runner->view.cluster->leader,
                                           .method = "POST",
                                           .path = REST_UPGRADE,
                                           .body = body };

@@ -443,6 +443,7 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_request request = { .api_url = target->api_url,
+                                          .member = target->name,
                                           .method = "PATCH",
                                           .path = REST_CONFIG,
                                           .body = patch,

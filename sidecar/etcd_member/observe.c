@@ -40,6 +40,7 @@ struct peer_watch {
     struct mono asked;
     struct mono reported_at; /* when the last valid status was requested; MONO_NEVER: never */
     int attempts_left; /* responses left to report a valid status before we proceed without one */
+    bool doubtful;     /* another member may have answered, so the connection is not kept */
     struct member_peer_status reported;
     struct etcd_call *status;
     struct mono status_asked;
@@ -275,12 +276,14 @@ static void on_peer_status(void *arg, const struct http_result *result)
         peer->attempts_left = 0;
         log_debug("etcd-member: %s's sidecar: %s", name, result->error);
     } else if (peer_status_parse(result->body, result->body_len, name, &status, &err) != ERR_OK) {
+        peer->doubtful = true;
         peer->attempts_left -= peer->attempts_left > 0;
         log_debug("etcd-member: %s's sidecar: %s", name, err.text);
     } else {
         peer->reported_at = peer->asked;
         peer->attempts_left = 0;
         peer->reported = status;
+        peer->doubtful = false;
     }
     peer->call = http_call_free(peer->call); /* this also frees the body */
     source_trigger(observer->io->cycle);
@@ -293,12 +296,14 @@ static void poll_peer_status(struct observer *observer, struct peer_watch *peer,
     if (peer->call != NULL ||
         !member_interval_elapsed(peer->asked, now, poll_interval_ms(PEER_IDLE_MS, interval_ms)))
         return;
+    const char *const headers[] = { peer->doubtful ? "Connection: close" : NULL, NULL };
     peer->asked = now;
-    peer->call =
-        http_start(observer->io->http,
-                   &(struct http_request){
-                       .url = peer->url, .timeout_ms = REQUEST_MS, .tls = observer->io->peer_tls },
-                   on_peer_status, peer);
+    peer->call = http_start(observer->io->http,
+                            &(struct http_request){ .url = peer->url,
+                                                    .headers = headers,
+                                                    .timeout_ms = REQUEST_MS,
+                                                    .tls = observer->io->peer_tls },
+                            on_peer_status, peer);
 }
 
 static void on_peer_etcd(void *arg, const struct etcd_status_result *result)
