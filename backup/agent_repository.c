@@ -18,6 +18,7 @@
 
 enum { ROLE_CHANGE_WAIT_MS = 2000 };
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
+#define MARK_TRY "--annotation=" BACKUP_EXTRA_ANNOTATION "=" BACKUP_EXTRA_OF_TRY
 #define MARK_EXTRA "--annotation=" BACKUP_EXTRA_ANNOTATION "=true"
 
 static bool has_only_backups_from_before_restore(const struct agent *agent, const json_t *catalog)
@@ -41,7 +42,8 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
     if (json_true_at(agent->instructions, "damaged"))
         words[n++] = MARK_DAMAGED;
     if (has_only_backups_from_before_restore(agent, json_object_get(agent->status, "catalog")))
-        words[n++] = MARK_EXTRA;
+        words[n++] =
+            json_int_at_path(agent->instructions, "restore.original") != 0 ? MARK_TRY : MARK_EXTRA;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
     enum err_code code = agent_run_connected(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)

@@ -218,15 +218,16 @@ static json_t *find_tries(struct agent *agent, const json_t *catalog)
 {
     static const char *const help[] = { "help", "backup", NULL };
     auto_text struct text of_backup = text_new(LIMIT_FILE);
-    auto_json json_t *all = output_abandoned_tries(catalog, "");
+    const json_t *restore = json_object_get(agent->instructions, "restore");
+    auto_json json_t *all = output_abandoned_tries(catalog, restore, "");
     struct err err;
-    if (json_array_size(all) == 0 || agent_primary_is_damaged(agent) ||
-        !agent_read_verification(agent, catalog) || is_held(agent, catalog) ||
-        agent_query_text(agent, help, &of_backup, &err) != ERR_OK ||
+    if (json_array_size(all) == 0 || json_int_at(agent->status, "foreign_timeline") != 0 ||
+        agent_primary_is_damaged(agent) || !agent_read_verification(agent, catalog) ||
+        is_held(agent, catalog) || agent_query_text(agent, help, &of_backup, &err) != ERR_OK ||
         !retention_is_automatic(text_str(&of_backup)))
         return json_array();
     return output_abandoned_tries(
-        catalog, json_string_or_empty(last_verification(agent, catalog), "backup"));
+        catalog, restore, json_string_or_empty(last_verification(agent, catalog), "backup"));
 }
 
 static enum err_code expire_without_wal(struct agent *agent, int repo, const char *label,

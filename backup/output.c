@@ -90,6 +90,18 @@ static void note_damage(json_t *catalog, const json_t *entry)
         json_object_set(catalog, "last_sound", label);
 }
 
+static void note_origin(json_t *entry, const json_t *backup)
+{
+    const char *extra = stanza_annotation(backup, BACKUP_EXTRA_ANNOTATION);
+    char timeline[sizeof("00000001")];
+    (void)text_copy(timeline, sizeof(timeline), json_text_at_path(backup, "archive.stop"));
+    json_object_set_new(entry, "timeline", json_integer(strtoll(timeline, NULL, 16)));
+    if (extra[0] != '\0')
+        json_object_set_new(entry, "extra", json_true());
+    if (text_equal(extra, BACKUP_EXTRA_OF_TRY))
+        json_object_set_new(entry, "try", json_true());
+}
+
 /* Of the first repository only. The list, the damage and a failed verification cover every backup,
  * and the other keys only the current generation. */
 static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
@@ -110,8 +122,7 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
             json_array_remove(list, 0);
         note_damage(catalog, entry); /* an upgrade keeps damaged pages */
         keep_newest_verification(catalog, item);
-        if (stanza_annotation(item, BACKUP_EXTRA_ANNOTATION)[0] != '\0')
-            json_object_set_new(entry, "extra", json_true());
+        note_origin(entry, item);
         if (!generation.current) {
             earlier++;
             verified_earlier = json_int_at_path(catalog, "verification.time");
@@ -182,25 +193,32 @@ bool output_is_in_window(const json_t *catalog, const json_t *entry)
     return from_s != 0 && json_int_at(entry, "stop") + 1 >= from_s;
 }
 
-json_t *output_abandoned_tries(const json_t *catalog, const char *verified)
+json_t *output_abandoned_tries(const json_t *catalog, const json_t *restore, const char *verified)
 {
-    struct full_backup fulls[BACKUP_LISTED_MAX];
-    json_t *labels = json_array(), *entry;
-    size_t i, n = 0;
+    struct full_backups all = { .restored = (uint32_t)json_int_at(restore, "timeline"),
+                                .original = (uint32_t)json_int_at(restore, "original") };
+    auto_json json_t *labels = json_array();
+    json_t *released = json_array(), *entry;
+    size_t i;
     json_array_foreach (json_object_get(catalog, "backups"), i, entry) {
         const char *label = json_string_or_empty(entry, "label");
         if (backup_type_parse(json_string_at(entry, "type")) != BACKUP_FULL ||
-            n == BACKUP_LISTED_MAX)
+            all.n == BACKUP_LISTED_MAX)
             continue;
-        fulls[n] = (struct full_backup){ .extra = json_true_at(entry, "extra"),
-                                         .abandoned = json_true_at(entry, "abandoned"),
-                                         .damaged = json_true_at(entry, "damaged"),
-                                         .in_window = output_is_in_window(catalog, entry),
-                                         .verified = text_starts_with(verified, label) };
-        if (keep_releases_try(fulls, n++))
-            json_array_append_new(labels, json_string(label));
+        json_array_append_new(labels, json_string(label));
+        all.backup[all.n++] =
+            (struct full_backup){ .timeline = (uint32_t)json_int_at(entry, "timeline"),
+                                  .extra = json_true_at(entry, "extra"),
+                                  .begins_try = json_true_at(entry, "try"),
+                                  .abandoned = json_true_at(entry, "abandoned"),
+                                  .damaged = json_true_at(entry, "damaged"),
+                                  .in_window = output_is_in_window(catalog, entry),
+                                  .verified = text_starts_with(verified, label) };
     }
-    return labels;
+    for (i = 0; i < all.n; i++)
+        if (keep_releases_try(&all, i))
+            json_array_append(released, json_array_get(labels, i));
+    return released;
 }
 
 bool output_is_of_other_cluster(const json_t *catalog, const char *cluster)

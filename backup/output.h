@@ -22,8 +22,8 @@ struct keep_facts output_keep_facts(const json_t *catalog);
 /* True if an entry of the catalog's "backups" ended within the recoverable window. */
 bool output_is_in_window(const json_t *catalog, const json_t *entry);
 /* Returns a new array with the labels for which keep_releases_try is true, oldest first. `verified`
- * is the label of the last verified backup, or "". */
-json_t *output_abandoned_tries(const json_t *catalog, const char *verified);
+ * is the label of the last verified backup, or "", and `restore` that key of the instructions. */
+json_t *output_abandoned_tries(const json_t *catalog, const json_t *restore, const char *verified);
 /* True if the catalog's latest backup is known to be of another cluster than `cluster`, such as the
  * one that it was restored from. */
 bool output_is_of_other_cluster(const json_t *catalog, const char *cluster);

@@ -14,6 +14,7 @@
 #define BACKUP_OVERDUE_ANNOTATION "pgvigil-overdue"
 /* Likewise on the full backup that a restore in place has caused. */
 #define BACKUP_EXTRA_ANNOTATION "pgvigil-extra"
+#define BACKUP_EXTRA_OF_TRY "try" /* its value, unless that restore was an undo */
 
 struct stanza {
     const json_t *json;

@@ -315,8 +315,8 @@ static json_t *restore_json(const struct backups *backups)
     bool pending = upgrade_is_restore(&dcs->upgrade) && upgrade_is_pending(&dcs->upgrade);
     if (!pending && dcs->upgrade.restored.id == 0)
         return NULL;
-    return json_pack("{s:I,s:I,s:b}", "segment_size",
-                     (json_int_t)postgres_segment_size(backups->pg), "timeline",
+    return json_pack("{s:I,s:I,s:I,s:b}", "original", (json_int_t)dcs->upgrade.restored.original,
+                     "segment_size", (json_int_t)postgres_segment_size(backups->pg), "timeline",
                      (json_int_t)restore_first_timeline(&dcs->upgrade, dcs->initialize),
                      "unfinished", pending || restore_is_unfinished(&dcs->upgrade));
 }

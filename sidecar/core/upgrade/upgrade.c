@@ -205,12 +205,11 @@ static const char *abort_cause(const struct view *view)
 
 void upgrade_explain_abort(const struct view *view, struct err *err)
 {
-    err_set(
-        err, ERR_REFUSED, "%s. Nothing was committed, so the cluster keeps its data%s",
-        abort_cause(view),
-        upgrade_is_pending(&view->dcs.upgrade)
-            ? ". Run \"pgvigilctl doctor\", and repeat the command once it finds a quorum and a primary"
-            : "");
+    err_set(err, ERR_REFUSED, "%s. Nothing was committed, so the cluster keeps its data%s",
+            abort_cause(view),
+            upgrade_is_pending(&view->dcs.upgrade)
+                ? ". Run \"pgvigilctl doctor\", and repeat the command once it finds a quorum"
+                : "");
 }
 
 /* A handover would empty unlogged tables, and the former primary would need a rewind. */

@@ -130,12 +130,14 @@ def resets(context):
     backup.take(cluster)
     restore(primary, "--time", point.text)
     history = check_restored(context, point, "a")
+    assert "abandoned tries" not in restore(primary, "--finish")
+    restore(primary, "--time", point.text)
     restore(primary, "--finish")
-    backup.wait_backups(primary, ["full"] * 2)
+    backup.wait_backups(primary, ["full"] * 3)
     restore(primary, "--time", within.text)
     check_restored(context, within, "ab", history=history)
     restore(primary, "--finish")
-    backup.wait_backups(primary, ["full"] * 2)
+    backup.wait_backups(primary, ["full"] * 3)
     context.settle()
 
 

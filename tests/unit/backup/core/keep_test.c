@@ -5,27 +5,39 @@
 
 #include "tests/unit/support/suite.h"
 
-/* F: ordinary, E: extra, V: extra and verified, D: damaged, O: before the window. Lower case: abandoned. */
-static const char *const histories[][2] = {
-    { "FFeE", "..x." },   /* a try and its undo */
-    { "FfE", "..." },     /* the original's backup after the target */
-    { "FefeE", ".xxx." }, /* resets to one point, with a scheduled backup in between */
-    { "FeEfE", ".x..." }, { "Fe", ".x" },   { "FvE", "..." },
-    { "DeE", "..." },     { "OeE", "..." }, { "eE", ".." },
+/* F: ordinary, T: a try's first, V: the same and verified, U: an undo's, D: damaged, O: before the window.
+ * Lower case: abandoned. Each T, V and U begins a timeline. */
+static const struct {
+    const char *backups, *released;
+    uint32_t original, restored;
+} histories[] = {
+    { "FFtU", "..x.", 0, 3 },     { "FftT", "..x.", 1, 3 },
+    { "FtfT", "....", 2, 3 },                               /* the original came from a restore */
+    { "FtftfT", ".xx...", 3, 4 },                           /* resets to one point */
+    { "FtutT", ".x...", 4, 5 },   { "FTtf", "....", 1, 2 }, /* another cluster's */
+    { "Ft", ".x", 0, 3 },         { "FvU", "...", 0, 3 },
+    { "DtU", "...", 0, 3 },       { "OtU", "...", 0, 3 },
+    { "tU", "..", 0, 3 },
 };
 
 START_TEST(only_a_try_after_a_usable_backup_is_released)
 {
-    struct full_backup backups[8];
-    for (size_t at = 0; histories[_i][0][at] != '\0'; at++) {
-        char kind = histories[_i][0][at];
-        backups[at] = (struct full_backup){ .extra = strchr("Eev", kind) != NULL,
-                                            .abandoned = kind >= 'a',
-                                            .damaged = kind == 'D',
-                                            .in_window = kind != 'O',
-                                            .verified = kind == 'v' };
-        ck_assert(keep_releases_try(backups, at) == (histories[_i][1][at] == 'x'));
+    struct full_backups all = { .original = histories[_i].original,
+                                .restored = histories[_i].restored };
+    uint32_t timeline = 1;
+    for (const char *kind = histories[_i].backups; *kind != '\0'; kind++) {
+        bool extra = strchr("TtvUu", *kind) != NULL;
+        timeline += extra;
+        all.backup[all.n++] = (struct full_backup){ .timeline = timeline,
+                                                    .extra = extra,
+                                                    .begins_try = strchr("Ttv", *kind) != NULL,
+                                                    .abandoned = *kind >= 'a',
+                                                    .damaged = *kind == 'D',
+                                                    .in_window = *kind != 'O',
+                                                    .verified = *kind == 'v' };
     }
+    for (size_t at = 0; at < all.n; at++)
+        ck_assert(keep_releases_try(&all, at) == (histories[_i].released[at] == 'x'));
 }
 END_TEST
 
