@@ -61,12 +61,14 @@ bool recovery_is_stuck(const struct rollout_view *view)
 }
 
 /* Returns true if replacing a running pod could harm a primary. One in failsafe mode is not ready,
- * and needs every member to keep responding. One in crash recovery would have to start over. */
+ * and needs every member to keep responding. One in crash recovery would have to start over. A single
+ * instance stops for every rollout, and may need this one to repair its etcd. */
 static bool may_disturb_primary(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     if (!cluster->known)
-        return !cluster->failsafe_off && count_data_pods(view).labelled > 0;
+        return !cluster->failsafe_off && count_data_pods(view).labelled > 0 &&
+               !rollout_has_lone_member(view);
     return member_is_in_state(view, cluster->leader, MEMBER_STARTING) &&
            !names_has(&view->failed, cluster->leader);
 }

@@ -340,15 +340,15 @@ static const char *witness_wait_reason(const struct rollout_view *view)
                                           : replacement_wait_reason(view);
 }
 
-/* The chart alone is no proof, because a rollback can bring back its value beside other members. */
-static bool has_only_one_member(const struct rollout_view *view)
+bool rollout_has_lone_member(const struct rollout_view *view)
 {
     int members = 0;
     for (size_t i = 0; i < view->pods->n; i++)
         members += view->pods->pod[i].component == COMPONENT_DATA ||
                    view->pods->pod[i].component == COMPONENT_WITNESS;
-    return members == 1 && view->replicas + view->retained == 1 && !view->witness_exists &&
-           view->cluster->n_members == 1 && view->removal.registered.n <= 1;
+    return rollout_is_single_instance(view) && members == 1 &&
+           view->replicas + view->retained == 1 && !view->witness_exists &&
+           view->cluster->n_members <= 1 && view->removal.registered.n <= 1;
 }
 
 static struct rollout_decision decide_for_outdated_primary(const struct rollout_view *view)
@@ -359,7 +359,7 @@ static struct rollout_decision decide_for_outdated_primary(const struct rollout_
         return (struct rollout_decision){ .action = ROLLOUT_SWITCHOVER,
                                           .pod = successor,
                                           .reason = "the primary's pod is outdated" };
-    if (!rollout_is_single_instance(view) || !has_only_one_member(view))
+    if (!rollout_has_lone_member(view))
         return decide_wait("no standby can take over");
     if (primary->cordoned)
         return decide_wait("the single instance's node is cordoned");
@@ -389,6 +389,10 @@ struct rollout_decision rollout_decide(const struct rollout_view *view)
                                           .pod = pod,
                                           .reason =
                                               "it is outdated and its etcd member is not voting" };
+    /* A single instance can lead beside a container that does not start. */
+    pod = labels_primary(view->cluster, view->pods);
+    if (pod != NULL && !pod->ready && !view->cluster->paused && rollout_has_lone_member(view))
+        return decide_for_outdated_primary(view);
     const char *why = replacement_wait_reason(view);
     if (why != NULL)
         return decide_wait(why);

@@ -145,6 +145,8 @@ bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod)
 
 /* Returns true if the chart has the value singleInstance. Scaling the StatefulSet does not count. */
 bool rollout_is_single_instance(const struct rollout_view *view);
+/* The same, and no other member is known. A rollback can bring that value back beside others. */
+bool rollout_has_lone_member(const struct rollout_view *view);
 
 /* Returns the data pod with that ordinal, or NULL. */
 const struct pod *rollout_pod_at(const struct rollout_view *view, int ordinal);

@@ -22,7 +22,7 @@ def test_single_instance(release):
 
 
 def test_installed_layout_is_kept(release):
-    claim = {"kind": "PersistentVolumeClaim", "metadata": {"name": "data-shop-1"}}
+    claim = {"kind": "PersistentVolumeClaim", "metadata": {"name": "data-shop-1"}, "spec": {"volumeName": "v"}}
     for installed, same, other in ((render(release, SINGLE), SINGLE, {}), (render(release, {}), {}, SINGLE),
                                    ([claim], {}, SINGLE)):
         with chart_copy() as chart:

@@ -248,7 +248,7 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 {{- end }}
 {{- with (.Values.backup.volume).existingClaim }}
 {{- $modes := dig "spec" "accessModes" list (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace .) }}
-{{- if and $modes (not (has "ReadWriteMany" $modes)) (not (include "pgvigil.laptop" $)) }}
+{{- if and $modes (not (has "ReadWriteMany" $modes)) (not (include "pgvigil.laptop" $)) (not $.Values.singleInstance) }}
 {{- fail (printf "backup.volume.existingClaim: every data pod mounts %s, but it is not ReadWriteMany, so pods on other nodes could not start; use a ReadWriteMany claim or S3" .) }}
 {{- end }}
 {{- end }}

@@ -36,8 +36,9 @@
 {{- $name := include "pgvigil.fullname" . }}
 {{- $installed := dig "data" "singleInstance" "" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-layout" $name)) }}
 {{- if and .Values.singleInstance (ne $installed "true") }}
-{{- if or $installed (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-1" $name)) }}
-{{- fail (printf "singleInstance=true: %s is a cluster, or has the claims of one, and would lose its quorum. Set singleInstance=false. To shrink it, restore a backup into a release of another name" $name) }}
+{{- $second := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-1" $name) }}
+{{- if or $installed (dig "spec" "volumeName" "" $second) }}
+{{- fail (printf "singleInstance=true: %s is a cluster, or has the claims of one, and would lose its quorum. Set singleInstance=false. To shrink it, restore a backup into a release of another name. If %s-1 has never run, see docs/install/single-instance.md" $name $name) }}
 {{- end }}
 {{- else if and (not .Values.singleInstance) (eq $installed "true") }}
 {{- fail (printf "singleInstance: %s is a single instance; pass your values file or --reuse-values to keep it. To grow it permanently, run \"kubectl -n %s delete configmap %s-layout\", repeat this command without --wait, and delete the pod %s-0 once the others run; see docs/install/single-instance.md" $name .Release.Namespace $name $name) }}

@@ -541,6 +541,20 @@ START_TEST(only_a_single_instance_loses_its_primary_to_a_rollout)
 }
 END_TEST
 
+START_TEST(corrected_values_reach_a_single_instance_that_is_not_ready)
+{
+    install(2);
+    shrink_to_single_instance();
+    db[0].ready = false;
+    db[0].label[0] = 'p';
+    ck_assert_int_eq(after(3600000).step.action, ROLLOUT_WAIT);
+    view.revision[0] = 'n';
+    ck_assert_int_eq(action(), ROLLOUT_DELETE);
+    cluster.known = false;
+    ck_assert_int_eq(after(3600000).step.action, ROLLOUT_DELETE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("members");
@@ -585,6 +599,7 @@ int main(void)
     tcase_add_test(tcase, a_vote_that_etcd_does_not_confirm_delays_a_rollout_for_a_while);
     tcase_add_test(tcase, a_rollout_waits_for_a_rewind);
     tcase_add_test(tcase, only_a_single_instance_loses_its_primary_to_a_rollout);
+    tcase_add_test(tcase, corrected_values_reach_a_single_instance_that_is_not_ready);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
