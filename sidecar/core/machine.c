@@ -145,7 +145,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
         replay_blocks_promotion(view) || view_archive_blocks_promotion(view) ||
-        history_is_past_last_fork(view))
+        history_is_past_fork(view))
         tags_forbid_failover(&member->tags);
     wal_end_fill_member(view, member);
     stall_fill_member(view, member);

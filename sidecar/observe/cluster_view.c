@@ -16,6 +16,7 @@
 #include "cluster/status.h"
 #include "cluster/sync_state_json.h"
 #include "cluster/upgrade_json.h"
+#include "sidecar/core/rejoin/history.h"
 #include "json/json.h"
 
 static void warn_unparsable_key(struct etcd_entry *entry, const struct err *err)
@@ -258,6 +259,11 @@ static void assign_history_to_peers(const struct etcd_table *table, const struct
 {
     const struct history_entry *last = &history->entries[history->n - 1];
     view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
+    view->history.tli = history_latest_timeline(view);
+    view->history.n = (uint32_t)history->n;
+    for (size_t at = 0; at < history->n; at++)
+        view->history.entries[at] =
+            (struct timeline_entry){ history->entries[at].tli, history->entries[at].lsn };
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];
         bool author = strcmp(peer->member.name, last->leader) == 0 ||
@@ -267,12 +273,8 @@ static void assign_history_to_peers(const struct etcd_table *table, const struct
                      member_forked_at(table, peer->member.name, last);
         if (!(author && next) && !later)
             continue;
-        peer->timeline = (struct timeline){ .tli = peer->member.timeline };
-        for (size_t entry = 0; entry < history->n; entry++)
-            peer->timeline.entries[peer->timeline.n++] = (struct timeline_entry){
-                .tli = history->entries[entry].tli,
-                .switch_at = history->entries[entry].lsn,
-            };
+        peer->timeline = view->history;
+        peer->timeline.tli = peer->member.timeline;
     }
 }
 
@@ -354,8 +356,8 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_peers(table, self, view);
     read_own_member_key(table, self, view);
     read_failsafe(table, view);
-    read_history(table, view);
     read_timeline(table, view);
+    read_history(table, view);
     read_reserved_timeline(table, view);
     read_upgrade(table, view);
 

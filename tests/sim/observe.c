@@ -314,9 +314,11 @@ static void fill_survey(struct sim *sim, int i, struct dcs_view *dcs)
 static void fill_history(const struct sim *sim, const struct kv *kv, struct dcs_view *dcs)
 {
     dcs->history_end = (struct timeline_entry){ 0 };
+    dcs->history.tli = dcs->history.n = 0;
     if (kv->history_mod == 0 || kv->history_branch < 0)
         return;
     const struct timeline *told = &sim->branch[kv->history_branch].timeline;
+    put_timeline(sim, &dcs->history, kv->history_branch);
     if (told->n > 0)
         dcs->history_end = told->entries[told->n - 1];
     for (size_t k = 0; k < dcs->n_peers; k++) {

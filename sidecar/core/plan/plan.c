@@ -431,9 +431,8 @@ static void add_stop_to_restart_standby(struct plan_builder *plan)
 static bool runs_past_fork(const struct view *view)
 {
     enum history_verdict verdict = history_compare_with_leader(view);
-    return !view->pg.in_backup &&
-           (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH ||
-            history_is_past_last_fork(view) || has_diverged_from_remote(view));
+    return !view->pg.in_backup && (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH ||
+                                   history_is_past_fork(view) || has_diverged_from_remote(view));
 }
 
 static void plan_restart(struct plan_builder *plan)
@@ -442,7 +441,7 @@ static void plan_restart(struct plan_builder *plan)
         add_stop_to_restart_standby(plan);
         struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         start->holds = runs_past_fork(plan->view);
-        start->defers_archive = admission_archive_start(plan->view) != ARCHIVE_AT_START;
+        start->defers_archive = admission_defers_archive(plan->view);
         return;
     }
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);

@@ -32,13 +32,10 @@ void plan_start_standby(struct plan_builder *plan)
     if (admits && !view->pg.down.files_match)
         add_reach_member(plan, admission_source(view));
     if (!demoted) {
-        enum archive_start archive = admission_archive_start(view);
-        if (archive == ARCHIVE_AFTER_REPLAY)
-            add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
         struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         start->admits = admits;
         start->holds = admission_holds(view) && !admits;
-        start->defers_archive = archive == ARCHIVE_AFTER_START;
+        start->defers_archive = admission_defers_archive(view);
         return;
     }
     /* After a clean stop every connected standby has all WAL, and the archive gets the rest

@@ -4,8 +4,6 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
-enum { DELAYED_STARTS_MAX = 3 }; /* a backlog that cannot be replayed is not waited for */
-
 struct source_server {
     uint32_t tli;                   /* 0: there is none, or it is not ready */
     const struct timeline *history; /* NULL: not known */
@@ -32,14 +30,19 @@ const char *admission_source(const struct view *view)
 }
 
 /* Without a source that has decided the end of this timeline, a start would aim at the newest
- * history file in pg_wal. */
+ * history file in pg_wal, or at the cluster's from an archive. */
 const struct timeline *admission_history(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct source_server source = find_source(view);
-    bool decides = source.history != NULL && (source.primary || source.tli > pg->timeline.tli);
-    return decides || pg->held || pg->down.later_history.tli == 0 ? source.history
-                                                                  : &pg->down.later_history;
+    const struct timeline *later = &pg->down.later_history;
+    if (pg->held || view->guard.tree_alive ||
+        (source.history != NULL && (source.primary || source.tli > pg->timeline.tli)))
+        return source.history;
+    if (source.tli == 0 && cluster_kind(view)->leader_is_primary &&
+        view->dcs.history.tli > later->tli)
+        later = &view->dcs.history;
+    return later->tli > pg->timeline.tli ? later : source.history;
 }
 
 lsn_t admission_fork_lsn(const struct view *view)
@@ -69,14 +72,19 @@ static bool is_stopped_before_later_timeline(const struct view *view)
     return admission_fork_lsn(view) != LSN_NONE && admission_history(view)->tli > pg->timeline.tli;
 }
 
+/* After a failed search, only a hold keeps recovery from aiming at a history file that it already has.
+ * A standby with WAL of that timeline has passed the fork, and may have commits there. */
 bool admission_holds(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
+    const struct pg_down_view *down = &pg->down;
     if (!is_stopped_before_later_timeline(view))
         return pg->held;
-    return !timeline_contains(admission_history(view), &pg->timeline,
-                              view_position_to_contain(view)) ||
-           (is_searched(view) && pg->down.continues_at != LSN_NONE);
+    if (!timeline_contains(admission_history(view), &pg->timeline, view_position_to_contain(view)))
+        return true;
+    bool exposed =
+        down->ends_by == LSN_NONE && down->later_history.tli != 0 && !down->has_later_wal;
+    return is_searched(view) && (down->continues_at != LSN_NONE || exposed);
 }
 
 bool admission_needs_search(const struct view *view)
@@ -84,18 +92,15 @@ bool admission_needs_search(const struct view *view)
     return is_stopped_before_later_timeline(view) && !is_searched(view) && !admission_holds(view);
 }
 
-enum archive_start admission_archive_start(const struct view *view)
+bool admission_defers_archive(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct source_server source = find_source(view);
     if (admission_holds(view) || pg->down.was_primary ||
         (source.primary && source.tli == pg->timeline.tli))
-        return ARCHIVE_AT_START;
-    if (!is_stopped_before_later_timeline(view))
-        return ARCHIVE_AFTER_START;
-    if (is_searched(view) && pg->down.ends_by != LSN_NONE)
-        return admission_history(view) == source.history ? ARCHIVE_AT_START : ARCHIVE_AFTER_START;
-    return pg->down.later_history.tli != 0 ? ARCHIVE_AFTER_REPLAY : ARCHIVE_AFTER_START;
+        return false;
+    return !is_stopped_before_later_timeline(view) || !is_searched(view) ||
+           pg->down.ends_by == LSN_NONE || admission_history(view) == &pg->down.later_history;
 }
 
 /* ---- a held server ---- */
@@ -126,9 +131,7 @@ static enum admission judge_files(const struct view *view, lsn_t fork)
     if (!is_searched(view))
         return ADMISSION_UNCHECKED;
     if (down->continues_at != LSN_NONE)
-        return down->delayed && pg->position < fork && pg->start_failures < DELAYED_STARTS_MAX
-                   ? ADMISSION_DELAYED
-                   : ADMISSION_DIVERGED;
+        return down->delayed && pg->position < fork ? ADMISSION_DELAYED : ADMISSION_DIVERGED;
     if (down->ends_by == LSN_NONE)
         return ADMISSION_DOUBTFUL;
     if (down->ends_early && pg->position < fork)

@@ -9,14 +9,10 @@ bool admission_needs_search(const struct view *view);
 /* The server is held, or is a stopped standby with such a record, whose next start holds it. */
 bool admission_holds(const struct view *view);
 
-/* When a standby gets its restore_command. With it, a start could take a later timeline from the
- * archive, and never meet the records past the fork whose effects its files keep. */
-enum archive_start {
-    ARCHIVE_AT_START,
-    ARCHIVE_AFTER_START,  /* PostgreSQL then replays its own WAL before it looks for a timeline */
-    ARCHIVE_AFTER_REPLAY, /* pg_wal already has the later history, and the search has failed */
-};
-enum archive_start admission_archive_start(const struct view *view);
+/* Must the standby start without restore_command? With it, a start could take a later timeline from
+ * the archive, and never meet the records past the fork whose effects its files keep. Once it runs,
+ * PostgreSQL replays its own WAL before it looks for a timeline. */
+bool admission_defers_archive(const struct view *view);
 
 /* Only ADMISSION_GRANTED lets a start end the hold. */
 enum admission admission_of(const struct view *view);

@@ -1,5 +1,6 @@
 #include "sidecar/core/rejoin/archive_use.h"
 
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -8,6 +9,8 @@ enum {
     FATAL_EXITS = 2, /* one exit may have any cause */
     TRIAL_MS = 3000, /* a command that was fatal runs this long before a promotion relies on it */
     FORGET_EXITS_MS = 300000,
+    ADD_MS = 5000,
+    REMOVE_MS = 20000, /* outlasts an attempt to reach the leader */
 };
 
 /* The first start can come before the ledger is read, and PostgreSQL keeps any history file that it
@@ -116,17 +119,34 @@ static void bypass_if_fatal(struct archive_use *use, const struct archive_facts 
     }
 }
 
-/* After the crash of a backend, PostgreSQL chooses its timeline again, and passes no start step (W3). */
-static void withhold_if_diverged(struct archive_use *use, const struct view *view,
+static bool runs_diverged(const struct view *view)
+{
+    if (view_other_leads(view) && view->memory.replay.stall == REPLAY_STALL_DIVERGED)
+        return true;
+    return history_is_past_fork(view) || has_diverged_from_remote(view);
+}
+
+/* After the crash of a backend, PostgreSQL chooses its timeline again, and passes no start step (W3).
+ * A divergence is not seen meanwhile, nor during each attempt to stream from a remote. */
+static void withhold_if_diverged(struct archive_use *use, struct view *view, bool healthy,
                                  struct archive_effects *effects)
 {
-    bool diverged = view->guard.tree_alive && !view->pg.held && !view->pg.in_backup &&
-                    view_other_leads(view) && view->memory.replay.stall == REPLAY_STALL_DIVERGED;
-    if (diverged == use->access.withheld)
-        return;
-    use->access.withheld = diverged;
-    use->returning |= !diverged;
-    effects->reload = true;
+    struct pg_view *pg = &view->pg;
+    bool promotes =
+        view_is_taking_over(view) || view_failover_accepts_loss(view) || view->policy.promoting;
+    bool unseen = pg->state != PG_UP || (!healthy && view->policy.remote_streams);
+    bool diverged = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup &&
+                    !promotes && (runs_diverged(view) || (use->access.withheld && unseen));
+    if (diverged != use->access.withheld) {
+        use->access.withheld = diverged;
+        use->withheld_at = view->now;
+        use->returning |= !diverged;
+        effects->reload = true;
+    }
+    /* A reload that keeps failing must hold up neither the repair nor the leader race. */
+    pg->standby.archive_changes =
+        (diverged && mono_diff(view->now, use->withheld_at) < REMOVE_MS) ||
+        (pg->standby.archive_due && mono_diff(view->now, pg->state_since) < ADD_MS);
 }
 
 struct archive_effects archive_use_update(struct archive_use *use,
@@ -144,7 +164,7 @@ struct archive_effects archive_use_update(struct archive_use *use,
     use->needed &= !healthy;
     use->returning &= facts->writing_conf || pg->pending_reload;
     update_newest_timeline(use, facts->ledger, &effects);
-    withhold_if_diverged(use, view, &effects);
+    withhold_if_diverged(use, view, healthy, &effects);
     bypass_if_fatal(use, facts, view, healthy, &effects);
     update_repository_use(use, facts, view, healthy, &effects);
     if (use->access.bypassed)

@@ -25,7 +25,7 @@ struct archive_use {
     bool ledger_read;
     unsigned exits_seen;
     unsigned exits; /* consecutive exits of a standby that had a restore_command */
-    struct mono exited_at, enabled_at;
+    struct mono exited_at, enabled_at, withheld_at;
 };
 
 struct archive_facts {

@@ -112,11 +112,11 @@ enum history_verdict history_compare_with_leader(const struct view *view)
 }
 
 /* The confirmed position can show that /history is out of date. After S4, no other member may lead. */
-bool history_is_past_last_fork(const struct view *view)
+bool history_is_past_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct dcs_view *dcs = &view->dcs;
-    lsn_t fork = dcs->history_end.switch_at;
+    lsn_t fork = view_position_in_history(view, pg->timeline.tli, UINT64_MAX);
     if (!view_standby_is_running(view) || !cluster_kind(view)->leader_is_primary ||
         pg->timeline.tli > dcs->history_end.tli || text_equal(dcs->sync.leader, view->self) ||
         (dcs->confirmed_exists && dcs->confirmed.tli == pg->timeline.tli &&

@@ -28,7 +28,7 @@ bool history_key_is_outdated(const struct view *view);
 bool received_ends_record(const struct pg_view *pg);
 /* This running standby has a record past the point where the cluster left its timeline. Unlike the
  * verdicts, this needs no leader. */
-bool history_is_past_last_fork(const struct view *view);
+bool history_is_past_fork(const struct view *view);
 
 /* Returns the highest timeline on which this cluster is known to have had a primary (V3). */
 uint32_t history_latest_timeline(const struct dcs_view *dcs);

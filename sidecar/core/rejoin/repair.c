@@ -35,8 +35,7 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
                                 enum history_verdict verdict, const char *why)
 {
     bool has_upstream = view->pg.state == PG_UP && view->pg.standby.upstream[0] != '\0';
-    bool reloads = view->pg.state == PG_UP && view->pg.pending_reload;
-    bool disconnect = (has_upstream || reloads) && verdict == HISTORY_DIVERGED;
+    bool disconnect = has_upstream && verdict == HISTORY_DIVERGED;
     enum action otherwise =
         verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
     if (disconnect)

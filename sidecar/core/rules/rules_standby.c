@@ -10,8 +10,6 @@
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
-enum { ADD_ARCHIVE_MS = 5000 }; /* a reload that fails must not hold up the leader race */
-
 static bool standby_up(const struct view *view)
 {
     return view->pg.state == PG_UP && view->pg.in_recovery;
@@ -173,10 +171,12 @@ bool rule_reload(const struct view *view, struct decision *decision)
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->standby.archive_due && pg->pending_reload &&
-        mono_diff(view->now, pg->state_since) < ADD_ARCHIVE_MS)
-        return set_decision(decision, ACT_RELOAD,
-                            "adding restore_command, now that recovery has chosen its timeline");
+    if (pg->standby.archive_changes && pg->pending_reload)
+        return set_decision(
+            decision, ACT_RELOAD, "%s",
+            pg->standby.archive_due
+                ? "adding restore_command, now that recovery has chosen its timeline"
+                : "removing any restore_command, because this standby has diverged");
     if (!view_restore_stalled(view))
         return promotion_decide_enable_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,

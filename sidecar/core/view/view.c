@@ -366,8 +366,13 @@ bool view_replay_is_held_up(const struct view *view)
 
 lsn_t view_position_in_history(const struct view *view, uint32_t tli, lsn_t position)
 {
-    const struct timeline_entry *fork = &view->dcs.history_end;
-    return tli != 0 && tli <= fork->tli && fork->switch_at < position ? fork->switch_at : position;
+    const struct dcs_view *dcs = &view->dcs;
+    if (tli == 0 || tli > dcs->history_end.tli)
+        return position;
+    lsn_t fork = timeline_span_of(&dcs->history, tli).end;
+    if (fork == LSN_NONE)
+        fork = dcs->history_end.switch_at;
+    return fork < position ? fork : position;
 }
 
 lsn_t view_own_position_in_history(const struct view *view)

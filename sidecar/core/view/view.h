@@ -350,7 +350,7 @@ bool view_archive_blocks_promotion(const struct view *view);
 bool view_restore_stalled(const struct view *view);
 /* Replay waits for a delay, an administrator or a query. */
 bool view_replay_is_held_up(const struct view *view);
-/* Makes a position on timeline `tli` comparable with the leader's: WAL past the last fork in
+/* Makes a position on timeline `tli` comparable with the leader's: WAL past that timeline's end in
  * /history does not count. */
 lsn_t view_position_in_history(const struct view *view, uint32_t tli, lsn_t position);
 lsn_t view_own_position_in_history(const struct view *view);

@@ -96,6 +96,7 @@ struct failover_request {
     FIELD(struct failover_request, failover)                                                       \
     FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \
     FIELD(struct timeline_entry, history_end) /* the last entry of /history; tli 0: none */        \
+    FIELD(struct timeline, history) /* all of /history, and the timeline that follows it */        \
     FIELD(uint32_t, timeline) /* pgvigil/timeline: the one that follows that entry; 0: absent */   \
     FIELD(uint32_t, reserved_timeline) /* pgvigil/reserved (V3); 0: absent */                      \
     TEXT(reserved_by, LIMIT_NAME)                                                                  \

@@ -116,6 +116,7 @@ struct walsender {
     FIELD(bool, delayed) /* with continues_at: it is a standby with recovery_min_apply_delay */    \
     /* the newest history in pg_wal, if it is later than the control file's; else tli 0 */         \
     FIELD(struct timeline, later_history)                                                          \
+    FIELD(bool, has_later_wal) /* pg_wal has WAL of such a timeline too */                         \
     FIELD(bool, at_checkpoint) /* the position is where the latest checkpoint record begins */     \
     FIELD(bool, just_promoted) /* the latest checkpoint is on an earlier timeline */               \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
@@ -149,7 +150,8 @@ struct pg_down_view {
     FIELD(bool, archive) /* a standby that does not stream reads WAL from an archive */            \
     /* the server runs without the restore_command that it may need */                             \
     FIELD(bool, archive_skipped)                                                                   \
-    FIELD(bool, archive_due) /* that is so only until the first reload after its start (W3) */     \
+    FIELD(bool, archive_due)     /* that is so only until the first reload after its start (W3) */ \
+    FIELD(bool, archive_changes) /* a pending reload adds or removes it, and comes first */        \
     /* the control file is not known to name the timeline that is being replayed */                \
     FIELD(bool, control_lags)                                                                      \
     FIELD(bool, read_from_files) /* the timeline and the position are (core/election/wal_end.h) */ \

@@ -469,5 +469,6 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.searched_for = scan->fork.searched_for;
     pg->down.delayed = scan->fork.delayed;
     pg->down.later_history = scan->state.result.later_history;
+    pg->down.has_later_wal = scan->state.result.has_later_wal;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

@@ -54,11 +54,13 @@ static bool is_connection_failure(const char *output)
     return false;
 }
 
-/* libpq has many more messages for an attempt that fails, such as those of the resolver. */
+/* libpq has many more messages for an attempt that fails, such as those of the resolver. Only
+ * restore_command is read before that attempt. */
 static bool failed_to_connect(struct pg_op *op, const struct tool_result *result)
 {
     return !op_state(op, struct rewind)->connected &&
-           strstr(result->output, "pg_rewind: error: ") != NULL;
+           strstr(result->output, "pg_rewind: error: ") != NULL &&
+           strstr(result->output, "restore_command") == NULL;
 }
 
 /* Makes a failure for lack of space ERR_LIMIT, which is retried. Only for data that pg_rewind is

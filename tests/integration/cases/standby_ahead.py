@@ -207,6 +207,7 @@ def discarded_rollback(context, crash=False, leaderless=False):
         wait_for("the tag", lambda: "nofailover" in context.cluster.key(f"members/{old.name}"), 30, 0.2)
         new.kill()
         wait_for("no leader", lambda: context.cluster.key("leader") is None, 60, 0.3)
+        context.cluster.etcd("del", "/service/demo/history")  # as if the leader had been lost before it wrote that
         third.start()
         wait_for("PostgreSQL's refusal", lambda: "forked off current database" in third.logs(), 60, 0.5)
         third.kill()

@@ -88,6 +88,7 @@ static void fill_dcs(struct dcs_view *dcs)
     text_copy(dcs->sync.leader, LIMIT_NAME, "a");
     fill_names(&dcs->sync.standbys);
     fill_names(&dcs->failsafe);
+    fill_timeline(&dcs->history);
     memset(dcs->holder.name, 0, LIMIT_NAME);
     text_copy(dcs->holder.name, LIMIT_NAME, "a");
     memset(dcs->failover.leader, 0, LIMIT_NAME);

@@ -455,7 +455,7 @@ START_TEST(every_stopped_standby_is_searched)
     view.pg.down.fork_checked = true; /* the search has failed */
     ck_assert(start_step(&view).defers_archive);
     view.pg.down.later_history = *history_of_leader(&view);
-    PLANS(&view, ACT_START_STANDBY, "disable restore_command, start standby:b");
+    ck_assert_int_eq(admission_of(&view), ADMISSION_DOUBTFUL);
     view.pg.down.ends_by = VIEW_LSN;
     ck_assert(!start_step(&view).defers_archive && !start_step(&view).holds);
     view.pg.down.searched_for = 3;
@@ -510,6 +510,9 @@ START_TEST(a_member_past_the_last_fork_does_not_lead)
     view.pg.position = view.pg.standby.replayed = VIEW_LSN;
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.pg.position = view.pg.standby.replayed = VIEW_LSN + 100;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.history_end = (struct timeline_entry){ 2, VIEW_LSN + 500 };
+    view.dcs.history = (struct timeline){ 3, 2, { { 1, VIEW_LSN }, view.dcs.history_end } };
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
     view.dcs.confirmed_exists = true; /* so /history is not this cluster's */
     view.dcs.confirmed_lsn = VIEW_LSN + 100;
