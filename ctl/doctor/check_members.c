@@ -3,9 +3,9 @@
 
 #include "base/clean.h"
 #include "cluster/roster_json.h"
+#include "cluster/tested.h"
 #include "ctl/alarms.h"
 #include "ctl/doctor/check.h"
-#include "postgres/tested.h"
 
 static void check_recent_crash(struct check *check, const json_t *member)
 {

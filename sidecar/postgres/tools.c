@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "postgres/tested.h"
+#include "cluster/tested.h"
 #include "settings/config.h"
 #include "sidecar/guard_client/old_guard.h"
 #include "json/json.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "postgres/tested.h"
+#include "cluster/tested.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/superseded.h"

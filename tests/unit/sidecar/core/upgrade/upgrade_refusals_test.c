@@ -1,7 +1,7 @@
 /* An upgrade's decisions when the cluster changes under it. */
 #include <string.h>
 
-#include "postgres/tested.h"
+#include "cluster/tested.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upgrade/transactions.h"
