@@ -56,8 +56,7 @@ def fail_over_and_return(old, new, third):
     wait_for("the promotion", lambda: timeline(new) == 2 and new.rest("/primary")[0] == 200, 60, 0.2)
     new.heal()
     third.start()
-    wait_for(f"{third} streams", lambda: third.name in streaming(new) and third.sql("select 1"), 120, 0.5)
-    catch_up(new, third)
+    wait_following(third, new)
 
 
 def crash_before_commit(context, statement, query):
@@ -298,14 +297,14 @@ def delayed_reinit(context):
 def rewind_retried(context):
     """pg_rewind fails four times before it connects, and once after that, without changing anything."""
     old, new, third = fork_after(context, "create table t ()", "1ms")
-    third.exec("sh", "-c", f"cd {BIN}; mv pg_rewind real_rewind; cat >pg_rewind; chmod 755 pg_rewind", user="root",
+    third.exec("sh", "-c", f"cd {BIN}; mv pg_rewind ..; cat >pg_rewind; chmod 755 pg_rewind", user="root",
                stdin=f"""#!/bin/sh
 echo >>/tmp/attempts
 case $(wc -l </tmp/attempts) in
-[1-4]) exec {BIN}/real_rewind "$@" --source-server=hostaddr=none ;;
+[1-4]) exec {BIN}/../pg_rewind "$@" --source-server=hostaddr=none ;;
 5) echo "pg_rewind: connected to server"; echo "pg_rewind: error: could not open file"; exit 1 ;;
 esac
-exec {BIN}/real_rewind "$@"
+exec {BIN}/../pg_rewind "$@"
 """)
     new.cut_wal(old, third)
     old.sql("drop table t", options=LOCAL)
@@ -387,7 +386,7 @@ def without_rewind_in_pause(context):
     wait_for("the alarm", lambda: "reinit-required" in third.alarms(), 60, 0.3)
     new.ctl("pause")
     wait_for("the pause", lambda: third.rest("/patroni")[1].get("pause"), 30, 0.2)
-    wait_renewals(new, 3)
+    wait_for("the paused decision", lambda: evidence.rule(third) in ("idle", "pause"), 30, 0.2)
     assert "reinit-required" in third.alarms()
     new.ctl("reinit", third.name, "--force")
     wait_following(third, new)

@@ -225,8 +225,10 @@ START_TEST(which_members_count_as_ahead)
     view.drain.idle_ms++;
     ck_assert(promotion_waits_for_member(&view, "b"));
     b->member.timeline = 2;
+    ck_assert(promotion_waits_for_member(&view, "b"));
+    view.pg.timeline.tli = 3;
     ck_assert(!promotion_waits_for_member(&view, "b"));
-    b->member.timeline = 1;
+    b->member.timeline = 3;
     b->has_key = false;
     ck_assert(!promotion_waits_for_member(&view, "b"));
 }
