@@ -30,6 +30,7 @@ class Configuration:
     stuck_readers: bool
     shared_buffers_mb: int  # a standby's hint bits reach the disk only on pages that are still dirty
     standby_cluster: bool  # a second site of two members follows
+    maximum_lag_mb: int  # most forks discard more than the default of maximum_lag_on_failover
 
     def __str__(self) -> str:
         return " ".join(f"{name}={value}" for name, value in dataclasses.asdict(self).items())
@@ -49,7 +50,7 @@ class Configuration:
             postgresql["recovery_conf"] = {"restore_command": RESTORE_COMMAND}
         slots = {"slots": {SITE_SLOT: {"type": "physical", "cluster_type": "primary"}}} if self.standby_cluster else {}
         return {"ttl": self.ttl, "failsafe_mode": self.failsafe, **mode_settings(self.mode), **slots,
-                "postgresql": postgresql}
+                "maximum_lag_on_failover": self.maximum_lag_mb << 20, "postgresql": postgresql}
 
 
 # The example of docs/backup/backup.md.
@@ -80,7 +81,7 @@ def draw_configuration(seed: int) -> Configuration:
         dns=dice.random() < 0.3,
         rewind=dice.random() < 0.85,
         reclone=dice.choice(["none", "auto", "auto", "remove"]),
-        delay_s=dice.choice([2, 5, LONG_DELAY_S]) if last == "delayed" else 0,
+        delay_s=dice.choice([1, 3, LONG_DELAY_S]) if last == "delayed" else 0,
         cascade=last == "cascading",
         resizable_disks=(resizable_disks := dice.random() < 0.3),
         checkpoint_timeout_s=dice.choice([30, 30, 60, 300]),
@@ -90,4 +91,5 @@ def draw_configuration(seed: int) -> Configuration:
         stuck_readers=dice.random() < 0.5,
         shared_buffers_mb=dice.choice([2, 32, 32]),
         standby_cluster=dice.random() < 0.7 and members == 2 and not (tls or upgrade),
+        maximum_lag_mb=dice.choice([1, 64, 64]),
     )

@@ -13,6 +13,7 @@ from .session import Session, query
 from .workload import Workload
 
 INTERVAL_S = 3
+HARMLESS = ("postgres-crashed", "old-data")  # these findings explain no present problem
 
 
 def delay_s(ttl: int) -> int:
@@ -55,7 +56,7 @@ class DoctorWatch:
             return "no report"
         self.reports += 1
         found = [f"{check['id']}/{each['code']} {each['member']}" for check in report["checks"]
-                 for each in check["findings"] if each["code"] != "postgres-crashed"]  # explains no present problem
+                 for each in check["findings"] if each["code"] not in HARMLESS]
         return f"{report['status']}: {', '.join(found)}" if found else ""
 
     def _problem(self) -> str | None:

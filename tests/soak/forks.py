@@ -44,8 +44,9 @@ class Fork:
         self.ahead = self._choose_ahead() if shape < 0.8 else None
         spared: list[Node | None] = [*site.second_site] if self.ahead in site.second_site else [self.ahead]
         self.behind = [node for node in self.standbys + site.second_site if node not in spared and shape < 0.93]
-        if self.fate in ("is stopped", "is lost") and {self.primary, self.ahead} <= set(site.cluster.voters):
-            self.node_lost = False  # etcd keeps its quorum
+        costs_quorum = self.fate in ("is stopped", "is lost") and {self.primary, self.ahead} <= set(site.cluster.voters)
+        # An asynchronous primary that only crashes restarts in place.
+        self.node_lost = (self.node_lost or site.mode == "off") and not costs_quorum
         self.received: dict[Node, int] = {}
         self.record_types: set[str] = set()
 

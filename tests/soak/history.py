@@ -87,7 +87,7 @@ def promotions(acks: Sequence[Ack], since: float) -> list[float]:
 
 
 def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_since: float | None,
-                   stale_s: float | None) -> str | None:
+                   stale_s: float | None, maximum_lag_bytes: int = MAXIMUM_LAG_BYTES) -> str | None:
     """asynchronous_since: commits from then on may be lost in a failover; None if no commit may.
     stale_s: how old the position that the leader has published can be; None if there is no bound."""
     if not lost:
@@ -103,7 +103,7 @@ def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_sin
             continue
         end = max(ack.at for ack in acks if ack.timeline == timeline)
         published = [ack.lsn for ack in lost if ack.timeline == timeline and ack.at < end - stale_s]
-        if published and max(published) - min(published) > MAXIMUM_LAG_BYTES:
+        if published and max(published) - min(published) > maximum_lag_bytes:
             return f"{summary}, although the promoted standby lagged more than maximum_lag_on_failover"
     return None
 

@@ -8,8 +8,8 @@ REJECTED = "pg_rewind is rejected"
 REWOUND = "pg_rewind: Done!"
 
 
-def role_of(member: str, round_: Round, former_primary: str, second_site: bool) -> str:
-    if member == former_primary:
+def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) -> str:
+    if was_primary:
         return "former primary"
     role = "standby cluster's member" if second_site else "standby"
     if member == round_.caught_up_with:

@@ -158,9 +158,10 @@ class Trial:
         site = self.site
         self.tally.promotions += 1
         self.tally.discarded |= site.round.discarded
+        led = {former.name} | {ack.node for ack in list(self.workload.local_acks) if ack.at > site.round.began}
         for node in site.copies:
             if node is not primary:
-                role = returns.role_of(node.name, site.round, former.name, node in site.second_site)
+                role = returns.role_of(node.name, site.round, node.name in led, node in site.second_site)
                 way = returns.way_of(logs[node], replaced=node in replaced, waits=not site.follows_soon(node),
                                      restarted=node.postmaster() != postmasters[node])
                 self.tally.ways[role, way] += 1
@@ -244,7 +245,8 @@ class Trial:
         may_lose = history.may_lose_commits(round_)
         bounded = history.publishes_position(round_, failsafe=self.configuration.failsafe)
         if text := history.forbidden_loss(lost, acks, asynchronous_since=self.copied_until if may_lose else None,
-                                          stale_s=self.configuration.ttl + 2 if bounded else None):
+                                          stale_s=self.configuration.ttl + 2 if bounded else None,
+                                          maximum_lag_bytes=self.configuration.maximum_lag_mb << 20):
             raise Finding(1, text)
         if lost:
             self.site.log(f"an asynchronous failover lost {len(lost)} rows")
