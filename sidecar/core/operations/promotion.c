@@ -64,9 +64,10 @@ static bool has_more_wal(const struct view *view, const struct peer *peer)
     const struct member *member = &peer->member;
     lsn_t end =
         member->receive_lsn > member->xlog_location ? member->receive_lsn : member->xlog_location;
-    bool ahead = member->timeline == view->pg.timeline.tli
-                     ? end > view->pg.position
-                     : member->timeline > view->pg.timeline.tli && end != LSN_NONE;
+    bool ahead =
+        member->timeline == view->pg.timeline.tli
+            ? end > view->pg.position
+            : member->timeline > view->pg.timeline.tli && end != LSN_NONE && !member->unproven;
     return peer->has_key && ahead &&
            (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS);
 }

@@ -40,7 +40,8 @@ const struct timeline *admission_history(const struct view *view)
         (source.history != NULL && (source.primary || source.tli > pg->timeline.tli)))
         return source.history;
     if (source.tli == 0 && cluster_kind(view)->leader_is_primary &&
-        view->dcs.history.tli > later->tli)
+        view->dcs.history.tli > later->tli &&
+        timeline_comparable(&view->dcs.history, &pg->timeline))
         later = &view->dcs.history;
     return later->tli > pg->timeline.tli ? later : source.history;
 }
@@ -83,7 +84,7 @@ bool admission_holds(const struct view *view)
     if (!timeline_contains(admission_history(view), &pg->timeline, view_position_to_contain(view)))
         return true;
     bool exposed =
-        down->ends_by == LSN_NONE && down->later_history.tli != 0 && !down->has_later_wal;
+        down->ends_by == LSN_NONE && down->later_history.tli != 0 && !down->on_later_history;
     return is_searched(view) && (down->continues_at != LSN_NONE || exposed);
 }
 
@@ -132,8 +133,8 @@ static enum admission judge_files(const struct view *view, lsn_t fork)
         return ADMISSION_UNCHECKED;
     if (down->continues_at != LSN_NONE)
         return down->delayed && pg->position < fork ? ADMISSION_DELAYED : ADMISSION_DIVERGED;
-    if (down->ends_by == LSN_NONE)
-        return ADMISSION_DOUBTFUL;
+    if (down->ends_by == LSN_NONE) /* a standby's replay shows where its WAL ends */
+        return !pg->held && pg->position < fork ? ADMISSION_BEHIND : ADMISSION_DOUBTFUL;
     if (down->ends_early && pg->position < fork)
         return ADMISSION_BEHIND;
     if (!down->files_match)

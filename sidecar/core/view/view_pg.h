@@ -116,9 +116,9 @@ struct walsender {
     FIELD(bool, delayed) /* with continues_at: it is a standby with recovery_min_apply_delay */    \
     /* the newest history in pg_wal, if it is later than the control file's; else tli 0 */         \
     FIELD(struct timeline, later_history)                                                          \
-    FIELD(bool, has_later_wal) /* pg_wal has WAL of such a timeline too */                         \
-    FIELD(bool, at_checkpoint) /* the position is where the latest checkpoint record begins */     \
-    FIELD(bool, just_promoted) /* the latest checkpoint is on an earlier timeline */               \
+    FIELD(bool, on_later_history) /* pg_wal has WAL of that timeline too */                        \
+    FIELD(bool, at_checkpoint)    /* the position is where the latest checkpoint record begins */  \
+    FIELD(bool, just_promoted)    /* the latest checkpoint is on an earlier timeline */            \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
     FIELD(lsn_t, continues_at)
 struct pg_down_view {

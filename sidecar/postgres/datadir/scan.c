@@ -43,7 +43,7 @@ struct scan_job {
     uint32_t tli, newest_history;
     struct timeline timeline, later_history;
     uint64_t segment_size;
-    bool has_later_wal;
+    bool has_later_wal, on_later_history;
     char *config;
     json_t *saved;
     enum err_code code;
@@ -85,7 +85,9 @@ static void read_later_histories(struct scan_job *job)
             continue;
         const struct wal_file first = { tli, later.entries[later.n - 1].switch_at / size };
         job->later_history = later;
-        job->has_later_wal |= wal_segment_matches_name(wal, wal_file_name(first, size, name), size);
+        job->on_later_history =
+            wal_segment_matches_name(wal, wal_file_name(first, size, name), size);
+        job->has_later_wal |= job->on_later_history;
     }
 }
 
@@ -118,6 +120,7 @@ static void on_history(void *arg)
     scan->work = source_free(scan->work);
     scan->partial.newest_history = job->newest_history;
     scan->partial.later_history = job->later_history;
+    scan->partial.on_later_history = job->on_later_history;
     scan->partial.has_later_wal = job->has_later_wal;
     if (job->code == ERR_OK)
         scan->partial.timeline = job->timeline;
@@ -469,6 +472,6 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.searched_for = scan->fork.searched_for;
     pg->down.delayed = scan->fork.delayed;
     pg->down.later_history = scan->state.result.later_history;
-    pg->down.has_later_wal = scan->state.result.has_later_wal;
+    pg->down.on_later_history = scan->state.result.on_later_history;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

@@ -18,6 +18,7 @@ struct scan_result {
     struct last_run last_run;      /* all false unless control_known */
     uint32_t newest_history;       /* the highest timeline with a history file */
     struct timeline later_history; /* as in the view */
+    bool on_later_history;
     bool has_later_wal; /* pg_wal has the first segment of a later timeline than pg_control's */
 };
 

@@ -478,6 +478,9 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     round->position = facts->replayed;
     round->control_timeline = checkpoint > recovery ? checkpoint : recovery;
     round->timeline = receiver > round->control_timeline ? receiver : round->control_timeline;
+    const struct timeline *known = &view->timeline; /* the receiver's is lost with the primary */
+    if (known->tli > round->timeline && facts->replayed > timeline_span_of(known, known->tli).begin)
+        round->timeline = known->tli;
     view->standby.control_lags = true;
     view->standby.streaming = facts->streaming;
     read_replay_wait(result, facts, view);

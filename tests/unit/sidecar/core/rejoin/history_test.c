@@ -455,7 +455,7 @@ START_TEST(every_stopped_standby_is_searched)
     view.pg.down.fork_checked = true; /* the search has failed */
     ck_assert(start_step(&view).defers_archive);
     view.pg.down.later_history = *history_of_leader(&view);
-    ck_assert_int_eq(admission_of(&view), ADMISSION_DOUBTFUL);
+    ck_assert(start_step(&view).holds);
     view.pg.down.ends_by = VIEW_LSN;
     ck_assert(!start_step(&view).defers_archive && !start_step(&view).holds);
     view.pg.down.searched_for = 3;
@@ -473,6 +473,7 @@ START_TEST(without_a_leader_the_newest_history_file_decides)
     view.pg.position = VIEW_LSN - 100;
     ck_assert(start_step(&view).defers_archive);
     view.pg.down.later_history = later;
+    view.dcs.history = (struct timeline){ 3, 1, { { 2, VIEW_LSN + 500 } } }; /* truncated */
     DECIDES(&view, "read-wal", ACT_READ_WAL);
     view.pg.down.fork_checked = true;
     view.pg.down.continues_at = VIEW_LSN;
