@@ -1,7 +1,8 @@
 """The move from etcd 3.5 to 3.6."""
 from kubelab import images
 from kubelab.findings import wait_finding
-from kubelab.rollouts import roll_back, under_load, wait_rolled_out
+from kubelab.rollouts import roll_back, under_load
+from kubelab.tls import wait_rollout
 from lab.docker import run
 
 from . import case
@@ -21,11 +22,11 @@ def etcd_series(context):
     context.installed = None
     with under_load(context, moves=1):
         release.upgrade(**{"etcd.image": NEXT})
-        wait_rolled_out(release)
+        wait_rollout(release)
         before = data_pods()
         roll_back(release, "etcd.image")
         wait_finding(release, "etcd-trouble", "runs etcd 3.6")
         context.writer.wait_writes(after=context.writer.now() + 20)  # twice what a rollout waits between two pods
         release.upgrade(**{"etcd.image": NEXT})
-        wait_rolled_out(release)
+        wait_rollout(release)
         assert data_pods() == before

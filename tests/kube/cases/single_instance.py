@@ -42,7 +42,7 @@ def everyday(context):
         node = release.node_of(pod)
         release.kubectl("drain", node, "--delete-emptydir-data", "--pod-selector=stage=ci", timeout=180)
         release.kubectl("uncordon", node)
-    wait_for("doctor's approval", lambda: plugin(release, "doctor").returncode == 0, 60, 2)
+    wait_for("doctor's approval", lambda: release.in_container(pod, "sidecar", "pgvigilctl", "doctor"), 60, 2)
     writer = context.load()
     writer.stop()
     release.sql("select pg_create_restore_point('before')")
