@@ -319,6 +319,7 @@ static enum err_code set_up_etcd_access(struct controller *controller, struct er
                                           .cert = options->etcd_cert,
                                           .key = options->etcd_key };
     controller->etcd_http = http_new(controller->loop, ETCD_DEAD_PEER_MS);
+    http_set_scope(controller->etcd_http, options->scope);
     controller->rest = rest_new(controller->etcd_http, options->rest_user);
     text_addf(&controller->domain, ".%s.%s.svc.%s", options->release, controller->ns,
               options->cluster_domain);
