@@ -104,6 +104,7 @@ configs:
         timeout check 5s
         timeout client 24d
         timeout server 24d
+        option redispatch 1
         option httpchk GET /primary
         default-server check port 8008 inter 500ms rise 1 fall 3 on-marked-down shutdown-sessions
         default-server resolvers docker init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip

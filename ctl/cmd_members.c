@@ -97,7 +97,9 @@ static bool await_operation(struct ctl *ctl, const json_t *member, const struct 
 /* The member's GET /patroni, or NULL. New reference. */
 static json_t *fetch_status(struct ctl *ctl, const json_t *member)
 {
-    return ctl_get_json(ctl, ctl_member_url(member), REST_PATRONI, STATUS_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_member_request(ctl, "GET", member, REST_PATRONI, NULL, STATUS_MS);
+    return ctl_answer_json(&answer);
 }
 
 /* Reports the remaining members as skipped, because they would probably fail in the same way. */

@@ -74,8 +74,8 @@ static void follow_primary(struct agent *agent)
                                     loop_now(agent->loop), agent->config->hold_timeout_s * 1000);
     bouncer_update(agent->bouncer, change);
     test_login_update(agent->test_login, agent->config,
-                      follow->intent == INTENT_SERVE && change != TARGET_REPLACED &&
-                          agent->phase == PHASE_RUNNING);
+                      follow->intent == INTENT_SERVE && !follow->timed_out &&
+                          change != TARGET_REPLACED && agent->phase == PHASE_RUNNING);
     members_report_failure(agent->members, test_login_failure(agent->test_login));
     if (change != TARGET_SAME)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,

@@ -87,6 +87,7 @@ static void send_poll(void *arg)
                                     link->status == 0 ? "Connection: close" : NULL, NULL };
     const struct http_request request = {
         .url = text_str(&url),
+        .member = "",
         .headers = headers,
         .timeout_ms = members->leaving ? LEAVE_MS : POOLER_VALID_MS,
         .connect_timeout_ms = CONNECT_MS,
@@ -226,6 +227,9 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
 {
     const char *scope = (*link->members->spec.config)->scope;
     auto_json json_t *json = NULL;
+    if (result->status == HTTP_MISDIRECTED)
+        return err_set(err, ERR_CONFLICT, "%s, but this pooler's scope is \"%s\"", result->error,
+                       scope);
     if (result->code != ERR_OK)
         return err_set(err, result->code, "%s", result->error);
     if (json_parse(result->body, result->body_len, "response", &json, NULL) != ERR_OK ||
@@ -245,13 +249,19 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
     return ERR_OK;
 }
 
-static void handle_poll_failure(struct link *link, const char *error)
+static void handle_poll_failure(struct link *link, const struct err *err)
 {
     if (link->status != 0)
-        log_warn("member: cannot follow %s: %s; retrying", link->url, error);
+        log_warn("member: cannot follow %s: %s; retrying", link->url, err->text);
     link->status = 0;
     link->tag[0] = '\0';
     link->sighting->at = (struct mono){ 0 };
+    /* Unlike silence, a stranger at PostgreSQL's address shows that the member is not there. */
+    if (err->code == ERR_CONFLICT && !link->by_dns && link->address[0] != '\0' &&
+        text_equal(link->address, link->sighting->server.host)) {
+        link->sighting->at = loop_now(link->members->spec.loop);
+        link->sighting->report = (struct pooler_report){ .server = POOLER_SERVER_UNAVAILABLE };
+    }
     link->by_dns = !link->by_dns;
     if (link->reported[0] != '\0')
         (void)text_copy(link->address, sizeof(link->address), link->reported);
@@ -309,7 +319,7 @@ static void on_response(void *arg, const struct http_result *result)
                  ERR_OK)
         handle_poll_success(link, result, &answer);
     else
-        handle_poll_failure(link, err.text);
+        handle_poll_failure(link, &err);
     members->spec.changed(members->spec.arg);
 }
 
@@ -318,6 +328,7 @@ struct members *members_new(const struct members_spec *spec)
     struct members *members = mem_struct(struct members);
     members->spec = *spec;
     members->http = http_new(spec->loop, DEAD_PEER_MS);
+    http_set_scope(members->http, (*spec->config)->scope);
     http_set_hosts(members->http, cached_address, members);
     return members;
 }

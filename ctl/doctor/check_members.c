@@ -230,6 +230,14 @@ static void check_primary(struct check *check)
             (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
                               "Add a standby, or remove the nofailover tag from one." },
             "no standby is eligible for failover");
+    const json_t *poolers = json_at_path(check->primary, "status.details.poolers");
+    if (poolers != NULL && json_integer_value(poolers) == 0)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "no-pooler", name,
+                "Start the poolers, or read their logs. If you use none, remove pooler.password (Helm: pooler.enabled)." },
+            "no pooler is registered with the primary %s", name);
     text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
               is_standby_leader(check->primary) ? "standby leader" : "primary");
 }

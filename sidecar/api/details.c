@@ -143,6 +143,8 @@ static void add_cluster_details(json_t *details, const struct details_input *inp
                                   (json_int_t)policy->max_lag_on_failover));
     if (!input->state->witness)
         json_object_set_new(details, "use_pg_rewind", json_boolean(policy->use_rewind));
+    if (input->config->pooler_password != NULL && view_is_primary(view))
+        json_object_set_new(details, "poolers", json_integer(view->poolers.registered));
     if (policy->sync_quorum)
         json_object_set_new(json_object_get(details, "settings"), "quorum_commit", json_true());
 }

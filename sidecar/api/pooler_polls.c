@@ -31,7 +31,8 @@ struct pooler_polls {
     struct {
         char name[LIMIT_URL], cause[LIMIT_REASON];
         struct mono until;
-    } failing; /* one of the poolers that cannot log clients in */
+        bool trusted; /* the report had the poolers' credential */
+    } failing;        /* one of the poolers that cannot log clients in */
     struct {
         struct api_pending *pending; /* NULL: no request is under way */
         int64_t id;
@@ -255,8 +256,14 @@ static void note_failure(struct pooler_polls *polls, const struct api_pooler_pol
 {
     struct mono now = loop_now(polls->spec.loop);
     if (poll->name == NULL || poll->failure == NULL ||
-        (mono_before(now, polls->failing.until) && !text_equal(poll->name, polls->failing.name)))
+        (*polls->spec.config)->pooler_password == NULL)
         return;
+    bool trusted = status != 401;
+    bool replaces =
+        trusted == polls->failing.trusted ? text_equal(poll->name, polls->failing.name) : trusted;
+    if (mono_before(now, polls->failing.until) && !replaces)
+        return;
+    polls->failing.trusted = trusted;
     (void)text_copy(polls->failing.name, sizeof(polls->failing.name), poll->name);
     (void)text_copy(polls->failing.cause, sizeof(polls->failing.cause),
                     status == 401 ? "its password is not this member's pooler.password"

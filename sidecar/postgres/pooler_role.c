@@ -9,6 +9,8 @@
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000, RECHECK_MS = 10000, CONFIRM_MS = 2000 };
 
+#define LOOKUP POOLER_LOOKUP "(text)"
+
 /* Creates the pooler's role and its password lookup function, in one transaction. The function
  * hides the verifiers of roles that can read the server's files or take over the cluster:
  * superusers, replication roles, the role for pg_rewind, and their members. */
@@ -19,6 +21,10 @@ static const char setup_sql[] =
     " IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN"
     " SET LOCAL client_min_messages = warning;"
     " GRANT pg_use_reserved_connections TO " POOLER_ROLE "; END IF;"
+    /* Only if it cannot be replaced, because a look-up that is under way would fail. */
+    " IF (SELECT pg_get_function_arguments(f) || ' ' || pg_get_function_result(f) FROM to_regprocedure('" LOOKUP
+    "') f)"
+    " <> 'login text TABLE(username text, verifier text)' THEN DROP FUNCTION " LOOKUP "; END IF;"
     " END $$;"
     "CREATE SCHEMA IF NOT EXISTS " POOLER_ROLE ";"
     "ALTER SCHEMA " POOLER_ROLE " OWNER TO CURRENT_USER;"
@@ -33,20 +39,24 @@ static const char setup_sql[] =
     " 'pg_execute_server_program')"
     " OR has_function_privilege(p.oid, 'pg_read_binary_file(text)', 'EXECUTE'))"
     " AND pg_has_role(a.oid, p.oid, 'MEMBER')) $$;"
-    "ALTER FUNCTION " POOLER_LOOKUP " OWNER TO CURRENT_USER;"
-    "REVOKE ALL ON FUNCTION " POOLER_LOOKUP " FROM PUBLIC;"
+    "ALTER FUNCTION " LOOKUP " OWNER TO CURRENT_USER;"
+    "REVOKE ALL ON FUNCTION " LOOKUP " FROM PUBLIC;"
+    "DO $$ DECLARE other regrole; BEGIN FOR other IN SELECT grantee FROM pg_proc, aclexplode(proacl)"
+    " WHERE oid = '" LOOKUP "'::regprocedure AND grantee NOT IN (0, proowner) LOOP"
+    " EXECUTE format('REVOKE ALL ON FUNCTION " LOOKUP " FROM %s CASCADE', other); END LOOP; END $$;"
     "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
-    "GRANT EXECUTE ON FUNCTION " POOLER_LOOKUP " TO " POOLER_ROLE ";"
-    "ALTER ROLE " POOLER_ROLE " LOGIN CONNECTION LIMIT -1 VALID UNTIL 'infinity' PASSWORD ";
+    "GRANT EXECUTE ON FUNCTION " LOOKUP " TO " POOLER_ROLE ";"
+    "ALTER ROLE " POOLER_ROLE
+    " LOGIN NOSUPERUSER NOREPLICATION CONNECTION LIMIT -1 VALID UNTIL 'infinity' PASSWORD ";
 
 /* A digest of all that setup_sql establishes; no row if the role or the function is missing. */
 static const char digest_sql[] =
     "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit, a.rolvaliduntil,"
-    " has_database_privilege(a.oid, current_database(), 'CONNECT'),"
+    " a.rolsuper, a.rolreplication, has_database_privilege(a.oid, current_database(), 'CONNECT'),"
     " pg_has_role(a.oid, to_regrole('pg_use_reserved_connections'), 'USAGE'), n.nspowner, n.nspacl,"
     " p.proowner, p.proacl, p.prosecdef, p.proconfig, p.prosrc)::text)), 'base64')"
     " FROM pg_authid a, pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace"
-    " WHERE a.rolname = '" POOLER_ROLE "' AND p.oid = to_regprocedure('" POOLER_LOOKUP "(text)')";
+    " WHERE a.rolname = '" POOLER_ROLE "' AND p.oid = to_regprocedure('" LOOKUP "')";
 
 static const char connections_sql[] =
     "SELECT current_setting('max_connections')::int - sum(setting::int) FROM pg_settings"

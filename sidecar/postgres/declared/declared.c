@@ -175,7 +175,8 @@ static void declared_file_load(void *arg)
 struct declared {
     struct upkeep upkeep;
     bool finished;
-    bool forced;       /* the next load reads the files even if they are unchanged */
+    bool applied; /* a pass has succeeded since the last reload, promotion or change of a file */
+    bool forced;  /* the next load reads the files even if they are unchanged */
     unsigned attempts; /* reconciliations begun since the last success or file change */
     struct source *timer;
     struct declared_file *file; /* as last loaded */
@@ -214,6 +215,7 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
+        declared->applied = true;
         upkeep_schedule_in(&declared->upkeep, RECHECK_MS);
         poll_later(declared);
     } else {
@@ -241,8 +243,10 @@ static void report_unusable_file(struct declared *declared)
 
 static void begin_pass(struct declared *declared, struct declared_file *file)
 {
-    if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps))
+    if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps)) {
         declared->attempts = 0;
+        declared->applied = false;
+    }
     declared_file_free(declared->file);
     declared->file = file;
     declared->attempts++;
@@ -255,6 +259,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
         .server = declared->upkeep.server,
         .declared = file->spec,
         .bootstrap = file->bootstrap,
+        .recheck = declared->applied,
         .log_failures = declared->attempts == 1,
         .done = on_pass_done,
         .arg = declared,
@@ -280,6 +285,7 @@ static void on_timer(void *arg)
     const struct pg_server *server = declared->upkeep.server;
     bool due = declared->forced || declared->file == NULL ||
                upkeep_is_due(&declared->upkeep, loop_now(server->loop));
+    declared->applied &= !declared->forced;
     declared->forced = false;
     struct declared_file *file = declared_file_new(server->config, server->paths.post_bootstrap,
                                                    due ? NULL : declared->file->stamps);

@@ -131,7 +131,11 @@ static void apply_change(struct pass *pass, const json_t *state)
     if (pass->changes > 0 && granted < pass->granted)
         pass->changes = 1; /* many revocations take several rounds */
     pass->granted = granted;
-    if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
+    /* It may be in the middle of a restore, and an application would write into an empty one. */
+    if (pass->spec.recheck && !is_about_role(task) && !pass->present)
+        fail_task(pass, "it was dropped or renamed",
+                  "restore it, remove its entry, or run \"pgvigilctl reload\" to create it again");
+    else if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
         fail_task(pass, err.text, NULL);
     else if (sql.overflow)
         fail_task(pass, "too many changes at once", "make them in smaller steps");

@@ -47,25 +47,34 @@ def role_restored(context):
     repaired(1)
     changes = ("alter role {} password 'other'", "alter role {} nologin", "alter role {} valid until '2001-01-01'",
                "alter role {} connection limit 0", "drop schema {} cascade", "drop owned by {0}; drop role {0}",
-               "alter function {}.credentials security invoker", "revoke all on database postgres from {}, public")
+               "alter function {}.credentials security invoker", "revoke all on database postgres from {}, public",
+               "alter role {} superuser", "grant all on all functions in schema {} to app",
+               "drop function {0}.credentials; create function {0}.credentials(other text) returns int return 1")
     primary.sql(f"grant connect on database postgres to {APP}")
     for times, change in enumerate(changes, 2):
         primary.sql(change.format("pgvigil_pooler"))
         reload(primary)
         repaired(times)
+        assert primary.sql("select has_function_privilege('app', 'pgvigil_pooler.credentials(text)', 'execute')") == [
+            (False,)]
     context.settle()
 
 
 @case("roles-rechecked", soak=True)
 def roles_rechecked(context):
-    """A declared role that SQL has changed is restored within five minutes, without a reload."""
+    """A declared role that SQL has changed is restored within five minutes. A dropped database waits for a reload."""
     cluster = context.up(edit=roles.use_file)
     context.load(lanes=1, pause=1)
     primary = cluster.leader()
-    roles.write(cluster, roles.FILE, "roles: [{name: shop, password: declared}]")
-    wait_for("the role", lambda: roles.logs_in(primary, "shop", "declared"), 60, 1)
+    roles.write(cluster, roles.FILE, "roles: [{name: shop, password: declared}]\ndatabases: [{name: shop}]")
+    wait_for("the database", lambda: "reconciled database" in primary.logs(), 60, 1)
+    primary.sql("drop database shop", timeout=60)
     primary.sql("alter role shop nologin")
     wait_for("its repair", lambda: roles.logs_in(primary, "shop", "declared"), 330, 3)
+    wait_alarm(primary, "reconcile-failed", "pgvigilctl reload")
+    assert not primary.sql("select from pg_database where datname = 'shop'")
+    reload(primary)
+    wait_for("the new database", lambda: primary.sql("select 1", dbname="shop"), 30, 1)
     context.settle()
 
 
@@ -89,6 +98,10 @@ def login_failing(context):
     assert pooler.metric("pgvigil_pooler_login_failing") == 0
     assert ["a test login fails" in each.logs() for each in (pooler, sound)] == [True, False]
     assert evidence.message(RESTORED) not in primary.logs()
+    assert "no-pooler" not in findings(primary)
+    pooler.stop()
+    sound.stop()
+    wait_for("doctor's finding", lambda: "no-pooler" in findings(primary), 30, 1)
     context.settle()
 
 
@@ -148,6 +161,12 @@ def session_state(context):
     primary.ctl("reconnect")
     assert value(writer, "select count(*) from kept") == 0 and value(writer, "show work_mem") == "7MB"
     wait_for("the advisory lock", lambda: primary.sql("select pg_try_advisory_lock(1)")[0][0], 10)
+
+    for setting in ("on", "off"):
+        primary.sql(f"alter role {APP} set default_transaction_read_only = {setting}")
+        primary.ctl("reconnect")
+        assert value(pooler.connect(), "show transaction_read_only") == setting
+        assert value(writer, "show transaction_read_only") == "off"
 
     for zone in ("Asia/Calcutta", "US/Eastern"):
         assert value(writer, f"set timezone = '{zone}'; show timezone") == zone

@@ -80,6 +80,8 @@ static const struct {
     { DETAILS("a", "seconds_since_crash: 3600"), 0, "" },
     { DETAILS("a", "subscriptions: 1"), 3, "sync-standby=warning(subscription)" },
     { DETAILS("b", "guard_connected: false"), 3, "members=warning(guard-disconnected)" },
+    { STATUS("a", "details: {poolers: 0}"), 3, "leader=warning(no-pooler)" },
+    { STATUS("a", "details: {poolers: 1}"), 0, "" },
     { STATUS("b", "pgvigil: {other_collations: app}"), 3, "members=warning(collation-version)" },
     { STATUS("b", "details: null"), 4,
       "disk=unknown(not-checked) archive=unknown(not-checked) slots=unknown(not-checked)" },
