@@ -117,7 +117,8 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
         /* Holds back a burst until the pool size follows. Alone, it would let busy pools starve
          * others. */
         { "max_db_connections", (double)adapted->per_database },
-        { "server_idle_timeout", adapted->crowded ? ADAPT_CROWDED_IDLE_MS / 1000.0 : SERVER_IDLE_S,
+        { "server_idle_timeout",
+          adapted->crowded ? (double)ADAPT_CROWDED_IDLE_MS / 1000 : (double)SERVER_IDLE_S,
           adapted->crowded },
         { "server_lifetime", adapted->recycle ? 1 : SERVER_LIFETIME_S, adapted->recycle },
         { "client_idle_timeout", adapted->close_idle ? ADAPT_IDLE_S : 0, adapted->close_idle },
