@@ -35,6 +35,12 @@ bool is_primary(const json_t *member)
             is_standby_leader(member));
 }
 
+bool is_single_instance(const struct check *check)
+{
+    return json_int_at_path(check->primary, "status.pgvigil.etcd_configured_voters") == 1 &&
+           json_array_size(check->members) == 1;
+}
+
 const char *remedy_of_cause(const json_t *member, const char *general, struct text *to)
 {
     static const char *const causes[] = { "address-changed", "version-mismatch", "manual-restore",

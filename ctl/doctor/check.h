@@ -38,6 +38,8 @@ const char *name_of(const json_t *member);
 bool is_running(const json_t *member);
 bool is_standby_leader(const json_t *member);
 bool is_primary(const json_t *member);
+/* The primary is the only member, and the only configured voter. */
+bool is_single_instance(const struct check *check);
 
 /* If an alarm explains why the member is down or does not stream, returns a remedy that refers to
  * it, written to `to`. Otherwise returns `general`. */

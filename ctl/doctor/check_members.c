@@ -224,7 +224,7 @@ static void check_primary(struct check *check)
                               "Restore its connection to etcd. It stays primary only in "
                               "failsafe mode or while the cluster is paused." },
             "the primary %s does not hold the leader lease", name);
-    if (candidates == 0)
+    if (candidates == 0 && !is_single_instance(check))
         check_add_finding(
             check,
             (struct finding){ LEVEL_WARNING, "no-candidate", NULL,

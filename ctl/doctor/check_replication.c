@@ -21,8 +21,7 @@ void check_sync_standby(struct check *check)
         check_skip(check, "a standby cluster has no synchronous standby");
         return;
     }
-    if (json_int_at_path(check->primary, "status.pgvigil.etcd_configured_voters") == 1 &&
-        json_array_size(check->members) == 1 &&
+    if (is_single_instance(check) &&
         !json_true_at_path(details, "settings.synchronous_mode_strict")) {
         check_skip(check, "a single instance has no standby");
         return;
