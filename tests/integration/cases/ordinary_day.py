@@ -149,9 +149,10 @@ def session_state(context):
     login = {"options": "-c search_path=public", "password": reader.info.password}
     if int(PG) >= 18:
         assert value(writer, "select count(*) from kept") == 0
-        assert value(reader, "select current_schema") is None
         with psycopg2.connect(reader.dsn, **login) as connection:
             assert value(connection, "select current_schema") == "public"
+        with pytest.raises(psycopg2.OperationalError):  # PgBouncer cannot apply an empty one again
+            value(reader, "select 1")
     else:
         with pytest.raises(psycopg2.errors.UndefinedTable):
             value(writer, "select count(*) from kept")
