@@ -141,12 +141,18 @@ static const char *rewind_failure_text(const struct view *view)
     return view->memory.rewinds >= REWINDS_MAX ? "pg_rewind did not help" : "pg_rewind failed";
 }
 
+static bool may_rewind(const struct view *view)
+{
+    return view->policy.use_rewind && !repair_rewind_failed(view) &&
+           !standby_leader_reuses_number(view);
+}
+
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
                             enum history_verdict verdict, const char *relation)
 {
     bool reused = standby_leader_reuses_number(view);
     bool failed = repair_rewind_failed(view) || (reused && view->policy.use_rewind);
-    if (view->policy.use_rewind && !failed)
+    if (may_rewind(view))
         return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
                             view->dcs.leader);
     const char *outcome = rewind_failure_text(view);
@@ -211,8 +217,10 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             view, decision, verdict,
             "this member was recovered to a target by hand. Its data is kept: see "
             "docs/backup/restore.md to go back in time, or discard it");
+    /* A server that will not be rewound keeps running, so that its rows can be saved. */
+    bool rewinds = verdict == HISTORY_DIVERGED && may_rewind(view);
     if (verdict == HISTORY_NEEDS_SEARCH ||
-        (verdict == HISTORY_DIVERGED && view->pg.standby.control_lags && !view->pg.held))
+        (rewinds && view->pg.standby.control_lags && !view->pg.held))
         return set_decision(
             decision, ACT_READ_WAL,
             "this standby has received WAL that %s lacks; stopping it to search that WAL",
