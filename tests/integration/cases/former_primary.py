@@ -2,7 +2,7 @@
 import signal
 
 from lab import copies, released
-from lab.cluster import BIN, DATA, IMAGE, wait_for
+from lab.cluster import BIN, DATA, IMAGE, PG, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, wait_archived, wait_first_checkpoint, write_segments
@@ -17,6 +17,16 @@ from . import case
 RESTORE = "cp /shared/%f %p"
 ARCHIVING = {"parameters": {"archive_mode": "on", "archive_command": ARCHIVE}}
 NO_REWIND = {"postgresql": {"use_pg_rewind": False, "remove_data_directory_on_diverged_timelines": True}}
+# Writes the pages of t without the checkpointer. Before PostgreSQL 17, only other pages can displace them.
+EVICT = ("select pg_buffercache_evict(bufferid) from pg_buffercache where relfilenode = pg_relation_filenode('t')"
+         if int(PG) >= 17 else
+         "select (select sum(pg_prewarm(oid)) + pass from pg_class where relkind in ('r', 'i') and oid < 16384)"
+         " from generate_series(1, 10) pass")
+
+
+def allow_eviction(node, config):
+    if int(PG) < 17 and not node.witness:
+        config["postgresql"]["parameters"]["shared_buffers"] = "2MB"
 
 
 def target(node):
@@ -30,10 +40,10 @@ def reset(node):
 
 def lose_before_first_checkpoint(context, synchronous):
     """B is left with pages from past the fork. A has led a later timeline, which is archived, and is stopped."""
-    a, b = with_table(context, shared=True, dcs={
+    a, b = with_table(context, shared=True, edit=allow_eviction, dcs={
         "synchronous_mode": synchronous, "postgresql": {**ARCHIVING, "recovery_conf": {"restore_command": RESTORE}}})
     cluster = context.cluster
-    a.sql("create extension pg_buffercache; checkpoint", timeout=60)
+    a.sql("create extension pg_buffercache; create extension pg_prewarm; checkpoint", timeout=60)
     catch_up(a, b)
     assert b.signal("checkpointer", signal.SIGSTOP)
     a.stop()
@@ -44,8 +54,7 @@ def lose_before_first_checkpoint(context, synchronous):
     assert b.signal(SIDECAR, signal.SIGSTOP) and b.signal(STREAMING_SENDER, signal.SIGSTOP)
     session = b.connect(timeout=30)
     context.more.append(session.close)
-    session.cursor().execute("delete from t; select pg_buffercache_evict(bufferid) from pg_buffercache"
-                             " where relfilenode = pg_relation_filenode('t')")
+    session.cursor().execute(f"delete from t; {EVICT}")
     b.kill()
     b.on_volume(f"{BIN}/pg_controldata {PGDATA} | grep \"checkpoint's TimeLineID: *1$\"")
     if synchronous:  # without its checkpointer, B could not add a synchronous standby
