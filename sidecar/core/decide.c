@@ -6,6 +6,7 @@
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
+#include "sidecar/core/rejoin/admission.h"
 
 /* First match wins; safety rules come before liveness rules. */
 static const struct {
@@ -85,6 +86,25 @@ const char *decide_rule_name(size_t index)
     return index < N_RULES ? rules[index].name : NULL;
 }
 
+/* Makes a paused member's wait report that it would need "pgvigilctl reinit" after the pause too. */
+static void review_pause(const struct view *view, struct decision *decision)
+{
+    if (!view->policy.pause || decision->action != ACT_WAIT || decision->needs_reinit ||
+        !view->dcs.reachable || !view->guard.connected || !view_leader_is_primary(view))
+        return;
+    struct decision resumed = *decision;
+    if (!view->guard.tree_alive)
+        (void)(rule_wrong_system_identifier(view, &resumed) || rule_data_broken(view, &resumed) ||
+               rule_rewind_stopped_server(view, &resumed));
+    else if (view->pg.in_recovery && admission_of(view) == ADMISSION_DOUBTFUL)
+        (void)repair_decide(view, &resumed, HISTORY_UNKNOWN);
+    else if (view->pg.in_recovery && history_compare_with_leader(view) == HISTORY_DIVERGED)
+        (void)repair_decide(view, &resumed, HISTORY_DIVERGED);
+    decision->needs_reinit = resumed.needs_reinit;
+    if (resumed.needs_reinit)
+        (void)set_decision(decision, ACT_WAIT, "%s", resumed.reason);
+}
+
 struct decision decide(const struct view *view)
 {
     struct decision decision = { .action = ACT_WAIT };
@@ -95,7 +115,7 @@ struct decision decide(const struct view *view)
             break;
     }
     gate_review(view, &decision);
-    repair_review_pause(view, &decision);
+    review_pause(view, &decision);
     return decision;
 }
 

@@ -40,17 +40,6 @@ static void add_start_primary(struct plan_builder *plan, const struct names *sta
         sync_names_kind_for(plan->view, standbys);
 }
 
-/* Deletes /sync and the confirmed position. A standby cluster acknowledges no commits, and the
- * remote primary may discard some that this cluster acknowledged earlier. */
-void add_delete_sync_keys(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    if (view->dcs.confirmed_exists)
-        add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
-    if (view->dcs.sync.exists)
-        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
-}
-
 /* Promotes the local standby. In synchronous mode, the last step before pg_promote writes /sync
  * with this member as leader and no standbys (S4). */
 static void plan_promote(struct plan_builder *plan)
@@ -263,12 +252,6 @@ static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms
     return timeout_ms < deadline_ms ? timeout_ms : deadline_ms;
 }
 
-void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
-{
-    add_before_stop_script(plan);
-    add_stop_and_kill(plan, deadline_ms);
-}
-
 /* Adds a fast shutdown and a kill. Clients are waiting for the next primary, so the archiver and
  * all WAL consumers except `successor` ("": none) get little time to finish. */
 static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, const char *successor,
@@ -280,19 +263,6 @@ static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, cons
     if (successor[0] != '\0')
         names_add(&stop->names, successor);
     add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = until_no_commits;
-}
-
-/* Before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for the
- * primary to remove it (S5). If `required` is set, it waits up to one ttl, and a timeout fails the
- * plan. */
-void add_leave_sync(struct plan_builder *plan, bool required)
-{
-    const struct view *view = plan->view;
-    if (!names_has(&view->dcs.sync.standbys, view->self))
-        return;
-    add_step(plan, STEP_REQUEST_SYNC_REMOVAL, QUICK_MS)->optional = !required;
-    add_step(plan, STEP_AWAIT_SYNC_REMOVAL, required ? view->policy.ttl_ms : SYNC_REMOVAL_MS)
-        ->optional = !required;
 }
 
 /* Stops the primary before the lease ends, and waits for no script or pooler (L2). Processes that

@@ -41,17 +41,15 @@ struct plan_builder {
 
 typedef void plan_fn(struct plan_builder *plan);
 
-/* Defined in plan.c. */
-plan_fn add_delete_sync_keys;
-void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms);
-void add_leave_sync(struct plan_builder *plan, bool required);
 /* Defined in plan_rejoin.c. */
 plan_fn plan_start_standby, plan_clone, plan_reclone, plan_read_wal, plan_rewind;
 /* Defined in plan_sync.c. */
-plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off;
+plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off, add_delete_sync_keys;
 /* Defined in plan_upgrade.c. */
 plan_fn plan_upgrade, plan_restore, plan_settle_upgrade;
-/* Defined in plan_stop.c: what precedes a planned stop. */
+/* Defined in plan_stop.c: a planned stop, and what precedes it. */
+void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms);
+void add_leave_sync(struct plan_builder *plan, bool required);
 void add_checkpoint_before_stop(struct plan_builder *plan, int64_t deadline_ms);
 plan_fn add_before_stop_script, add_pause_poolers;
 

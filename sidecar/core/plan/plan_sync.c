@@ -108,3 +108,14 @@ void plan_sync_off(struct plan_builder *plan)
         add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
     add_set_sync_names(plan, SYNC_NAMES_EMPTY, &no_standbys);
 }
+
+/* Deletes /sync and the confirmed position. A standby cluster acknowledges no commits, and the
+ * remote primary may discard some that this cluster acknowledged earlier. */
+void add_delete_sync_keys(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (view->dcs.confirmed_exists)
+        add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
+    if (view->dcs.sync.exists)
+        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
+}

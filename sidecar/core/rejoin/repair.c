@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -226,22 +225,4 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             "this standby has received WAL that %s lacks; stopping it to search that WAL",
             view->dcs.leader);
     return rewind_or_clone(view, decision, verdict, relation);
-}
-
-void repair_review_pause(const struct view *view, struct decision *decision)
-{
-    if (!view->policy.pause || decision->action != ACT_WAIT || decision->needs_reinit ||
-        !view->dcs.reachable || !view->guard.connected || !view_leader_is_primary(view))
-        return;
-    struct decision resumed = *decision;
-    if (!view->guard.tree_alive)
-        (void)(rule_wrong_system_identifier(view, &resumed) || rule_data_broken(view, &resumed) ||
-               rule_rewind_stopped_server(view, &resumed));
-    else if (view->pg.in_recovery && admission_of(view) == ADMISSION_DOUBTFUL)
-        (void)repair_decide(view, &resumed, HISTORY_UNKNOWN);
-    else if (view->pg.in_recovery && history_compare_with_leader(view) == HISTORY_DIVERGED)
-        (void)repair_decide(view, &resumed, HISTORY_DIVERGED);
-    decision->needs_reinit = resumed.needs_reinit;
-    if (resumed.needs_reinit)
-        (void)set_decision(decision, ACT_WAIT, "%s", resumed.reason);
 }

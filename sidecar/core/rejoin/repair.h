@@ -13,9 +13,6 @@ bool repair_decide(const struct view *view, struct decision *decision,
  * configuration allows a clone. Otherwise returns false. */
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision);
 
-/* Makes a paused member's wait report that it would need "pgvigilctl reinit" after the pause too. */
-void repair_review_pause(const struct view *view, struct decision *decision);
-
 /* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
 bool repair_rewind_failed(const struct view *view);
 
