@@ -32,10 +32,11 @@ void agent_publish_status(struct agent *agent);
  * find the damage while a backup runs. */
 bool agent_primary_is_damaged(struct agent *agent);
 
-/* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
-enum err_code agent_read_repository(struct agent *agent, struct err *err);
-/* Updates the result of the last backup verification in the status. If it cannot be read, the
+/* Defined in agent_verification.c. Updates the result of the last backup verification in the status. If it cannot be read, the
  * previous result is kept, and false is returned. */
 bool agent_read_verification(struct agent *agent, const json_t *catalog);
+
+/* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
+enum err_code agent_read_repository(struct agent *agent, struct err *err);
 /* Also applies the retention. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);

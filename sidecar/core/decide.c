@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
-#include "sidecar/core/rejoin/admission.h"
 
 /* First match wins; safety rules come before liveness rules. */
 static const struct {
