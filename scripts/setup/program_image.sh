@@ -21,7 +21,6 @@ printf 'FROM %s\n%b\n' "$base" "$line" >"$context/Dockerfile"
 former=$(docker image inspect -f '{{.Id}}' "$image" 2>/dev/null || true)
 step "image-$(echo "$image" | tr /: --)" "building the image $image" docker build -t "$image" "$context"
 # Its forerunner would stay without a name; one that a container uses does stay.
-now=$(docker image inspect -f '{{.Id}}' "$image")
-if [ -n "$former" ] && [ "$former" != "$now" ]; then
+if [ -n "$former" ] && [ "$(docker image inspect -f '{{len .RepoTags}}' "$former" 2>/dev/null)" = 0 ]; then
 	docker rmi "$former" >/dev/null 2>&1 || true
 fi
