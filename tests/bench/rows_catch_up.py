@@ -18,7 +18,7 @@ def rows(samples):
         return bool(samples.values(LEVEL)) and median(values) <= median(samples.values(LEVEL)) + 1
     return [Row(LEVEL, "write gap, postmaster killed, three data members", "s", SAMPLES),
             Row(AHEAD, f"  the third is {SURPLUS_MB} MB ahead", "s", SAMPLES, [("median ≤ 1 s more", one_second_more)]),
-            Row(RESTARTS, "  restarts of the third", "", SAMPLES, [("none", lambda values: not any(values))])]
+            Row(RESTARTS, "  restarts of the third", "times", SAMPLES, [("none", lambda values: not any(values))])]
 
 
 def start(bench):
