@@ -196,7 +196,7 @@ def file_inaccessible(context):
 
 @case("published-address-wrong")
 def published_address_wrong(context):
-    """A standby publishes another one's addresses. The primary says so, and a reinit does not hit the wrong one."""
+    """A standby publishes another one's addresses. The primary reports it, and a reinit does not hit the wrong one."""
     def name_in_section(node, config):
         if not node.witness:
             config["postgresql"]["name"] = config.pop("name")

@@ -143,7 +143,7 @@ def resets(context):
 
 @case("restore-lease-lost")
 def lease_lost(context):
-    """etcd loses its quorum during the recovery. The data stays, and the outcome says so."""
+    """etcd loses its quorum during the recovery. The data stays, and the outcome reports that."""
     cluster = make(context)
     primary = start(context)
     request_held(primary, COPYING, time=step(context, "a").text)
