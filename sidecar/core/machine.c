@@ -312,6 +312,12 @@ static bool has_yet_to_catch_up(const struct run *run)
     return false;
 }
 
+static bool awaits_position(const struct machine *machine)
+{
+    return is_handing_over(&machine->run) || has_yet_to_catch_up(&machine->run) ||
+           (machine->decision.poll_peers && catch_up_awaited_peer(machine->view) != NULL);
+}
+
 static void advance_plan(struct machine *machine, struct effects *effects)
 {
     struct run *run = &machine->run;
@@ -333,7 +339,7 @@ static void advance_plan(struct machine *machine, struct effects *effects)
     }
     if (effects->ended.plan != OUTCOME_NONE)
         handle_plan_end(machine, effects);
-    if (is_handing_over(run) || has_yet_to_catch_up(run))
+    if (awaits_position(machine))
         effects->poll_peers_ms = CYCLE_HANDOVER_MS;
     else if (machine->decision.poll_peers || stall_leader_is_stalled(machine->view) ||
              catch_up_polls_ahead(machine->view))
@@ -367,9 +373,9 @@ struct cycle_timing machine_next_cycle_timing(const struct machine *machine)
     const struct run *run = &machine->run;
     struct cycle_timing timing = { false, CYCLE_IDLE_MS, CYCLE_SLACK_MS };
     if (needs_frequent_cycles(machine))
-        timing =
-            (struct cycle_timing){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS,
-                                   0 };
+        timing = (struct cycle_timing){
+            true, awaits_position(machine) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0
+        };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
         schedule_no_later_than(&timing, mono_diff(run->deadline, view->now));
     if (view_just_promoted(view)) /* wake up in time to create the former primary's slot */

@@ -25,7 +25,7 @@
 
 enum {
     CYCLE_MIN_MS = 20,      /* the minimum interval, unless an immediate cycle is requested */
-    CYCLE_HANDOVER_MS = 15, /* the interval while a handover waits for the successor's position */
+    CYCLE_HANDOVER_MS = 15, /* the interval while clients wait for a peer's position */
     CYCLE_BUSY_MS = 100,    /* the maximum interval while the member is busy */
     CYCLE_IDLE_MS = 1000,   /* the interval while it is idle */
     CYCLE_SLACK_MS = 350,   /* an idle cycle may be this much later, to share another wake-up */

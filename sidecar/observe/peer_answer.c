@@ -33,13 +33,12 @@ static void read_vote(const json_t *json, struct peer_answer *answer)
     const json_t *ours = json_object_get(json, "pgvigil");
     const json_t *vote = json_object_get(ours, "vote");
     const char *name = json_string_at(json_object_get(json, "patroni"), "name");
-    const char *state = json_string_at(json, "replication_state");
     json_int_t revision = json_int_at(vote, "revision");
     json_int_t location = json_int_at(vote, "location");
     if (name == NULL || !text_copy(answer->name, sizeof(answer->name), name) ||
         !answer->in_recovery)
         return;
-    if (ours == NULL && !text_equal(state, "streaming"))
+    if (ours == NULL && !answer->streaming)
         answer->vote = (struct vote){ VOTE_OF_PATRONI, answer->position };
     else if (revision > 0 && location > 0)
         answer->vote = (struct vote){ revision, (lsn_t)location };
@@ -64,6 +63,7 @@ enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answe
     struct json_reader positions = { .object = xlog, .name = "response: xlog" };
     struct peer_answer answer = {
         .in_recovery = json_object_get(xlog, "location") == NULL,
+        .streaming = text_equal(json_string_at(json, "replication_state"), "streaming"),
         .timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0,
     };
     code = answer.in_recovery ? get_standby_position(positions, &answer.position, err)

@@ -147,6 +147,7 @@ static void fill_peer(const struct query *query, struct mono now, struct peer *p
     if (!peer->answered)
         return;
     peer->in_recovery = query->answer.in_recovery;
+    peer->streaming = query->answer.streaming;
     peer->position = query->answer.position;
     peer->vote = query->answer.vote;
     if (peer->timeline.tli != query->answer.timeline) /* else keep the history read from etcd */

@@ -33,7 +33,15 @@ static bool has_answered_on_timeline(const struct view *view, const struct peer 
     return peer->answered && peer->in_recovery && peer->timeline.tli == view->pg.timeline.tli;
 }
 
-/* Just after a crash, a standby's first response can be from before its last WAL arrived. */
+/* A response has the results of the standby's last probe. The leader's crash ends its streams, so one
+ * that still shows a stream, or another timeline, can be from before the last WAL arrived. */
+static bool has_outdated_position(const struct view *view, const struct peer *peer)
+{
+    return view->dcs.holder.crashed && peer->answered &&
+           (peer->streaming || !has_answered_on_timeline(view, peer));
+}
+
+/* A standby whose position is outdated is chosen too, as a later response can show more WAL. */
 const struct peer *catch_up_source(const struct view *view)
 {
     const struct peer *best = NULL;
@@ -44,8 +52,9 @@ const struct peer *catch_up_source(const struct view *view)
             (best == NULL || peer->position > best->position))
             best = peer;
     }
-    return best != NULL && (best->position > view->pg.position || view->dcs.holder.crashed) ? best
-                                                                                            : NULL;
+    bool ahead =
+        best != NULL && (best->position > view->pg.position || has_outdated_position(view, best));
+    return ahead ? best : NULL;
 }
 
 /* A source that has begun to follow this member reports less, because it receives its last segment again. */
@@ -71,20 +80,27 @@ bool catch_up_polls_ahead(const struct view *view)
     return false;
 }
 
-bool catch_up_decide_wait(const struct view *view, struct decision *decision)
+const struct peer *catch_up_awaited_peer(const struct view *view)
 {
     struct mono since = view->memory.catch_up.vacant_since;
     if (!may_catch_up(view) || since.ms == 0 || mono_diff(view->now, since) >= CATCH_UP_ASK_MS)
-        return false;
+        return NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (!is_trusted(view, peer) || peer->asked)
-            continue;
-        decision->poll_peers = true;
-        return set_decision(decision, ACT_WAIT, "no leader: asking %s whether it has more WAL",
-                            peer->member.name);
+        if (is_trusted(view, peer) && (!peer->asked || has_outdated_position(view, peer)))
+            return peer;
     }
-    return false;
+    return NULL;
+}
+
+bool catch_up_decide_wait(const struct view *view, struct decision *decision)
+{
+    const struct peer *peer = catch_up_awaited_peer(view);
+    if (peer == NULL)
+        return false;
+    decision->poll_peers = true;
+    return set_decision(decision, ACT_WAIT, "no leader: asking %s whether it has more WAL",
+                        peer->member.name);
 }
 
 void catch_up_update_memory(struct view *view)

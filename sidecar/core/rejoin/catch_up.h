@@ -13,7 +13,9 @@ bool catch_up_is_done(const struct view *view, const char *source, lsn_t seen);
 
 /* Should the positions be polled already, because the leader has missed a renewal? */
 bool catch_up_polls_ahead(const struct view *view);
-/* Makes the winner of a leader race wait briefly for a position that it lacks. */
+/* The standby whose last position is not known yet, or NULL. The wait for it is brief. */
+const struct peer *catch_up_awaited_peer(const struct view *view);
+/* Makes the winner of a leader race wait for that position. */
 bool catch_up_decide_wait(const struct view *view, struct decision *decision);
 
 /* Once per cycle. */

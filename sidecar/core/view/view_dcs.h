@@ -39,6 +39,7 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(bool, asked)    /* its REST API was queried for this leader race */                      \
     FIELD(bool, answered) /* it responded, so the fields below are current */                      \
     FIELD(bool, in_recovery)                                                                       \
+    FIELD(bool, streaming)                                                                         \
     FIELD(lsn_t, position) /* max(received, replayed), or the primary's location */                \
     /* the timeline ID, and the history entries if they are known */                               \
     FIELD(struct timeline, timeline)                                                               \

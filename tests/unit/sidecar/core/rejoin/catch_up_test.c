@@ -60,6 +60,20 @@ START_TEST(a_silent_standby_is_awaited_only_briefly)
 }
 END_TEST
 
+START_TEST(a_position_from_before_the_crash_is_asked_for_again)
+{
+    struct peer *third = third_is_ahead();
+    third->streaming = _i == 0;
+    third->timeline.tli -= _i == 1;
+    catch_up_update_memory(&view);
+    DECIDES(&view, "race", ACT_ACQUIRE); /* a stream can outlast a lost node */
+    view.dcs.holder.crashed = true;
+    DECIDES(&view, "race", _i == 2 ? ACT_ACQUIRE : ACT_WAIT);
+    view.now = mono_add(view.now, CATCH_UP_ASK_MS);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
 START_TEST(positions_are_polled_while_the_lease_runs_out)
 {
     view_of_standby(&view);
@@ -81,6 +95,7 @@ int main(void)
     tcase_add_test(tests, tags_do_not_matter);
     tcase_add_loop_test(tests, it_is_left_out, 0, 9);
     tcase_add_test(tests, a_silent_standby_is_awaited_only_briefly);
+    tcase_add_loop_test(tests, a_position_from_before_the_crash_is_asked_for_again, 0, 3);
     tcase_add_test(tests, positions_are_polled_while_the_lease_runs_out);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
