@@ -311,13 +311,16 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     return NULL;
 }
 
-/* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
+/* Returns a member of /sync that has reported more WAL than this member has, or NULL. A leader of
+ * an earlier release may have named one whose WAL is of a discarded timeline. */
 static const struct peer *find_voter_with_more_wal(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
-        if (peer->answered && sync_lists_member(&view->dcs.sync, peer->member.name) &&
+        bool earlier = peer->timeline.tli != 0 && peer->timeline.tli < view->pg.timeline.tli &&
+                       history_is_latest(view);
+        if (peer->answered && !earlier && sync_lists_member(&view->dcs.sync, peer->member.name) &&
             vote_is_ahead(view, peer, position))
             return peer;
     }
