@@ -102,8 +102,9 @@ void run_advance(struct run *run, const struct view *view, struct effects *effec
         gate = gate_for_step(view, &run->plan, run->at + 1, &run->memory);
     if (gate.verdict == GATE_PENDING)
         return;
-    if (gate.verdict == GATE_CLOSED) {
-        err_set(&run->failure, ERR_REFUSED, "%s", gate.why);
+    if (gate.verdict == GATE_CLOSED || gate.verdict == GATE_YIELDS) {
+        err_set(&run->failure, gate.verdict == GATE_YIELDS ? ERR_CANCELLED : ERR_REFUSED, "%s",
+                gate.why);
         run->plan.steps[run->at].optional = false;
         outcome = OUTCOME_FAILED;
         fails = true;

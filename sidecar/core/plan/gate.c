@@ -5,12 +5,13 @@
 #include "base/text.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/superseded.h"
 
-enum { ANNOUNCE_MS = 5000 };
+enum { ANNOUNCE_MS = 5000, SCAN_MS = 5000 };
 
 static const struct gate open_gate = { GATE_OPEN, NULL };
 
@@ -126,6 +127,17 @@ static bool commits_to_promotion(const struct view *view, const struct plan *pla
             kind == STEP_RESERVE_TIMELINE || kind == STEP_PROMOTE);
 }
 
+/* Only the files of the stopped server show whether a start would aim at a later timeline (W3). */
+static struct gate gate_for_standby_restart(const struct view *view)
+{
+    bool unread = view->pg.dir == DATA_DIR_UNKNOWN;
+    if (unread && mono_diff(view->now, view->pg.state_since) < SCAN_MS)
+        return (struct gate){ GATE_PENDING, "the data directory is being read" };
+    if (unread || admission_needs_search(view) || (admission_holds(view) && !view->pg.held))
+        return (struct gate){ GATE_YIELDS, "the WAL must be compared with a later timeline first" };
+    return open_gate;
+}
+
 struct gate gate_for_step(const struct view *view, const struct plan *plan, size_t at,
                           const struct plan_memory *memory)
 {
@@ -134,6 +146,8 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
         kind == STEP_RECOVER || (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
         return gate_for_giving_up_data(view, step, memory);
+    if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
+        return gate_for_standby_restart(view);
     if (replaces_running_leader(view, plan, kind))
         return gate_for_survivor(view, plan->successor);
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;

@@ -9,6 +9,7 @@ enum gate_verdict {
     GATE_OPEN,
     GATE_PENDING, /* evidence is being gathered, for a bounded time */
     GATE_CLOSED,
+    GATE_YIELDS, /* the plan ends without a failure, and the rules go on with its request */
 };
 
 struct gate {

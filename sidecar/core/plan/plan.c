@@ -397,7 +397,7 @@ static void add_stop_to_restart_standby(struct plan_builder *plan)
     add_urgent_stop(plan, STOP_MS, "", false);
 }
 
-/* No rule sees the server between the stop and the start of a restart (W3). */
+/* A standby that is known to be past the fork restarts held, so its rows stay readable (W3). */
 static bool runs_past_fork(const struct view *view)
 {
     enum history_verdict verdict = history_compare_with_leader(view);

@@ -10,7 +10,7 @@ enum {
     TRIAL_MS = 3000, /* a command that was fatal runs this long before a promotion relies on it */
     FORGET_EXITS_MS = 300000,
     ADD_MS = 5000,
-    REMOVE_MS = 20000, /* outlasts an attempt to reach the leader */
+    DIVERGED_MS = 20000, /* outlasts an attempt to reach the leader */
 };
 
 /* The first start can come before the ledger is read, and PostgreSQL keeps any history file that it
@@ -128,24 +128,23 @@ static bool runs_diverged(const struct view *view)
 
 /* After the crash of a backend, PostgreSQL chooses its timeline again, and passes no start step (W3).
  * A divergence is not seen meanwhile, nor during each attempt to stream from a remote. */
-static void withhold_if_diverged(struct archive_use *use, struct view *view, bool healthy,
-                                 struct archive_effects *effects)
+static void update_divergence(struct archive_use *use, struct view *view, bool healthy,
+                              struct archive_effects *effects)
 {
     struct pg_view *pg = &view->pg;
     bool promotes =
         view_is_taking_over(view) || view_failover_accepts_loss(view) || view->policy.promoting;
     bool unseen = pg->state != PG_UP || (!healthy && view->policy.remote_streams);
     bool diverged = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup &&
-                    !promotes && (runs_diverged(view) || (use->access.withheld && unseen));
-    if (diverged != use->access.withheld) {
-        use->access.withheld = diverged;
-        use->withheld_at = view->now;
-        use->returning |= !diverged;
+                    !promotes && (runs_diverged(view) || (use->access.diverged && unseen));
+    if (diverged != use->access.diverged) {
+        use->access.diverged = diverged;
+        use->diverged_at = view->now;
         effects->reload = true;
     }
     /* A reload that keeps failing must hold up neither the repair nor the leader race. */
-    pg->standby.archive_changes =
-        (diverged && mono_diff(view->now, use->withheld_at) < REMOVE_MS) ||
+    pg->standby.reload_first =
+        (diverged && mono_diff(view->now, use->diverged_at) < DIVERGED_MS) ||
         (pg->standby.archive_due && mono_diff(view->now, pg->state_since) < ADD_MS);
 }
 
@@ -164,7 +163,7 @@ struct archive_effects archive_use_update(struct archive_use *use,
     use->needed &= !healthy;
     use->returning &= facts->writing_conf || pg->pending_reload;
     update_newest_timeline(use, facts->ledger, &effects);
-    withhold_if_diverged(use, view, healthy, &effects);
+    update_divergence(use, view, healthy, &effects);
     bypass_if_fatal(use, facts, view, healthy, &effects);
     update_repository_use(use, facts, view, healthy, &effects);
     if (use->access.bypassed)

@@ -8,8 +8,8 @@
 
 /* What recovery is configured with. */
 struct archive_access {
-    bool bypassed;        /* restore_command is left out */
-    bool withheld;        /* the same, while a diverged standby runs without a hold */
+    bool bypassed; /* restore_command is left out */
+    bool diverged; /* it runs past the fork without a hold, so it must not restart by itself */
     bool from_repository; /* recovery may read the backup repository; see settings/backup.h */
     /* The highest timeline that recovery may learn of from that repository; 0: any. */
     uint32_t newest_timeline;
@@ -25,7 +25,7 @@ struct archive_use {
     bool ledger_read;
     unsigned exits_seen;
     unsigned exits; /* consecutive exits of a standby that had a restore_command */
-    struct mono exited_at, enabled_at, withheld_at;
+    struct mono exited_at, enabled_at, diverged_at;
 };
 
 struct archive_facts {

@@ -171,12 +171,12 @@ bool rule_reload(const struct view *view, struct decision *decision)
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->standby.archive_changes && pg->pending_reload)
+    if (pg->standby.reload_first && pg->pending_reload)
         return set_decision(
             decision, ACT_RELOAD, "%s",
             pg->standby.archive_due
                 ? "adding restore_command, now that recovery has chosen its timeline"
-                : "removing any restore_command, because this standby has diverged");
+                : "turning restart_after_crash off, because this standby has diverged");
     if (!view_restore_stalled(view))
         return promotion_decide_enable_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,

@@ -150,8 +150,8 @@ struct pg_down_view {
     FIELD(bool, archive) /* a standby that does not stream reads WAL from an archive */            \
     /* the server runs without the restore_command that it may need */                             \
     FIELD(bool, archive_skipped)                                                                   \
-    FIELD(bool, archive_due)     /* that is so only until the first reload after its start (W3) */ \
-    FIELD(bool, archive_changes) /* a pending reload adds or removes it, and comes first */        \
+    FIELD(bool, archive_due)  /* that is so only until the first reload after its start (W3) */    \
+    FIELD(bool, reload_first) /* a pending reload adds it or turns restart_after_crash off */      \
     /* the control file is not known to name the timeline that is being replayed */                \
     FIELD(bool, control_lags)                                                                      \
     FIELD(bool, read_from_files) /* the timeline and the position are (core/election/wal_end.h) */ \

@@ -277,6 +277,17 @@ static void streaming_conninfo(const struct pg_paths *paths, struct conf_target 
     add_streaming_options(ret_conninfo);
 }
 
+/* PostgreSQL's own restart chooses the timeline again, without the search of W3. A standby cluster
+ * that only reads an archive has no server to learn of a fork from. In a pause, nobody else would
+ * start it. */
+static bool leaves_restart_to_sidecar(const struct conf_input *input)
+{
+    const struct settings *settings = input->settings;
+    return input->diverged ||
+           (settings->standby.active && settings->standby.host[0] == '\0' && !settings->pause &&
+            parameters_get(input->parameters, "restart_after_crash") == NULL);
+}
+
 static void add_standby_settings(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
@@ -315,6 +326,8 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive || role->without_archive)
         conf_add_setting(conf, "restore_command", "");
+    if (leaves_restart_to_sidecar(input))
+        conf_add_setting(conf, "restart_after_crash", "off");
     if (role->cancel_blocking_queries) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");
         conf_add_setting(conf, "max_standby_streaming_delay", "0");

@@ -18,11 +18,13 @@ from scenarios.rejoin import (
     write_wal,
 )
 from scenarios.slots import CDC, consume, patch, slots_of, wait_slot, wait_synchronized
+from scenarios.standby_cluster import two_sites, wait_site
 
 from . import case
 
 LOCAL = "-c synchronous_commit=local"
 COMMIT = "select pg_logical_emit_message(true, 'test', 'x')"
+CHECKPOINTER = "select pid from pg_stat_activity where backend_type = 'checkpointer'"
 DELAYED = "select 1 from pg_stat_activity where wait_event = 'RecoveryApplyDelay'"
 
 
@@ -173,7 +175,7 @@ def wait_received(node, primary):
     wait_for("the WAL", lambda: node.sql("select pg_last_wal_receive_lsn() >= %s", end)[0][0], 60, 0.2)
 
 
-def discarded_rollback(context, crash=False, leaderless=False):
+def only_third_rolls_back(context):
     """The archive offers a way around a ROLLBACK PREPARED that the control file does not show."""
     old, new, third = up_with_third(context, shared=True, dcs={"postgresql": {
         "recovery_conf": {"restore_command": "cp /shared/%f %p 2>/dev/null"},
@@ -187,6 +189,11 @@ def discarded_rollback(context, crash=False, leaderless=False):
     new.cut_wal(old)
     old.sql("rollback prepared 'open'", options=LOCAL)
     catch_up(old, third)
+    return old, new, third
+
+
+def discarded_rollback(context, crash=False, leaderless=False):
+    old, new, third = only_third_rolls_back(context)
     old.kill()
     assert third.sql("select count(*) from t") == [(1000,)]
     if crash:
@@ -233,6 +240,79 @@ def rollback_crashed(context):
 @case("ahead-rollback-leaderless")
 def rollback_leaderless(context):
     discarded_rollback(context, leaderless=True)
+
+
+def crash_backend(node):
+    node.exec("sh", "-c", 'kill -9 "$0"', str(node.sql(CHECKPOINTER)[0][0]))
+
+
+def wait_no_own_restart(node):
+    wait_for("restart_after_crash", lambda: node.sql("show restart_after_crash") == [("off",)], 60, 0.3)
+
+
+@case("ahead-rollback-backend-crash")
+def rollback_backend_crash(context):
+    """PostgreSQL's own restart would choose the new timeline."""
+    old, new, third = only_third_rolls_back(context)
+    assert third.sql("show restart_after_crash") == [("on",)]
+    patch(context.cluster, {"postgresql": {"use_pg_rewind": False}})
+    new.cut_wal(old, third)
+    lose(old, new)
+    new.sql("commit prepared 'open'")
+    wait_archived(context.cluster, write_segments(new, 1) | {"00000002.history"})
+    wait_no_own_restart(third)
+    crash_backend(third)
+    wait_for("the search", lambda: "which timeline 2 lacks" in third.logs(), 60, 0.5)
+    wait_for("the alarm", lambda: "reinit-required" in third.alarms(), 60, 0.3)
+    patch(context.cluster, {"postgresql": {"use_pg_rewind": True}})
+    wait_following(third, new)
+    assert third.sql("select count(*) from t") == [(2000,)] and not context.writer.missing(third)
+    wait_for("the default", lambda: third.sql("show restart_after_crash") == [("on",)], 30, 0.3)
+
+
+@case("ahead-archive-only-site")
+def archive_only_site(context):
+    """A standby cluster has replayed an archived segment that its source discards. One member is restarted,
+    and the other loses a backend. Before the fork, neither does any harm."""
+    cluster, a, b = two_sites(context, shared=True, dcs={"synchronous_mode_strict": True, "postgresql": {"parameters": {
+        "archive_mode": "on", "archive_command": ARCHIVE, "autovacuum": "off", "bgwriter_lru_maxpages": 0,
+        "max_prepared_transactions": 5}}})
+    source = {"host": None, "port": None, "restore_command": "cp /shared/%f %p 2>/dev/null"}
+    assert b[0].rest("/config", "PATCH", {"standby_cluster": source})[0] == 200
+    old = cluster.wait_leader()
+    new, = (node for node in a if node is not old)
+    old.sql("begin; create table t (); prepare transaction 'open'", timeout=60)
+    write_segments(old, 1)
+    leader, other = wait_site(b, "in archive recovery")
+    wait_no_own_restart(other)
+    postmaster = other.postmaster()
+    crash_backend(other)
+    wait_for("a new postmaster", lambda: other.postmaster() not in (None, postmaster) and other.sql("select 1"), 60, 0.3)
+    leader.ctl("restart", leader.name, "--force")
+    assert wait_site(b, "in archive recovery") == (leader, other)
+
+    old.sql(COMMIT)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("rollback prepared 'open'", options=LOCAL)
+    (end,), = old.sql("select pg_switch_wal()")
+    for node in b:
+        wait_for("the rollback", lambda n=node: n.sql("select pg_last_wal_replay_lsn() >= %s", end)[0][0], 60, 0.3)
+    lose(old, new)
+    new.sql("commit prepared 'open'", options=LOCAL)
+    wait_archived(cluster, write_segments(new, 1) | {"00000002.history"})
+    wait_for("PostgreSQL's refusal", lambda: "forked off current database" in leader.logs(), 60, 0.5)
+    leader.ctl("restart", leader.name, "--force")
+    assert leader.sql("show recovery_target_timeline") == [("current",)]
+    postmaster = other.postmaster()
+    crash_backend(other)
+    wait_for("a new postmaster", lambda: other.postmaster() not in (None, postmaster) and other.sql("select 1"), 60, 0.3)
+    wait_for("the alarm", lambda: any("reinit-required" in node.alarms() for node in b), 60, 0.5)
+    for node in b:
+        assert timeline(node) == 1
+        context.incomparable[node] = "is held on a discarded timeline"
+    old.start()
+    wait_following(old, new)
 
 
 @case("ahead-checkpoint")
@@ -442,6 +522,24 @@ def catch_up_delayed(context):
     third.rest("/reload", "POST", {})
     wait_following(third, new)
     assert third.postmaster() == postmaster
+
+
+@case("restart-before-the-fork")
+def restart_before_the_fork(context):
+    """A sound standby that has not reached the new timeline is searched and started, also in a pause."""
+    old, new, third = delayed_ahead(context)
+    new.cut_wal(old)
+    lose(old, new)
+    wait_for("the history", lambda: context.cluster.key("history"), 60, 0.3)
+    for command in ("pause", "resume"):
+        new.ctl(command, "--wait")
+        new.ctl("restart", third.name, "--force")
+        assert third.sql("table t") == [(1,)] and third.sql("show recovery_target_timeline") == [("latest",)]
+    assert "compared with a later timeline" in third.logs()
+    configure(third, "0")
+    third.rest("/reload", "POST", {})
+    wait_following(third, new)
+    assert not evidence.planned(third, "pg_rewind")
 
 
 @case("catch-up-source-lost")
