@@ -16,7 +16,7 @@ enum {
     LIMIT_PARAMETERS = 2000,      /* entries of postgresql.parameters */
     LIMIT_HBA_LINES = 5000,       /* entries of postgresql.pg_hba */
     LIMIT_DECLARED = 4096,        /* entries of a list in pgvigil.roles_file */
-    LIMIT_TAGS = 16,              /* tags of a member, besides nofailover */
+    LIMIT_TAGS = 16,              /* tags of a member, besides nofailover and nosync */
     LIMIT_PERMANENT_SLOTS = 4096, /* entries of `slots` */
     LIMIT_SLOT_STATE = 256,       /* bytes of a slot's state file */
     LIMIT_SLOT_SNAPSHOT = 24576,  /* bytes of a decoding snapshot that a standby fetches */

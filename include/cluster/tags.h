@@ -21,9 +21,11 @@ struct tags {
     int failover_priority;          /* default 1 */
     int sync_priority;              /* default 1 */
     size_t n;
-    struct tag all[LIMIT_TAGS + 1]; /* as published: in order, without false built-in tags */
+    struct tag all[LIMIT_TAGS + 2]; /* as published: in order, without false built-in tags */
 };
 
 struct tags tags_default(void);
 /* Sets the tags as if the configuration had `nofailover: true`. `all` has a spare entry for it. */
 void tags_forbid_failover(struct tags *tags);
+/* The same for `nosync: true`. */
+void tags_forbid_sync(struct tags *tags);

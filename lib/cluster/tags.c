@@ -26,3 +26,11 @@ void tags_forbid_failover(struct tags *tags)
     tags->nofailover = true;
     tags->failover_priority = 0;
 }
+
+void tags_forbid_sync(struct tags *tags)
+{
+    struct tag *tag = find_or_add_tag(tags, "nosync");
+    text_copy(tag->value, sizeof(tag->value), "true");
+    tags->nosync = true;
+    tags->sync_priority = 0;
+}

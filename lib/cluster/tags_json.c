@@ -123,7 +123,8 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
         const json_t *value = json_object_iter_value(pair);
         if (!tag_is_published(object, name, value))
             continue;
-        if (strcmp(name, "nofailover") != 0 && ++counted > LIMIT_TAGS)
+        if (strcmp(name, "nofailover") != 0 && strcmp(name, "nosync") != 0 &&
+            ++counted > LIMIT_TAGS)
             return err_set(err, ERR_LIMIT, "more than %d tags", LIMIT_TAGS);
         enum err_code code = add_tag(&tags, name, value, err);
         if (code != ERR_OK)

@@ -147,6 +147,8 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         replay_blocks_promotion(view) || view_archive_blocks_promotion(view) ||
         history_is_past_fork(view))
         tags_forbid_failover(&member->tags);
+    if (repair_asks_to_leave_sync(view))
+        tags_forbid_sync(&member->tags);
     wal_end_fill_member(view, member);
     stall_fill_member(view, member);
     gate_fill_member(view, member);
@@ -159,6 +161,8 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         member->state = MEMBER_CREATING_REPLICA;
     member->unproven = view->pg.state == PG_UP ? view->pg.held || replay_blocks_promotion(view)
                                                : view->pg.in_backup;
+    member->replay_waits =
+        view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->resumes = machine->decision.resumes;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
@@ -212,8 +216,8 @@ static void record_plan_success(struct view *view, enum action action)
 }
 
 /* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
- * unreachable or the volume is full, and a few times after another error. If pg_rewind had already begun to change the data, a marker
- * file records that (pg.rewinding). */
+ * unreachable or the volume is full, and a few times after another error. If pg_rewind had already
+ * begun to change the data, a marker file records that (pg.rewinding). */
 static void record_rewind_result(struct view *view, const struct ended *end)
 {
     bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;

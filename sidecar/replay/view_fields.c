@@ -103,7 +103,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(int, sync_priority)                                                                      \
     FIELD(bool, nostream)                                                                          \
     TEXT(replicatefrom, LIMIT_NAME)                                                                \
-    LIST(struct tag, all, LIMIT_TAGS + 1, n)
+    LIST(struct tag, all, LIMIT_TAGS + 2, n)
 #define MEMBER_FIELDS(FIELD, TEXT, LIST)                                                           \
     TEXT(name, LIMIT_NAME)                                                                         \
     TEXT(conn_url, LIMIT_URL)                                                                      \
@@ -125,6 +125,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \
     FIELD(bool, unproven)                                                                          \
+    FIELD(bool, replay_waits)                                                                      \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \

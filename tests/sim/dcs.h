@@ -25,7 +25,7 @@ struct kv_member {
     bool checkpoint_pending;
     bool pause;
     bool votes;
-    bool stalled, verified, resumes, closed, unproven;
+    bool stalled, verified, resumes, closed, unproven, replay_waits;
     bool superseded, unfinished;
     uint32_t timeline;
     lsn_t location; /* primary */

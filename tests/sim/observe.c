@@ -215,6 +215,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.verified = member->verified;
     peer->member.resumes = member->resumes;
     peer->member.unproven = member->unproven;
+    peer->member.replay_waits = member->replay_waits;
     peer->member.closed = member->closed;
     peer->member.upgrade =
         (struct upgrade_report){ 0, UPGRADE_FOUND_NOTHING, member->exists && member->superseded,

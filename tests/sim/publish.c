@@ -37,13 +37,14 @@ static struct kv_member member_now(const struct sim *sim, int i)
     fill_state(node, pg, &member);
     struct member shown = { .pause = false };
     machine_fill_member(&node->machine, &shown);
-    member.nosync = node->wants_out;
+    member.nosync = node->wants_out || shown.tags.nosync;
     member.nofailover = shown.tags.nofailover;
     member.pause = shown.pause;
     member.stalled = shown.stalled;
     member.verified = shown.verified;
     member.resumes = shown.resumes;
     member.unproven = shown.unproven;
+    member.replay_waits = shown.replay_waits;
     member.closed = shown.closed;
     member.received = shown.receive_lsn;
     member.votes = shown.votes && !sim_cannot_vote(sim, i);
@@ -65,8 +66,9 @@ static bool differs(const struct kv_member *a, const struct kv_member *b)
     return a->exists != b->exists || a->lease != b->lease || a->state != b->state ||
            a->role != b->role || a->nosync != b->nosync || a->nofailover != b->nofailover ||
            a->stalled != b->stalled || a->verified != b->verified || a->pause != b->pause ||
-           a->closed != b->closed || a->unproven != b->unproven || a->resumes != b->resumes ||
-           a->votes != b->votes || a->timeline != b->timeline || a->streaming != b->streaming ||
+           a->closed != b->closed || a->unproven != b->unproven ||
+           a->replay_waits != b->replay_waits || a->resumes != b->resumes || a->votes != b->votes ||
+           a->timeline != b->timeline || a->streaming != b->streaming ||
            a->superseded != b->superseded || a->unfinished != b->unfinished ||
            a->checkpoint_pending != b->checkpoint_pending;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -27,18 +28,25 @@ static bool wal_search_retry_is_due(const struct view *view)
            mono_diff(view->now, last) >= SEARCH_AGAIN_MS && can_search_wal(view);
 }
 
-/* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected
- * from its upstream, because PostgreSQL would log an error at every wal_retrieve_retry_interval. If
- * the divergence is not certain, it keeps trying to stream. */
+/* A diverged standby's replies count as confirmations (S10), and PostgreSQL would log an error at
+ * every wal_retrieve_retry_interval. If the divergence is not certain, it keeps trying to stream. */
+static bool disconnect_if_diverged(const struct view *view, struct decision *decision,
+                                   enum history_verdict verdict)
+{
+    if (verdict != HISTORY_DIVERGED || view->pg.state != PG_UP ||
+        view->pg.standby.upstream[0] == '\0')
+        return false;
+    decision->peer[0] = '\0';
+    return true;
+}
+
+/* Reports that this member needs "pgvigilctl reinit". */
 static bool decide_needs_reinit(const struct view *view, struct decision *decision,
                                 enum history_verdict verdict, const char *why)
 {
-    bool has_upstream = view->pg.state == PG_UP && view->pg.standby.upstream[0] != '\0';
-    bool disconnect = has_upstream && verdict == HISTORY_DIVERGED;
+    bool disconnect = disconnect_if_diverged(view, decision, verdict);
     enum action otherwise =
         verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
-    if (disconnect)
-        decision->peer[0] = '\0';
     decision->needs_reinit = true;
     return set_decision(
         decision, disconnect ? ACT_FOLLOW : otherwise,
@@ -183,6 +191,15 @@ static bool was_recovered_to_target_by_hand(const struct view *view)
            (fork == LSN_NONE || fork <= own->entries[own->n - 1].switch_at);
 }
 
+static bool decide_search(const struct view *view, struct decision *decision)
+{
+    decision->keeps_data = false;
+    return set_decision(
+        decision, ACT_READ_WAL,
+        "this standby has received WAL that %s lacks; stopping it to search that WAL",
+        view->dcs.leader);
+}
+
 bool repair_decide(const struct view *view, struct decision *decision, enum history_verdict verdict)
 {
     const char *relation =
@@ -208,7 +225,7 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
                             view->dcs.leader);
     if (sync_lists_member(&view->dcs.sync, view->self))
         return set_decision(
-            decision, ACT_WAIT,
+            decision, disconnect_if_diverged(view, decision, verdict) ? ACT_FOLLOW : ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member",
             relation, view->dcs.leader);
     if (was_recovered_to_target_by_hand(view))
@@ -216,13 +233,20 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             view, decision, verdict,
             "this member was recovered to a target by hand. Its data is kept: see "
             "docs/backup/restore.md to go back in time, or discard it");
-    /* A server that will not be rewound keeps running, so that its rows can be saved. */
-    bool rewinds = verdict == HISTORY_DIVERGED && may_rewind(view);
-    if (verdict == HISTORY_NEEDS_SEARCH ||
-        (rewinds && view->pg.standby.control_lags && !view->pg.held))
-        return set_decision(
-            decision, ACT_READ_WAL,
-            "this standby has received WAL that %s lacks; stopping it to search that WAL",
-            view->dcs.leader);
-    return rewind_or_clone(view, decision, verdict, relation);
+    if (verdict == HISTORY_NEEDS_SEARCH)
+        return decide_search(view, decision);
+    rewind_or_clone(view, decision, verdict, relation);
+    /* Only the files can confirm a timeline that the control file does not have. A server whose data
+     * will not be replaced keeps running, so that its rows can be saved. */
+    bool replaces = decision->action == ACT_REWIND || decision->action == ACT_RECLONE;
+    if (replaces && verdict == HISTORY_DIVERGED && view->pg.standby.control_lags && !view->pg.held)
+        return decide_search(view, decision);
+    return true;
+}
+
+bool repair_asks_to_leave_sync(const struct view *view)
+{
+    return names_has(&view->dcs.sync.standbys, view->self) && view_leader_is_primary(view) &&
+           (history_compare_with_leader(view) == HISTORY_DIVERGED ||
+            admission_of(view) == ADMISSION_DIVERGED);
 }

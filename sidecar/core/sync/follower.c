@@ -21,9 +21,22 @@ static const struct walsender *find_walsender(const struct follower *follower,
     return NULL;
 }
 
+static void watch_replay(struct follower *follower, const struct walsender *sender)
+{
+    if (sender == NULL || !sender->streaming || !sender->only_one) {
+        follower->stream_began_at = LSN_NONE;
+        follower->replays_stream = false;
+        return;
+    }
+    if (follower->stream_began_at == LSN_NONE)
+        follower->stream_began_at = sender->replay;
+    follower->replays_stream |= sender->replay > follower->stream_began_at;
+}
+
 void follower_update(struct follower *follower, const struct pg_view *primary, struct mono at)
 {
     const struct walsender *sender = find_walsender(follower, primary);
+    watch_replay(follower, sender);
     if (sender != NULL)
         follower->walsender_gone = MONO_NEVER;
     else if (follower->walsender_gone.ms == MONO_NEVER.ms)
@@ -73,6 +86,7 @@ void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct 
         }
         peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
         peer->progress_at = mono_add(follower->progress_at, unseen_ms);
+        peer->replays_stream = follower->replays_stream;
         peer->replay_owed = follower->replayed < follower->replay_goal;
     }
 }

@@ -12,8 +12,10 @@ struct follower {
     /* The highest flush LSN seen; LSN_NONE: none yet. A standby that reconnects can report a lower
      * one at first. */
     lsn_t flushed;
-    lsn_t replayed;    /* the highest replay LSN seen */
-    lsn_t replay_goal; /* the LSN of the last commit that waited for this standby's replay */
+    lsn_t replayed;        /* the highest replay LSN seen */
+    lsn_t replay_goal;     /* the LSN of the last commit that waited for this standby's replay */
+    lsn_t stream_began_at; /* its replay LSN when its stream was first seen; LSN_NONE: no stream */
+    bool replays_stream;   /* as in struct peer */
 };
 
 /* Starts tracking a standby, which counts as having made progress at `now`. */

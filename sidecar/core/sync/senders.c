@@ -22,5 +22,7 @@ bool sender_replays_timeline(const struct view *view, const struct walsender *se
                              const struct peer *peer)
 {
     const struct timeline *own = &view->pg.timeline;
-    return own->n == 0 || peer->member.timeline == own->tli || sender->replay == sender->sent;
+    /* The key's timeline alone proves nothing, because Patroni publishes the one that it receives. */
+    bool waits_on_it = peer->member.replay_waits && peer->member.timeline == own->tli;
+    return own->n == 0 || sender->replay == sender->sent || peer->replays_stream || waits_on_it;
 }

@@ -35,6 +35,8 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(struct mono, progress_at)                                                                \
     /* On the primary: it has not replayed a remote_apply commit that waited for it. */            \
     FIELD(bool, replay_owed)                                                                       \
+    /* On the primary: its replay has advanced during its current stream (S10). */                 \
+    FIELD(bool, replays_stream)                                                                    \
     /* --- the leader race --- */                                                                  \
     FIELD(bool, asked)    /* its REST API was queried for this leader race */                      \
     FIELD(bool, answered) /* it responded, so the fields below are current */                      \

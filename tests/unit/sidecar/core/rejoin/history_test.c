@@ -373,6 +373,7 @@ START_TEST(mends_later)
     struct view view;
     leader_on_two(&view);
     view.dcs.sync.standbys = view_names("a", NULL);
+    view.pg.standby.upstream[0] = '\0'; /* it has disconnected */
     expect(&view, ACT_WAIT, "/sync still names this member");
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");

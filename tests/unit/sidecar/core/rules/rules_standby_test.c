@@ -2,7 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -108,6 +110,51 @@ START_TEST(stays_out_and_asks_nobody)
     view.pg.standby.starved = true;
     view.pg.standby.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(a_guessed_timeline_replaces_no_data)
+{
+    struct view view;
+    diverged(&view);
+    view.policy.use_rewind = _i == 0;
+    view.policy.clone_on_divergence = _i == 1;
+    view.pg.standby.control_lags = true;
+    DECIDES(&view, "rewind-running", _i == 2 ? ACT_FOLLOW : ACT_READ_WAL);
+}
+END_TEST
+
+START_TEST(a_diverged_member_of_sync_disconnects_and_asks_to_leave)
+{
+    struct view view;
+    view_of_standby(&view);
+    ck_assert(!repair_asks_to_leave_sync(&view));
+    diverged(&view);
+    names_add(&view.dcs.sync.standbys, "a");
+    struct decision decision = DECIDES(&view, "rewind-running", ACT_FOLLOW);
+    ck_assert_str_eq(decision.peer, "");
+    ck_assert(repair_asks_to_leave_sync(&view));
+    view.pg.standby.upstream[0] = '\0';
+    DECIDES(&view, "rewind-running", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(a_restart_does_not_skip_the_search)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.requests.restart = true;
+    const struct decision decision = DECIDES(&view, "restart", ACT_RESTART);
+    const struct plan plan = plan_for_decision(&view, &decision);
+    const struct plan_memory memory = { .flush = LSN_NONE };
+    if (_i == 1) {
+        diverged(&view);
+        view.pg.position = VIEW_LSN - 100;
+    }
+    view.guard.tree_alive = false;
+    view.pg.state = PG_DOWN;
+    ck_assert(gate_for_step(&view, &plan, plan.n - 1, &memory).verdict ==
+              (_i == 1 ? GATE_YIELDS : GATE_OPEN));
 }
 END_TEST
 
@@ -300,6 +347,9 @@ int main(void)
     tcase_add_test(tests, rewinds_what_diverged);
     tcase_add_test(tests, looks_when_streaming_is_refused);
     tcase_add_test(tests, stays_out_and_asks_nobody);
+    tcase_add_loop_test(tests, a_guessed_timeline_replaces_no_data, 0, 3);
+    tcase_add_test(tests, a_diverged_member_of_sync_disconnects_and_asks_to_leave);
+    tcase_add_loop_test(tests, a_restart_does_not_skip_the_search, 0, 2);
     tcase_add_test(tests, follows);
     tcase_add_test(tests, restarts);
     tcase_add_test(tests, reloads);

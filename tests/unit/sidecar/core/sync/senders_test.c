@@ -3,6 +3,7 @@
 
 #include <check.h>
 
+#include "sidecar/core/sync/follower.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -26,8 +27,39 @@ static bool may_join(lsn_t sent, lsn_t flush, lsn_t replay, uint32_t published)
 
 START_TEST(a_standby_on_this_timeline_joins)
 {
-    ck_assert(may_join(VIEW_LSN, VIEW_LSN - 8, FORK + 56, 2));
     ck_assert(may_join(VIEW_LSN, VIEW_LSN, VIEW_LSN, 1)); /* its key is out of date */
+}
+END_TEST
+
+static bool may_join_after_probe(struct follower *followers)
+{
+    followers_update(followers, &view.pg, view.now);
+    followers_fill_view(followers, &view.pg, view.now, &view);
+    return sync_may_join(&view, view_peer(&view, "b"));
+}
+
+START_TEST(a_busy_standby_joins_once_its_replay_advances)
+{
+    struct follower followers[LIMIT_MEMBERS] = { 0 };
+    ck_assert(!may_join(VIEW_LSN, VIEW_LSN - 8, FORK + 56, 2));
+    struct walsender *sender = view_edit_walsender(&view, "b");
+    ck_assert(!may_join_after_probe(followers));
+    sender->flush += 8;
+    ck_assert(!may_join_after_probe(followers));
+    sender->replay += 8;
+    ck_assert(may_join_after_probe(followers));
+    sender->streaming = false;
+    ck_assert(!may_join_after_probe(followers));
+    sender->streaming = true;
+    ck_assert(!may_join_after_probe(followers));
+}
+END_TEST
+
+START_TEST(a_delayed_standby_joins_if_it_waits_on_this_timeline)
+{
+    ck_assert(!may_join(VIEW_LSN, VIEW_LSN, FORK + 56, (uint32_t)_i));
+    view_edit_peer(&view, "b")->member.replay_waits = true;
+    ck_assert(sync_may_join(&view, view_peer(&view, "b")) == (_i == 2));
 }
 END_TEST
 
@@ -67,6 +99,8 @@ int main(void)
     Suite *suite = suite_create("senders");
     TCase *tests = tcase_create("timeline");
     tcase_add_test(tests, a_standby_on_this_timeline_joins);
+    tcase_add_test(tests, a_busy_standby_joins_once_its_replay_advances);
+    tcase_add_loop_test(tests, a_delayed_standby_joins_if_it_waits_on_this_timeline, 1, 3);
     tcase_add_test(tests, no_other_standby_joins);
     tcase_add_test(tests, a_diverged_standby_leaves_sync_even_in_strict_mode);
     tcase_add_test(tests, an_unfinished_backup_is_no_last_resort);
