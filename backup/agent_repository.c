@@ -37,13 +37,16 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
         json_write(&annotation, verification);
+    auto_text struct text mark_try = text_newf(
+        LIMIT_FILE, MARK_TRY "%s", json_text_at_path(agent->instructions, "restore.point"));
     const char *words[AGENT_WORDS_MAX] = { "backup", option, "--no-expire-auto" };
     size_t n = 3;
     if (json_true_at(agent->instructions, "damaged"))
         words[n++] = MARK_DAMAGED;
     if (has_only_backups_from_before_restore(agent, json_object_get(agent->status, "catalog")))
-        words[n++] =
-            json_int_at_path(agent->instructions, "restore.original") != 0 ? MARK_TRY : MARK_EXTRA;
+        words[n++] = json_int_at_path(agent->instructions, "restore.original") != 0
+                         ? text_str(&mark_try)
+                         : MARK_EXTRA;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
     enum err_code code = agent_run_connected(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)

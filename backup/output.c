@@ -98,8 +98,9 @@ static void note_origin(json_t *entry, const json_t *backup)
     json_object_set_new(entry, "timeline", json_integer(strtoll(timeline, NULL, 16)));
     if (extra[0] != '\0')
         json_object_set_new(entry, "extra", json_true());
-    if (text_equal(extra, BACKUP_EXTRA_OF_TRY))
-        json_object_set_new(entry, "try", json_true());
+    if (text_starts_with(extra, BACKUP_EXTRA_OF_TRY))
+        json_object_set_new(entry, "try",
+                            truncated_string(extra + strlen(BACKUP_EXTRA_OF_TRY), LIMIT_NAME));
 }
 
 /* Of the first repository only. The list, the damage and a failed verification cover every backup,
@@ -197,6 +198,9 @@ json_t *output_abandoned_tries(const json_t *catalog, const json_t *restore, con
 {
     struct full_backups all = { .restored = (uint32_t)json_int_at(restore, "timeline"),
                                 .original = (uint32_t)json_int_at(restore, "original") };
+    if (all.original == 0)
+        all.original = (uint32_t)json_int_at(restore, "undone");
+    const char *point = json_string_at(restore, "point");
     auto_json json_t *labels = json_array();
     json_t *released = json_array(), *entry;
     size_t i;
@@ -209,7 +213,9 @@ json_t *output_abandoned_tries(const json_t *catalog, const json_t *restore, con
         all.backup[all.n++] =
             (struct full_backup){ .timeline = (uint32_t)json_int_at(entry, "timeline"),
                                   .extra = json_true_at(entry, "extra"),
-                                  .begins_try = json_true_at(entry, "try"),
+                                  .begins_try = json_string_at(entry, "try") != NULL,
+                                  .same_point = point != NULL &&
+                                                text_equal(json_string_at(entry, "try"), point),
                                   .abandoned = json_true_at(entry, "abandoned"),
                                   .damaged = json_true_at(entry, "damaged"),
                                   .in_window = output_is_in_window(catalog, entry),

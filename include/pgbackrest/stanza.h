@@ -14,7 +14,7 @@
 #define BACKUP_OVERDUE_ANNOTATION "pgvigil-overdue"
 /* Likewise on the full backup that a restore in place has caused. */
 #define BACKUP_EXTRA_ANNOTATION "pgvigil-extra"
-#define BACKUP_EXTRA_OF_TRY "try" /* its value, unless that restore was an undo */
+#define BACKUP_EXTRA_OF_TRY "try:" /* and the restored point: its value, except after an undo */
 
 struct stanza {
     const json_t *json;

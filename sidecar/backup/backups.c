@@ -308,6 +308,17 @@ static json_t *predecessor_json(const struct backups *backups)
     return id != 0 ? json_sprintf("%" PRIu64, id) : NULL;
 }
 
+/* The timeline and position that the last restore returned to; NULL if they are not known. */
+static json_t *restored_point_json(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    for (uint32_t i = 0; i < own->n; i++)
+        if ((i + 1 < own->n ? own->entries[i + 1].tli : own->tli) ==
+            view->dcs.upgrade.restored.timeline)
+            return json_sprintf("%08X-%" PRIX64, own->entries[i].tli, own->entries[i].switch_at);
+    return NULL;
+}
+
 /* T3. NULL for a cluster that was never restored in place. */
 static json_t *restore_json(const struct backups *backups)
 {
@@ -315,8 +326,11 @@ static json_t *restore_json(const struct backups *backups)
     bool pending = upgrade_is_restore(&dcs->upgrade) && upgrade_is_pending(&dcs->upgrade);
     if (!pending && dcs->upgrade.restored.id == 0)
         return NULL;
-    return json_pack("{s:I,s:I,s:I,s:b}", "original", (json_int_t)dcs->upgrade.restored.original,
-                     "segment_size", (json_int_t)postgres_segment_size(backups->pg), "timeline",
+    return json_pack("{s:I,s:I,s:o*,s:I,s:I,s:b}", "original",
+                     (json_int_t)dcs->upgrade.restored.original, "undone",
+                     (json_int_t)dcs->upgrade.restored.undone, "point",
+                     restored_point_json(backups->view), "segment_size",
+                     (json_int_t)postgres_segment_size(backups->pg), "timeline",
                      (json_int_t)restore_first_timeline(&dcs->upgrade, dcs->initialize),
                      "unfinished", pending || restore_is_unfinished(&dcs->upgrade));
 }

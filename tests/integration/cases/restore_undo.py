@@ -136,8 +136,8 @@ def resets(context):
     backup.wait_backups(primary, ["full"] * 3)
     restore(primary, "--time", within.text)
     check_restored(context, within, "ab", history=history)
-    restore(primary, "--finish")
-    backup.wait_backups(primary, ["full"] * 3)
+    assert "abandoned tries" not in restore(primary, "--finish"), "a restore to another point is no reset"
+    backup.wait_backups(primary, ["full"] * 4)
     context.settle()
 
 
