@@ -176,6 +176,7 @@ struct declared {
     struct upkeep upkeep;
     bool finished;
     bool applied; /* a pass has succeeded since the last reload, promotion or change of a file */
+    bool drifted; /* the alarm is about differences that arose after the file was applied */
     bool forced;  /* the next load reads the files even if they are unchanged */
     unsigned attempts; /* reconciliations begun since the last success or file change */
     struct source *timer;
@@ -212,11 +213,20 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
 {
     struct declared *declared = arg;
     struct alarms *alarms = declared->upkeep.server->alarms;
+    declared->drifted = declared->applied && failures > 0;
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
         declared->applied = true;
         upkeep_schedule_in(&declared->upkeep, RECHECK_MS);
+        poll_later(declared);
+    } else if (declared->drifted) {
+        alarm_raise(
+            alarms, ALARM_RECONCILE_FAILED,
+            "%s. Update the entries, or run \"pgvigilctl reload\" to apply them again, as the next promotion will",
+            first);
+        declared->attempts = 0;
+        upkeep_schedule_in(&declared->upkeep, RETRY_MAX_MS);
         poll_later(declared);
     } else {
         alarm_raise(alarms, ALARM_RECONCILE_FAILED,
@@ -234,6 +244,7 @@ static void report_unusable_file(struct declared *declared)
     retry_later(declared);
     if (err->code == ERR_NOT_FOUND && declared->attempts < MISSING_ATTEMPTS)
         return;
+    declared->drifted = false;
     alarm_raise(declared->upkeep.server->alarms, ALARM_RECONCILE_FAILED,
                 "cannot use pgvigil.roles_file: %s. Roles and databases stay as they are until the "
                 "file is corrected",
@@ -260,7 +271,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
         .declared = file->spec,
         .bootstrap = file->bootstrap,
         .recheck = declared->applied,
-        .log_failures = declared->attempts == 1,
+        .log_failures = declared->attempts == 1 && !(declared->applied && declared->drifted),
         .done = on_pass_done,
         .arg = declared,
     });
@@ -342,8 +353,9 @@ bool declared_first_pass_pending(const struct declared *declared)
 void declared_fill_facts(const struct declared *declared, struct pg_facts *facts)
 {
     (void)text_copy(facts->roles_revision, sizeof(facts->roles_revision), declared->revision);
-    (void)text_copy(facts->roles_error, sizeof(facts->roles_error),
-                    declared->upkeep.server->alarms->message[ALARM_RECONCILE_FAILED]);
+    (void)text_copy(
+        facts->roles_error, sizeof(facts->roles_error),
+        declared->drifted ? "" : declared->upkeep.server->alarms->message[ALARM_RECONCILE_FAILED]);
     text_make_printable(facts->roles_error);
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 /* Reconciles the roles and databases in pgvigil.roles_file while this member is the primary. A pass
- * over the file runs when the member becomes the primary, when a file changes, at a reload, after
- * a failure, and every few minutes. It uses neither the plan runner nor the guard. On a standby, or
- * without the option, no timer runs.
+ * over the file runs when the member becomes the primary, when a file changes, at a reload, and
+ * after a failure. Another one every few minutes only reports differences. It uses neither the plan
+ * runner nor the guard. On a standby, or without the option, no timer runs.
  *
  * While active, it cycles through three states: waiting, loading the file, and running a pass. */
 #include "sidecar/postgres/probe/facts.h"

@@ -131,16 +131,14 @@ static void apply_change(struct pass *pass, const json_t *state)
     if (pass->changes > 0 && granted < pass->granted)
         pass->changes = 1; /* many revocations take several rounds */
     pass->granted = granted;
-    /* It may be in the middle of a restore, and an application would write into an empty one. */
-    if (pass->spec.recheck && !is_about_role(task) && !pass->present)
-        fail_task(pass, "it was dropped or renamed",
-                  "restore it, remove its entry, or run \"pgvigilctl reload\" to create it again");
-    else if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
+    if (declared_sql_change(task, &facts, &sql, &err) != ERR_OK)
         fail_task(pass, err.text, NULL);
     else if (sql.overflow)
         fail_task(pass, "too many changes at once", "make them in smaller steps");
-    else if (sql.len == 0)
+    else if (sql.len == 0 || (pass->spec.recheck && declared_sql_only_records(text_str(&sql))))
         finish_task(pass);
+    else if (pass->spec.recheck) /* the change may be an emergency measure, or part of a restore */
+        fail_task(pass, "it was changed or dropped with SQL", NULL);
     else if (pass->changes++ == MAX_CHANGES)
         fail_task(pass, "the change had no effect", "look for another program that reverts it");
     else

@@ -15,7 +15,7 @@ struct pass_spec {
     const struct pg_server *server;
     const struct declared_spec *declared;
     bool bootstrap;
-    bool recheck; /* nobody has asked for this pass, so it creates no database or extension */
+    bool recheck; /* nobody has asked for this pass, so it only reports differences */
     bool log_failures;
     pass_done_fn *done; /* called once, from the event loop */
     void *arg;

@@ -324,6 +324,12 @@ enum err_code declared_sql_change(const struct task *task, const struct task_fac
     return ERR_OK;
 }
 
+/* A change is always recorded after the statement that makes it. */
+bool declared_sql_only_records(const char *change)
+{
+    return text_starts_with(change, "INSERT INTO pgvigil.");
+}
+
 const char *declared_sql_remedy(const struct task *task, const char *sqlstate)
 {
     if (text_equal(sqlstate, "55P03") || text_equal(sqlstate, "55006"))

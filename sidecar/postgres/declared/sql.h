@@ -19,3 +19,5 @@ enum err_code declared_sql_change(const struct task *task, const struct task_fac
                                   struct text *sql, struct err *err);
 /* Returns advice for the administrator about a server error. */
 const char *declared_sql_remedy(const struct task *task, const char *sqlstate);
+/* True if that result of declared_sql_change only updates pgvigil's records, as the object matches. */
+bool declared_sql_only_records(const char *change);
