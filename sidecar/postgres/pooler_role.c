@@ -17,6 +17,11 @@ enum { QUERY_MS = 5000, RETRY_MS = 5000, RECHECK_MS = 10000, CONFIRM_MS = 2000 }
 static const char setup_sql[] =
     "DO $$ BEGIN"
     " IF to_regrole('" POOLER_ROLE "') IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
+    /* The user's limits stay, unless they refuse every login. */
+    " IF (SELECT rolconnlimit = 0 FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
+    " ALTER ROLE " POOLER_ROLE " CONNECTION LIMIT -1; END IF;"
+    " IF (SELECT rolvaliduntil < now() FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
+    " ALTER ROLE " POOLER_ROLE " VALID UNTIL 'infinity'; END IF;"
     " EXECUTE format('GRANT CONNECT ON DATABASE %I TO " POOLER_ROLE "', current_database());"
     " IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN"
     " SET LOCAL client_min_messages = warning;"
@@ -41,20 +46,19 @@ static const char setup_sql[] =
     " AND pg_has_role(a.oid, p.oid, 'MEMBER')) $$;"
     "ALTER FUNCTION " LOOKUP " OWNER TO CURRENT_USER;"
     "REVOKE ALL ON FUNCTION " LOOKUP " FROM PUBLIC;"
-    "DO $$ DECLARE other regrole; BEGIN FOR other IN SELECT grantee FROM pg_proc, aclexplode(proacl)"
-    " WHERE oid = '" LOOKUP "'::regprocedure AND grantee NOT IN (0, proowner) LOOP"
-    " EXECUTE format('REVOKE ALL ON FUNCTION " LOOKUP " FROM %s CASCADE', other); END LOOP; END $$;"
     "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
     "GRANT EXECUTE ON FUNCTION " LOOKUP " TO " POOLER_ROLE ";"
-    "ALTER ROLE " POOLER_ROLE
-    " LOGIN NOSUPERUSER NOREPLICATION CONNECTION LIMIT -1 VALID UNTIL 'infinity' PASSWORD ";
+    "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
 
-/* A digest of all that setup_sql establishes; no row if the role or the function is missing. */
+/* A digest of all that setup_sql establishes, but not of the user's own grants and attributes; no
+ * row if the role or the function is missing. */
 static const char digest_sql[] =
-    "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit, a.rolvaliduntil,"
-    " a.rolsuper, a.rolreplication, has_database_privilege(a.oid, current_database(), 'CONNECT'),"
-    " pg_has_role(a.oid, to_regrole('pg_use_reserved_connections'), 'USAGE'), n.nspowner, n.nspacl,"
-    " p.proowner, p.proacl, p.prosecdef, p.proconfig, p.prosrc)::text)), 'base64')"
+    "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit = 0,"
+    " (a.rolvaliduntil < now()) IS TRUE, has_database_privilege(a.oid, current_database(), 'CONNECT'),"
+    " pg_has_role(a.oid, to_regrole('pg_use_reserved_connections'), 'USAGE'), n.nspowner,"
+    " has_schema_privilege(a.oid, n.oid, 'USAGE'), has_function_privilege(a.oid, p.oid, 'EXECUTE'),"
+    " has_function_privilege('public', p.oid, 'EXECUTE'),"
+    " p.proowner, p.prosecdef, p.proconfig, p.prosrc)::text)), 'base64')"
     " FROM pg_authid a, pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace"
     " WHERE a.rolname = '" POOLER_ROLE "' AND p.oid = to_regprocedure('" LOOKUP "')";
 
