@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -77,14 +78,39 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
+static bool is_ignored_at_login(const struct pooler_config *config, const char *parameter)
+{
+    const char *at = pooler_config_setting(config, "ignore_startup_parameters");
+    while (at != NULL && *at != '\0') {
+        size_t len = strcspn(at, ", \t");
+        if (len == strlen(parameter) && strncasecmp(at, parameter, len) == 0)
+            return true;
+        at += len + (at[len] != '\0');
+    }
+    return false;
+}
+
 /* Only what the server reports can be tracked. With another parameter in the list, PgBouncer would
  * accept it at login and silently ignore it. PgBouncer reads the list only when it starts. */
-static void add_tracked_parameters(const struct target *target, int version, struct text *to)
+static void add_tracked_parameters(const struct pooler_config *config, const struct target *target,
+                                   int version, struct text *to)
 {
-    if (version >= 120)
-        text_addf(to, "track_extra_parameters = IntervalStyle, default_transaction_read_only%s%s\n",
-                  target->major >= 16 ? ", scram_iterations" : "",
-                  target->major >= 18 && version >= PGBOUNCER_SUPPORTED ? ", search_path" : "");
+    const struct {
+        const char *name;
+        bool trackable;
+    } rows[] = {
+        { "default_transaction_read_only", true },
+        { "scram_iterations", target->major >= 16 },
+        { "search_path", target->major >= 18 && version >= PGBOUNCER_SUPPORTED },
+    };
+    if (!target->track_parameters || version < 120 ||
+        pooler_config_setting(config, "track_extra_parameters") != NULL)
+        return;
+    text_add(to, "track_extra_parameters = IntervalStyle"); /* PgBouncer's default */
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (rows[i].trackable && !is_ignored_at_login(config, rows[i].name))
+            text_addf(to, ", %s", rows[i].name);
+    text_add(to, "\n");
 }
 
 /* The short lifetime makes each test log in to the server again. */
@@ -158,7 +184,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
               version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
               ADAPT_LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
     add_managed_settings(config, target, version, to);
-    add_tracked_parameters(target, version, to);
+    add_tracked_parameters(config, target, version, to);
     add_wait_limit(config, "query_wait_timeout", 120, to);
     add_wait_limit(config, "client_login_timeout", 60, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
@@ -187,6 +213,9 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
         text_addf(&users, "%c%s", *at, *at == '"' ? "\"" : "");
     text_add(&users, "\"\n");
     text_add(&hba, "local " FILES_TEST_DATABASE " " POOLER_ROLE " scram-sha-256\n");
+    /* The alias would evade the user's rules for its database. Older versions lack the address "all". */
+    text_add(&hba, "host " FILES_TEST_DATABASE " all 0.0.0.0/0 reject\n"
+                   "host " FILES_TEST_DATABASE " all ::/0 reject\n");
     for (size_t i = 0; i < config->hba.n; i++)
         text_addf(&hba, "%s\n", config->hba.item[i]);
     files_render_ini(config, target, adapted, version, &ini);

@@ -196,7 +196,8 @@ static enum err_code read_server_address(const struct link *link,
                       !text_equal(sslmode, "verify-full");
     *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432,
                                    .verified_tls = answer->verified_tls,
-                                   .major = answer->major };
+                                   .major = answer->major,
+                                   .track_parameters = answer->track_parameters };
     (void)text_copy(ret_server->member, sizeof(ret_server->member), answer->name);
     (void)text_copy(ret_server->host, sizeof(ret_server->host), by_address ? address : parts.host);
     (void)text_copy(ret_server->database, sizeof(ret_server->database), answer->database);

@@ -77,11 +77,13 @@ static void on_upgrade_reverted(void *arg)
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_REVERT_UPGRADE });
 }
 
-static void describe_self_to_poolers(void *arg, struct member *ret_self, int64_t *ret_connections)
+static void describe_self_to_poolers(void *arg, struct member *ret_self, int64_t *ret_connections,
+                                     bool *ret_track_parameters)
 {
     const struct sidecar *sidecar = arg;
     *ret_self = member_key_self(sidecar->config);
     *ret_connections = pooler_role_connections(sidecar->pooler_role);
+    *ret_track_parameters = live_settings_get(sidecar->settings)->pooler_track_parameters;
 }
 
 static void create_control_handlers(struct sidecar *sidecar)

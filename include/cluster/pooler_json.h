@@ -23,6 +23,7 @@ struct pooler_answer {
     bool login_ready;          /* this primary has set up POOLER_ROLE */
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
     int major;                 /* of PostgreSQL; 0: not known */
+    bool track_parameters;     /* the setting pooler_track_parameters */
     struct pooler_report report;
     size_t n_members; /* the other data members */
     struct pooler_member members[LIMIT_MEMBERS];

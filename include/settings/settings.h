@@ -43,6 +43,7 @@ struct settings {
     json_t *slots; /* both as stored, or NULL; settings/slots.h reads them */
     json_t *ignore_slots;
     int64_t pooler_pause_timeout_s;
+    bool pooler_track_parameters;
     char *archive_ignore_before;
     struct standby_cluster standby;
 

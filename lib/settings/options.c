@@ -423,6 +423,9 @@ static const struct option rows[] = {
             .fallback = "2",
             .help = "how long a planned stop of the primary waits for the poolers' running "
                     "transactions, from 1 to 20 seconds"),
+    DCS_ROW("pooler_track_parameters", OPTION_BOOL, pooler_track_parameters, .fallback = "false",
+            .help = "poolers that start from now on keep default_transaction_read_only and, from "
+                    "PostgreSQL 18 on, search_path for each client; true in a new cluster"),
     DCS_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
             .help = "how long the slot of an absent member is kept"),
     DCS_ROW("slots", OPTION_TREE, slots,

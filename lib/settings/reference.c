@@ -176,11 +176,12 @@ void settings_print_reference(FILE *to)
     fputs("\nThe sections `bootstrap.<method>` and `postgresql.<method>` define custom methods.\n"
           "pgvigil runs `command` and passes the section's other keys as `--key=value`.\n",
           to);
-    fputs("\n## Dynamic settings\n\n"
-          "A new cluster starts with `ttl: 10` and with `synchronous_mode`, `use_pg_rewind` and\n"
-          "`auto_reclone` enabled, unless `bootstrap.dcs` overrides them. The defaults below\n"
-          "apply when a key is absent from etcd, as in Patroni.\n\n",
-          to);
+    fputs(
+        "\n## Dynamic settings\n\n"
+        "A new cluster starts with `ttl: 10` and with `synchronous_mode`, `use_pg_rewind`, `auto_reclone` and\n"
+        "`pooler_track_parameters` enabled, unless `bootstrap.dcs` overrides them. The defaults below\n"
+        "apply when a key is absent from etcd, as in Patroni.\n\n",
+        to);
     print_table(to, settings_options(), OPTION_DCS, false);
     fputs("\nThe `postgresql.*` settings in this table can also be set in the "
           "local file.\n",

@@ -89,7 +89,7 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
                                     .verified_tls = config->tls.use.verify };
     struct member self;
     int64_t connections;
-    spec->describe(spec->arg, &self, &connections);
+    spec->describe(spec->arg, &self, &connections, &answer.track_parameters);
     answer.login_ready = connections > 0;
     answer.major = state->postgres.server_version / 10000;
     if (state->view != NULL)

@@ -17,7 +17,8 @@ struct pooler_polls_spec {
     struct config *const *config; /* read at each use: a reload replaces it */
     api_state_fn *state;
     /* `ret_connections`: how many ordinary roles can open; 0 until POOLER_ROLE is set up. */
-    void (*describe)(void *arg, struct member *ret_self, int64_t *ret_connections);
+    void (*describe)(void *arg, struct member *ret_self, int64_t *ret_connections,
+                     bool *ret_track_parameters);
     loop_fn *changed; /* requests a cycle, because the running plan may be able to continue */
     void *arg;
 };

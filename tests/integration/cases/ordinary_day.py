@@ -1,5 +1,6 @@
 """What applications and administrators do on an ordinary day either works, or is reported."""
 import contextlib
+import json
 import tempfile
 
 import psycopg2
@@ -48,7 +49,7 @@ def role_restored(context):
     changes = ("alter role {} password 'other'", "alter role {} nologin", "alter role {} valid until '2001-01-01'",
                "alter role {} connection limit 0", "drop schema {} cascade", "drop owned by {0}; drop role {0}",
                "alter function {}.credentials security invoker", "revoke all on database postgres from {}, public",
-               "alter role {} superuser", "grant all on all functions in schema {} to app",
+               "revoke all on schema {0} from {0}", "grant all on all functions in schema {} to public",
                "drop function {0}.credentials; create function {0}.credentials(other text) returns int return 1")
     primary.sql(f"grant connect on database postgres to {APP}")
     for times, change in enumerate(changes, 2):
@@ -57,24 +58,38 @@ def role_restored(context):
         repaired(times)
         assert primary.sql("select has_function_privilege('app', 'pgvigil_pooler.credentials(text)', 'execute')") == [
             (False,)]
+
+    primary.sql("grant execute on function pgvigil_pooler.credentials to app;"
+                " alter role pgvigil_pooler nologin replication connection limit 50 valid until '2999-06-01'")
+    reload(primary)
+    repaired(len(changes) + 2)
+    assert primary.sql("select has_function_privilege('app', 'pgvigil_pooler.credentials(text)', 'execute'),"
+                       " rolreplication, rolconnlimit, isfinite(rolvaliduntil)"
+                       " from pg_roles where rolname = 'pgvigil_pooler'") == [(True, True, 50, True)]
     context.settle()
 
 
 @case("roles-rechecked", soak=True)
 def roles_rechecked(context):
-    """A declared role that SQL has changed is restored within five minutes. A dropped database waits for a reload."""
+    """What SQL has done to declared objects is reported within five minutes, and stays until a reload."""
     cluster = context.up(edit=roles.use_file)
     context.load(lanes=1, pause=1)
     primary = cluster.leader()
-    roles.write(cluster, roles.FILE, "roles: [{name: shop, password: declared}]\ndatabases: [{name: shop}]")
+    names = ("locked", "leaked", "gone", "unharmed")
+    roles.write(cluster, roles.FILE, json.dumps({"roles": [{"name": name, "password": "declared"} for name in names],
+                                                 "databases": [{"name": "shop"}], "revision": "a"}))
     wait_for("the database", lambda: "reconciled database" in primary.logs(), 60, 1)
+    primary.sql("alter role locked nologin; alter role leaked password 'new'; drop role gone;"
+                " alter role unharmed password 'declared'")
     primary.sql("drop database shop", timeout=60)
-    primary.sql("alter role shop nologin")
-    wait_for("its repair", lambda: roles.logs_in(primary, "shop", "declared"), 330, 3)
-    wait_alarm(primary, "reconcile-failed", "pgvigilctl reload")
+    wait_for("the alarm", lambda: "shop" in roles.alarm(primary), 330, 3)
+    assert [name for name in names if name not in roles.alarm(primary)] == ["unharmed"]
+    assert [name for name in names if roles.logs_in(primary, name, "declared")] == ["unharmed"]
     assert not primary.sql("select from pg_database where datname = 'shop'")
-    reload(primary)
-    wait_for("the new database", lambda: primary.sql("select 1", dbname="shop"), 30, 1)
+    assert not json.loads(cluster.key(f"members/{primary.name}"))["pgvigil_roles"]["error"], "it holds a rollout"
+    primary.ctl("reload", "--force")
+    wait_no_alarms(primary)
+    assert all(roles.logs_in(primary, name, "declared") for name in names) and primary.sql("select 1", dbname="shop")
     context.settle()
 
 
@@ -85,7 +100,9 @@ def login_failing(context):
     sound = start_pooler(cluster, 2, pgbouncer={"hba": [f"host all {APP} 0.0.0.0/0 scram-sha-256"]})
     context.others.append(sound)
     primary = switch_over(cluster)
-    assert works(pooler.connect())
+    assert works(pooler.connect()) and works(sound.connect())
+    with pytest.raises(psycopg2.OperationalError, match="login rejected"):
+        sound.connect(dbname="pgvigil_test_login")
     reload(primary, lambda config: config["postgresql"]["pg_hba"].insert(0, f"host all all {pooler.ip}/32 reject"))
     wait_alarm(primary, "pooler-failing", "pg_hba.conf")
     assert "pooler-failing" in findings(cluster.witness) and pooler.metric("pgvigil_pooler_login_failing") == 1
@@ -173,6 +190,20 @@ def session_state(context):
         assert value(writer, f"set timezone = '{zone}'; show timezone") == zone
     primary.sql("create database english template template0 locale_provider libc locale 'en_US.UTF-8'", timeout=60)
     assert primary.sql("select datcollate from pg_database where datname = 'postgres'") == [("C.UTF-8",)]
+    context.settle()
+
+
+@case("pooler-untracked")
+def untracked(context):
+    """Without pooler_track_parameters, as in a cluster from 0.7.0, the server's defaults reach connected clients."""
+    cluster, pooler = set_up(context, dcs={"pooler_track_parameters": None})
+    primary = cluster.leader()
+    assert "pooler_track_parameters" not in primary.rest("/config")[1]
+    client = pooler.connect()
+    assert value(client, "show transaction_read_only") == "off"
+    primary.sql(f"alter role {APP} set default_transaction_read_only = on; alter role {APP} set search_path = green")
+    primary.ctl("reconnect")
+    assert value(client, "show transaction_read_only") == "on" and value(client, "show search_path") == "green"
     context.settle()
 
 

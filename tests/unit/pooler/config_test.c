@@ -114,6 +114,39 @@ START_TEST(one_agent_per_run_dir)
 }
 END_TEST
 
+#define TRACKED "track_extra_parameters = IntervalStyle"
+static const struct {
+    bool enabled;
+    int major;
+    const char *settings, *line; /* NULL: no such line */
+} tracking[] = {
+    { false, 18, "", NULL },
+    { true, 17, "", TRACKED ", default_transaction_read_only, scram_iterations\n" },
+    { true, 18, "ignore_startup_parameters: search_path2",
+      TRACKED ", default_transaction_read_only, scram_iterations, search_path\n" },
+    { true, 18, "ignore_startup_parameters: 'a, Search_Path,default_transaction_read_only'",
+      TRACKED ", scram_iterations\n" },
+    { true, 18, "track_extra_parameters: IntervalStyle", TRACKED "\n" },
+    { false, 18, "track_extra_parameters: 'IntervalStyle,a'", TRACKED ",a\n" },
+};
+
+START_TEST(tracking_follows_the_cluster_unless_the_user_decides)
+{
+    const struct target primary = { .major = tracking[_i].major,
+                                    .track_parameters = tracking[_i].enabled };
+    auto_text struct text yaml =
+        text_newf(LIMIT_FILE, VALID "pgbouncer: {settings: {%s}}", tracking[_i].settings);
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    ck_assert_int_eq(load(text_str(&yaml)), ERR_OK);
+    files_render_ini(config, &primary, &(struct adapted){ 0 }, PGBOUNCER_SUPPORTED, &ini);
+    const char *line = strstr(text_str(&ini), "track_extra_parameters");
+    if (tracking[_i].line == NULL)
+        ck_assert_ptr_null(line);
+    else
+        ck_assert(line != NULL && text_starts_with(line, tracking[_i].line));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pooler/config");
@@ -121,6 +154,8 @@ int main(void)
     tcase_add_checked_fixture(tests, set_up, tear_down);
     tcase_add_loop_test(tests, a_mistake_names_its_key, 0, sizeof(mistakes) / sizeof(mistakes[0]));
     tcase_add_test(tests, settings_replace_defaults);
+    tcase_add_loop_test(tests, tracking_follows_the_cluster_unless_the_user_decides, 0,
+                        sizeof(tracking) / sizeof(tracking[0]));
     tcase_add_test(tests, the_next_agent_reads_the_target);
     tcase_add_test(tests, one_agent_per_run_dir);
     suite_add_tcase(suite, tests);

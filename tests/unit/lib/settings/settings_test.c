@@ -306,7 +306,8 @@ START_TEST(first_config)
     check_json(first, "{\"ttl\":10,\"loop_wait\":4,\"retry_timeout\":3,"
                       "\"maximum_lag_on_failover\":1048576,\"synchronous_mode\":true,"
                       "\"failsafe_mode\":false,\"postgresql\":{\"use_pg_rewind\":true,"
-                      "\"use_slots\":true,\"auto_reclone\":true,\"parameters\":{}}}");
+                      "\"use_slots\":true,\"auto_reclone\":true,\"parameters\":{}},"
+                      "\"pooler_track_parameters\":true}");
     struct settings *settings = NULL;
     ck_assert_int_eq(settings_new(first, &config, &settings, &warnings, &err), ERR_OK);
     ck_assert_int_eq(settings->ttl_s, 10);
@@ -327,7 +328,7 @@ START_TEST(first_config_from_the_file)
                       "\"maximum_lag_on_failover\":1048576,\"synchronous_mode\":true,"
                       "\"postgresql\":{\"use_pg_rewind\":true,\"use_slots\":true,"
                       "\"auto_reclone\":true,\"parameters\":{\"work_mem\":\"8MB\"}},"
-                      "\"slots\":{\"a\":{}}}");
+                      "\"pooler_track_parameters\":true,\"slots\":{\"a\":{}}}");
     json_decref(first);
     json_decref(config.bootstrap.dcs);
     config.bootstrap.dcs = json_loads("{\"postgresql\":5}", 0, NULL);

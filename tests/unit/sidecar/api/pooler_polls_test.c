@@ -37,8 +37,10 @@ static const struct api_state *state(void *arg)
     return &stub.state;
 }
 
-static void describe(void *arg, struct member *ret_self, int64_t *ret_connections)
+static void describe(void *arg, struct member *ret_self, int64_t *ret_connections,
+                     bool *ret_track_parameters)
 {
+    *ret_track_parameters = false;
     (void)arg;
     *ret_self = (struct member){ .name = "a", .api_url = "http://a:8008/patroni" };
     *ret_connections = 100;
