@@ -311,16 +311,26 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     return NULL;
 }
 
-/* Returns a member of /sync that has reported more WAL than this member has, or NULL. A leader of
- * an earlier release may have named one whose WAL is of a discarded timeline. */
+/* A leader of an earlier release may have named such a voter. One that merely lags in replay also
+ * reports an earlier timeline, but can have received the latest commits. */
+static bool has_discarded_wal(const struct view *view, const struct peer *peer)
+{
+    uint32_t tli = peer->timeline.tli;
+    if (tli == 0 || tli >= view->pg.timeline.tli || !history_is_latest(view))
+        return false;
+    return peer->member.unproven ||
+           (peer->member.timeline == tli &&
+            peer->member.replay_lsn > view_position_in_history(view, tli, UINT64_MAX));
+}
+
+/* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
 static const struct peer *find_voter_with_more_wal(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
-        bool earlier = peer->timeline.tli != 0 && peer->timeline.tli < view->pg.timeline.tli &&
-                       history_is_latest(view);
-        if (peer->answered && !earlier && sync_lists_member(&view->dcs.sync, peer->member.name) &&
+        if (peer->answered && !has_discarded_wal(view, peer) &&
+            sync_lists_member(&view->dcs.sync, peer->member.name) &&
             vote_is_ahead(view, peer, position))
             return peer;
     }

@@ -122,7 +122,9 @@ START_TEST(manual_failover_accepts_the_loss)
     SAYS(decision, "failover --candidate c");
     struct timeline own = view.pg.timeline;
     view.pg.timeline = view.dcs.confirmed = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 8 } } };
-    view_edit_peer(&view, "c")->timeline = own; /* its WAL was discarded */
+    view_edit_peer(&view, "c")->timeline = own;
+    DECIDES(&view, "race", ACT_WAIT); /* its replay may only lag */
+    view_edit_peer(&view, "c")->member.unproven = true;
     ck_assert(DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
     view.pg.timeline = view.dcs.confirmed = own;
     votes("c", VIEW_LSN);
