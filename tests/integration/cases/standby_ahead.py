@@ -246,6 +246,12 @@ def crash_backend(node):
     node.exec("sh", "-c", 'kill -9 "$0"', str(node.sql(CHECKPOINTER)[0][0]))
 
 
+def crash_and_return(node):
+    postmaster = node.postmaster()
+    crash_backend(node)
+    wait_for("a new postmaster", lambda: node.postmaster() not in (None, postmaster) and node.sql("select 1"), 60, 0.3)
+
+
 def wait_no_own_restart(node):
     wait_for("restart_after_crash", lambda: node.sql("show restart_after_crash") == [("off",)], 60, 0.3)
 
@@ -279,15 +285,14 @@ def archive_only_site(context):
         "max_prepared_transactions": 5}}})
     source = {"host": None, "port": None, "restore_command": "cp /shared/%f %p 2>/dev/null"}
     assert b[0].rest("/config", "PATCH", {"standby_cluster": source})[0] == 200
+    context.load().stop()
     old = cluster.wait_leader()
     new, = (node for node in a if node is not old)
     old.sql("begin; create table t (); prepare transaction 'open'", timeout=60)
     write_segments(old, 1)
     leader, other = wait_site(b, "in archive recovery")
     wait_no_own_restart(other)
-    postmaster = other.postmaster()
-    crash_backend(other)
-    wait_for("a new postmaster", lambda: other.postmaster() not in (None, postmaster) and other.sql("select 1"), 60, 0.3)
+    crash_and_return(other)
     leader.ctl("restart", leader.name, "--force")
     assert wait_site(b, "in archive recovery") == (leader, other)
 
@@ -304,15 +309,14 @@ def archive_only_site(context):
     wait_for("PostgreSQL's refusal", lambda: "forked off current database" in leader.logs(), 60, 0.5)
     leader.ctl("restart", leader.name, "--force")
     assert leader.sql("show recovery_target_timeline") == [("current",)]
-    postmaster = other.postmaster()
-    crash_backend(other)
-    wait_for("a new postmaster", lambda: other.postmaster() not in (None, postmaster) and other.sql("select 1"), 60, 0.3)
+    crash_and_return(other)
     wait_for("the alarm", lambda: any("reinit-required" in node.alarms() for node in b), 60, 0.5)
     for node in b:
         assert timeline(node) == 1
         context.incomparable[node] = "is held on a discarded timeline"
     old.start()
     wait_following(old, new)
+    assert not context.writer.missing(old)
 
 
 @case("ahead-checkpoint")
