@@ -157,7 +157,8 @@ static void check_member_etcd(struct check *check, const json_t *member, bool qu
             check,
             (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,
                               "It joins by itself within a minute; otherwise see its sidecar "
-                              "log. Do not stop another member until then." },
+                              "log. Do not stop another member until then, except that a single "
+                              "instance that is growing needs a restart of its first pod." },
             "the etcd member of %s is not voting", name);
     else if (quorum && json_is_false(json_at_path(member, "status.details.etcd.reachable")))
         check_add_finding(check,
