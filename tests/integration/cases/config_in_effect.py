@@ -190,6 +190,7 @@ def start_fails_elsewhere(context):
         return len(re.findall(r"\] FATAL:  could not .* lock file", standby.logs())) >= 3
     wait_for("three failed starts", failed_thrice, 90, 0.3)
     standby.exec("chmod", "700", sockets)
+    wait_for("the start", lambda: standby.rest("/replica")[0] == 200, 120, 0.3)
     cluster.wait_sync(120, standby)
     assert "start-failed" in seen and "config-rejected" not in seen | set(standby.alarms()), seen
     assert [show(standby, name) for name in ("work_mem", "password_encryption", "max_files_per_process")] \
