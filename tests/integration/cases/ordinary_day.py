@@ -235,7 +235,9 @@ def published_address_wrong(context):
     cluster = context.up(data=3, edit=name_in_section)
     context.load(lanes=1)
     primary = cluster.leader()
-    innocent, mistaken = (node for node in cluster.data if node is not primary)
+    # A member without etcd would stop with address-changed instead.
+    mistaken = next(node for node in cluster.data if node is not primary and node in cluster.voters)
+    innocent, = (node for node in cluster.data if node not in (primary, mistaken))
     wait_for("all members", lambda: all(node.rest("/readiness")[0] == 200 for node in cluster.data), 90)
 
     def restart(**addresses):
