@@ -152,12 +152,22 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
     op_work(op, remove_links, report);
 }
 
+/* Given a segment's first record as its end, pg_waldump reads only the page header and reports an
+ * invalid record. With archiving, every shutdown checkpoint lies there. */
+static lsn_t end_of_records(const struct waldump *spec)
+{
+    enum { SEGMENT_HEADER = 40 };
+    return spec->end % spec->segment_size == SEGMENT_HEADER ? spec->end - SEGMENT_HEADER
+                                                            : spec->end;
+}
+
 static void after_linking(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct waldump_job *state = op_state(op, struct waldump_job);
     char position[LSN_TEXT_MAX], links[LIMIT_PATH];
     *state = *(struct waldump_job *)op->job;
-    lsn_t end = state->linked < state->spec.end ? state->linked : state->spec.end;
+    lsn_t wanted = end_of_records(&state->spec),
+          end = state->linked < wanted ? state->linked : wanted;
     if (code != ERR_OK || end <= state->spec.start) {
         log_info("WAL: cannot read it from %s: %s", lsn_format(state->spec.start, position),
                  code != ERR_OK ? err->text : "that segment is not in pg_wal");

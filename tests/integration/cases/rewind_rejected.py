@@ -13,6 +13,7 @@ from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_row
 from . import case
 
 LOCAL = "-c synchronous_commit=local"
+ARCHIVING = {"postgresql": {"parameters": {"archive_mode": "on", "archive_command": "true"}}}
 TABLE = "create table t with (autovacuum_enabled = off) as select generate_series(1, 1000) n"
 
 
@@ -33,9 +34,9 @@ def check_rejoined(node, leader, objection, dbname="postgres"):
         assert not old_directories(node) and evidence.message("pg_rewind is rejected") not in node.logs()
 
 
-def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0):
+def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0, **options):
     """A reader on the third member sees a DELETE whose commit the failover discards."""
-    old, new, third = up_with_third(context)
+    old, new, third = up_with_third(context, **options)
     old.sql(f"{TABLE}; create table junk ()")
     session, unfinished = old.connect(options=LOCAL), old.connect()
     context.more += [session.close, unfinished.close]
@@ -85,6 +86,17 @@ def long_commit_record(context):
 @case("rewind-standby-short-commit")
 def short_commit(context):
     standby_ahead(context, spans_checkpoint=False)
+
+
+@case("rewind-standby-short-commit-archiving")
+def short_commit_archiving(context):
+    """With archiving, crash recovery ends with a segment switch."""
+    standby_ahead(context, spans_checkpoint=False, dcs=ARCHIVING)
+
+
+@case("rewind-standby-hint-bits-archiving")
+def hint_bits_archiving(context):
+    standby_ahead(context, spans_checkpoint=True, killed=True, dcs=ARCHIVING)
 
 
 def two_failovers(context, commits):
