@@ -40,6 +40,7 @@ class Trial:
         self.identities: dict[Node, str] = {}
         self.old_directories: set[tuple[str, str]] = set()  # (member, path) of those that auto_reclone has kept
         self.short_wal: list[Event] = []
+        self.repair_due: set[str] = set()  # delayed standbys past a fork, which first replay their backlog
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
         self.tally = returns.Tally()
@@ -165,6 +166,8 @@ class Trial:
                 way = returns.way_of(logs[node], replaced=node in replaced, waits=not site.follows_soon(node),
                                      restarted=node.postmaster() != postmasters[node])
                 self.tally.ways[role, way] += 1
+                if role == "standby past the fork" and not site.follows_soon(node):
+                    self.repair_due.add(node.name)
                 site.log(f"{node}, a {role}, {way}")
 
     def _follow_up_mistakes(self) -> None:
@@ -285,6 +288,8 @@ class Trial:
                 node.name, self.site.round, self._promotions(), primary=primary.name,
                 may_rewind=self.configuration.rewind, rewound="pg_rewind: " in logs[node],
                 rejected=returns.REJECTED in logs[node])
+            if node.name in self.repair_due and (returns.REJECTED in logs[node] or not self.configuration.rewind):
+                reason = reason or "it has reached an earlier round's fork, and no rewind could repair it"
             reason = reason or self._reason_for_delayed(node)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
@@ -294,6 +299,7 @@ class Trial:
                                                      kept=bool(kept)):
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
+        self.repair_due -= {node.name for node in self.site.data if node in replaced or returns.REWOUND in logs[node]}
 
     def _reason_for_delayed(self, node: Node) -> str | None:
         """docs/replication/slots.md: without an archive, it depends on WAL that not every member can keep."""
