@@ -124,9 +124,16 @@ START_TEST(manual_failover_accepts_the_loss)
     view.pg.timeline = view.dcs.confirmed = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 8 } } };
     view_edit_peer(&view, "c")->timeline = own;
     DECIDES(&view, "race", ACT_WAIT); /* its replay may only lag */
-    view_edit_peer(&view, "c")->member.unproven = true;
+    struct member *voter = &view_edit_peer(&view, "c")->member;
+    view.dcs.history_end = view.pg.timeline.entries[0];
+    voter->unproven = true;
+    voter->timeline = 1;
+    voter->replay_lsn = VIEW_LSN - 16; /* it hangs before the fork */
+    DECIDES(&view, "race", ACT_WAIT);
+    voter->replay_lsn = _i == 0 ? LSN_NONE : VIEW_LSN;
     ck_assert(DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
     view.pg.timeline = view.dcs.confirmed = own;
+    view.dcs.history_end.tli = 0;
     votes("c", VIEW_LSN);
     ck_assert(!DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
 }
