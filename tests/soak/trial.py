@@ -279,7 +279,7 @@ class Trial:
 
     def _check_replacements(self, primary: Node, replaced: list[Node], logs: dict[Node, str]) -> None:
         if self.site.round.undone:  # every directory is a copy
-            replaced = []
+            replaced, self.repair_due = [], set()
         self.short_wal += [Event("cloned or rewound", node.name, self.site.round.began, time.monotonic())
                            for node in self.site.data if node in replaced or returns.REWOUND in logs[node]]
         for node in replaced:
