@@ -39,6 +39,7 @@ struct scan_job {
     struct spool_query query;
     /* The segment that this primary was writing when the job began; tli is 0 on a non-leader. */
     struct wal_file writing;
+    struct wal_range completed; /* the segments before it that the ledger has yet to pass */
     struct spool_scan scan;
 };
 
@@ -339,7 +340,11 @@ static void run_scan(void *arg)
                                          job->query.segment_size, job->received, &job->err);
     if (job->received != 0 && job->marks_received)
         wal_mark_received_done(wal, job->query.segment_size, job->received);
+    enum err_code marked =
+        wal_mark_missed_ready(path_join(wal, job->paths.data, "pg_wal"), job->query.segment_size,
+                              job->completed, &job->err);
     spool_scan(&job->paths, &job->query, &job->scan);
+    job->scan.readable &= marked == ERR_OK;
 }
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -431,6 +436,9 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (acts_as_leader(archiver) && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
+    if (job->writing.tli != 0 && job->writing.tli == archiver->ledger.tli)
+        job->completed =
+            (struct wal_range){ job->writing.tli, archiver->ledger.next, job->writing.segment };
     archiver->upkeep.due = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
     archiver->upkeep.work =
         loop_work(archiver->upkeep.server->loop, run_scan, on_scanned, free, job);

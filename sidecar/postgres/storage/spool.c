@@ -230,6 +230,28 @@ void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end
             wal_mark_unmarked_done(wal, name);
 }
 
+/* PostgreSQL renames .ready to .done, and removes a segment before its status, hence this order. */
+static bool lacks_status(const char *wal, const char *name)
+{
+    char path[LIMIT_PATH];
+    return !wal_is_marked(wal, name) && file_exists(path_join(path, wal, name));
+}
+
+enum err_code wal_mark_missed_ready(const char *wal, uint64_t segment_size,
+                                    struct wal_range complete, struct err *err)
+{
+    struct wal_file file;
+    auto_dir struct dir dir = { 0 };
+    if (complete.from >= complete.to)
+        return ERR_OK;
+    enum err_code code = dir_list(wal, &dir, err);
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
+        if (wal_file_parse(name, segment_size, &file) && file.tli == complete.tli &&
+            file.segment >= complete.from && file.segment < complete.to && lacks_status(wal, name))
+            code = wal_mark_ready(wal, name, err);
+    return code;
+}
+
 /* Copies a WAL file to the spool and marks it .done. Moves only a segment before `redo`, and only
  * if space is short: pg_rewind may read it. A hard link would be overwritten by recycling. */
 static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal, const char *name,

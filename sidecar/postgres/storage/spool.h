@@ -62,3 +62,7 @@ void wal_mark_unmarked_done(const char *wal, const char *name);
  * pg_rewind leave such segments, and after a promotion PostgreSQL would archive them a second
  * time. */
 void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end);
+/* On a primary: marks these complete segments as .ready if they have no status. A crash can leave such
+ * a segment, and PostgreSQL marks it only when a checkpoint wants to remove it. */
+enum err_code wal_mark_missed_ready(const char *wal, uint64_t segment_size,
+                                    struct wal_range complete, struct err *err);

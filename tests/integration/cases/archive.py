@@ -1,4 +1,5 @@
 """The WAL archive stays complete across failovers."""
+import signal
 
 from lab.cluster import DATA, wait_for
 from lab.proc import SIDECAR
@@ -114,3 +115,21 @@ def archiver_hung(context):
     assert numbers == set(range(1, max(numbers) + 1)), sorted(numbers)
     context.settle()
     return words
+
+
+@case("archive-ready-file-missed")
+def ready_file_missed(context):
+    """A crash at the end of a segment leaves it without a .ready file. It must not count as archived."""
+    cluster, old, new = archiving(context, wal_keep_size="1GB")
+    wait_quiet(old)
+    assert old.signal("^postgres: .*archiver", signal.SIGSTOP)
+    (missed,) = write_segments(old, 1)
+    assert old.signal(SIDECAR, signal.SIGSTOP)
+    old.exec("rm", f"{DATA}/pg/data/pg_wal/archive_status/{missed}.ready")
+    for process in (SIDECAR, "^postgres: .*archiver"):
+        old.signal(process, signal.SIGCONT)
+    wait_for("the ledger", lambda: write_segments(old, 1) and ledger(cluster)["next"] > int(missed[8:], 16), 30, 2)
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    assert missed in archived(cluster)
+    context.settle(sync=False)
