@@ -319,8 +319,6 @@ static bool has_discarded_wal(const struct view *view, const struct peer *peer)
     if (tli == 0 || tli >= view->pg.timeline.tli || !history_is_latest(view))
         return false;
     lsn_t replayed = peer->member.replay_lsn;
-    if (replayed == LSN_NONE) /* it publishes none that would show as no lag (I3) */
-        return peer->member.unproven;
     return peer->member.timeline == tli &&
            replayed > view_position_in_history(view, tli, UINT64_MAX);
 }

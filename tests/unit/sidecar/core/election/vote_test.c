@@ -128,9 +128,9 @@ START_TEST(manual_failover_accepts_the_loss)
     view.dcs.history_end = view.pg.timeline.entries[0];
     voter->unproven = true;
     voter->timeline = 1;
-    voter->replay_lsn = VIEW_LSN - 16; /* it hangs before the fork */
+    voter->replay_lsn = _i == 0 ? LSN_NONE : VIEW_LSN - 16; /* it hangs before the fork */
     DECIDES(&view, "race", ACT_WAIT);
-    voter->replay_lsn = _i == 0 ? LSN_NONE : VIEW_LSN;
+    voter->replay_lsn = VIEW_LSN;
     ck_assert(DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
     view.pg.timeline = view.dcs.confirmed = own;
     view.dcs.history_end.tli = 0;
