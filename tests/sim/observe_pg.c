@@ -204,7 +204,8 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
     view->down.files_match = view->down.ends_by != LSN_NONE &&
                              !(pg->flush == node->ends_by && evidence_has_leftovers(sim, i));
-    view->down.delayed = !pg->was_primary && pg->replay == REPLAY_IS_DELAYED;
+    view->down.delayed =
+        !pg->was_primary && !(pg->held && pg->held_primary) && pg->replay == REPLAY_IS_DELAYED;
     view->down.continues_at = view->down.fork_checked ? node->continues_at : LSN_NONE;
 }
 

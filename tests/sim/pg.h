@@ -62,6 +62,7 @@ struct pg {
     lsn_t control; /* position that the control file tells */
     bool clean_stop, was_primary;
     bool held;          /* standby.signal keeps it on its timeline */
+    bool held_primary;  /* the hold began after a crash as the primary, as that file also records */
     lsn_t min_recovery; /* not consistent before */
     bool torn;          /* pg_rewind was cut short */
     bool lost;          /* the volume was lost or set back by a fault since it was last whole */

@@ -32,6 +32,8 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
+    if (!pg->held)
+        pg->held_primary = pg_starts_held(pg);
     pg->held = (pg_starts_held(pg) && !step->admits) || step->holds;
     pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
