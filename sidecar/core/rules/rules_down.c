@@ -522,6 +522,18 @@ static bool wait_to_resume_restore(const struct view *view, struct decision *dec
         "a restore was interrupted; it resumes when the previous leader lease has expired");
 }
 
+static bool wait_for_clone(const struct view *view, struct decision *decision)
+{
+    const char *cause =
+        "pg_rewind was interrupted or rejected, so PostgreSQL cannot start from this data "
+        "directory; waiting for a leader to clone from";
+    if (!cluster_kind(view)->data_is_copy)
+        return set_decision(decision, ACT_WAIT, "%s", cause);
+    return set_decision(decision, ACT_WAIT,
+                        "%s, or for \"pgvigilctl reinit %s\" to copy the remote", cause,
+                        view->self);
+}
+
 bool rule_start_standby(const struct view *view, struct decision *decision)
 {
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID)
@@ -529,12 +541,7 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
     if (wait_to_resume_restore(view, decision))
         return true;
     if (view->pg.down.rewinding)
-        return set_decision(
-            decision, ACT_WAIT,
-            "pg_rewind was interrupted or rejected, so PostgreSQL cannot start from this data "
-            "directory; waiting for a leader to clone from%s",
-            cluster_kind(view)->data_is_copy ? ", or for \"pgvigilctl reinit\" to copy the remote"
-                                             : "");
+        return wait_for_clone(view, decision);
     if (view->pg.start_failures >= START_FAILURES_MAX &&
         mono_diff(view->now, view->pg.state_since) < view->policy.ttl_ms)
         return set_decision(
