@@ -147,11 +147,14 @@ class Healing:
     def _require_slots(self, consumer: Consumer, primary: Node, marker: Ack) -> None:
         require(marker.row in consumer.rows, f"the logical consumer receives no new commits ({consumer.error})")
         for node in set(self.site.data) - {primary, self.site.delayed, self.site.cascading}:
+            protected = query(primary, "select 1 from pg_replication_slots where slot_name = %s"
+                                       " and catalog_xmin is not null", node.name)
             if not query(node, "select 1 from pg_replication_slots where slot_name = %s and not temporary"
                                " and not conflicting and wal_status <> 'lost'", SLOT):
                 # They hold the slot's restart_lsn back, perhaps to before the WAL of a new clone.
                 transfers.finish(primary, random.Random(0))
                 raise NotWhole(f"{node} has no copy of the logical slot")
+            require(protected, f"{primary} has no feedback from {node} that keeps catalog rows for its slot")
 
     # --- the operator ---
 
