@@ -74,5 +74,8 @@ const char *rewind_objection(const struct rewind_evidence *evidence)
     if (!evidence->source_read && evidence->databases_differ)
         return "the source has other databases, and its WAL could not be read to rule out that their "
                "files were copied";
+    if (evidence->dangling_hint)
+        return "an SP-GiST index refers to a page that the rewind has removed, so inserts would fail "
+               "after a promotion";
     return NULL;
 }

@@ -1,5 +1,5 @@
 #pragma once
-/* Tells from pg_waldump's output whether pg_rewind has left a wrong copy (W4). */
+/* Tells from the WAL and the files whether pg_rewind has left a wrong copy (W4). */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,6 +21,7 @@ struct rewind_evidence {
     /* The source's WAL past the fork. */
     bool source_read, copies_database;
     bool databases_differ; /* the rewind has added or removed a database's directory */
+    bool dangling_hint;    /* it has removed a page that an SP-GiST metapage names */
 };
 
 void rewind_evidence_add_discarded(struct rewind_evidence *evidence,

@@ -1,12 +1,14 @@
 #include "sidecar/postgres/steps/step_rewind_check.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "sidecar/core/rejoin/rewind_evidence.h"
 #include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/steps/step_waldump.h"
+#include "sidecar/postgres/storage/spgist_hints.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 
@@ -18,6 +20,7 @@ struct rewind_check {
     lsn_t own_checkpoint;
     lsn_t promoted_at;  /* LSN_NONE if no transaction can have stayed open across the promotion */
     uint64_t databases; /* a checksum of their directories' names */
+    time_t last_run;    /* by the file system's clock; pg_rewind's changes are not older */
 };
 
 static struct rewind_check *check_of(struct pg_op *op)
@@ -32,25 +35,33 @@ static void run_job(struct pg_op *op, op_job_fn *work, op_after_fn *after)
     op_work_with_job(op, job, free, work, after);
 }
 
-static enum err_code sum_databases_in(const char *directory, uint64_t tablespace, uint64_t *sum,
-                                      struct err *err)
+/* `id` has the OIDs of the tablespace and the database. */
+typedef enum err_code database_fn(struct rewind_check *job, const char *directory, uint64_t id,
+                                  struct err *err);
+
+static enum err_code visit_databases_in(const char *directory, uint64_t tablespace,
+                                        database_fn *visit, struct rewind_check *job,
+                                        struct err *err)
 {
+    char path[LIMIT_PATH];
     auto_dir struct dir dir = { 0 };
     enum err_code code = dir_list_if_exists(directory, &dir, err);
-    for (const char *name; (name = dir_next(&dir)) != NULL;) {
-        uint64_t oid = strtoul(name, NULL, 10),
-                 mixed = (tablespace << 32 | oid) * 0x9E3779B97F4A7C15;
-        *sum += oid != 0 ? mixed ^ mixed >> 29 : 0;
+    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;) {
+        char *rest;
+        uint64_t oid = strtoul(name, &rest, 10);
+        if (*rest == '\0')
+            code = visit(job, path_join(path, directory, name), tablespace << 32 | oid, err);
     }
     return code;
 }
 
-static enum err_code sum_databases(const struct pg_paths *paths, uint64_t *sum, struct err *err)
+static enum err_code visit_databases(const struct pg_paths *paths, database_fn *visit,
+                                     struct rewind_check *job, struct err *err)
 {
     char links[LIMIT_PATH], link[LIMIT_PATH], path[LIMIT_PATH];
     auto_dir struct dir tablespaces = { 0 };
-    *sum = 0;
-    enum err_code code = sum_databases_in(path_join(path, paths->data, "base"), 0, sum, err);
+    enum err_code code =
+        visit_databases_in(path_join(path, paths->data, "base"), 0, visit, job, err);
     if (code == ERR_OK)
         code = dir_list_if_exists(path_join(links, paths->data, "pg_tblspc"), &tablespaces, err);
     for (const char *oid; code == ERR_OK && (oid = dir_next(&tablespaces)) != NULL;) {
@@ -58,10 +69,27 @@ static enum err_code sum_databases(const struct pg_paths *paths, uint64_t *sum, 
         code = dir_list_if_exists(path_join(link, links, oid), &versions, err);
         for (const char *version; code == ERR_OK && (version = dir_next(&versions)) != NULL;)
             if (text_starts_with(version, "PG_"))
-                code = sum_databases_in(path_join(path, link, version), strtoul(oid, NULL, 10), sum,
-                                        err);
+                code = visit_databases_in(path_join(path, link, version), strtoul(oid, NULL, 10),
+                                          visit, job, err);
     }
     return code;
+}
+
+static enum err_code add_to_checksum(struct rewind_check *job, const char *directory, uint64_t id,
+                                     struct err *err)
+{
+    (void)directory;
+    (void)err;
+    uint64_t mixed = id * 0x9E3779B97F4A7C15;
+    job->databases += mixed ^ mixed >> 29;
+    return ERR_OK;
+}
+
+static enum err_code sum_databases(const struct pg_paths *paths, struct rewind_check *job,
+                                   struct err *err)
+{
+    job->databases = 0;
+    return visit_databases(paths, add_to_checksum, job, err);
 }
 
 /* ---- before pg_rewind ---- */
@@ -80,10 +108,14 @@ static void after_discarded_wal(struct pg_op *op, bool complete)
 static enum err_code survey_target(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct rewind_check *job = arg;
+    char control[LIMIT_PATH];
+    struct stat st;
+    job->last_run =
+        stat(path_join(control, paths->data, "global/pg_control"), &st) == 0 ? st.st_mtime : 0;
     job->evidence.was_standby = standby_signal_shows_standby(paths->data);
     /* The preparation of pg_rewind repeats this, and reports an error. */
     (void)wal_pin_restore(paths, job->wal.segment_size, LSN_NONE, UINT64_MAX, NULL);
-    return sum_databases(paths, &job->databases, err);
+    return sum_databases(paths, job, err);
 }
 
 /* A standby sets no hint bit for a commit past its minimum recovery point (SetHintBits). */
@@ -191,14 +223,23 @@ static void on_checkpoint(struct pg_op *op, const struct wal_record *record)
     rewind_evidence_add_checkpoint(&check_of(op)->evidence, record);
 }
 
+static enum err_code check_indexes(struct rewind_check *job, const char *directory, uint64_t id,
+                                   struct err *err)
+{
+    (void)id;
+    return spgist_find_dangling_hint(directory, job->last_run, &job->evidence.dangling_hint, err);
+}
+
 static enum err_code survey_result(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct rewind_check *job = arg;
-    uint64_t databases;
-    enum err_code code = sum_databases(paths, &databases, err);
+    uint64_t before = job->databases;
+    enum err_code code = sum_databases(paths, job, err);
+    if (code == ERR_OK)
+        code = visit_databases(paths, check_indexes, job, err);
     if (code != ERR_OK)
         return code;
-    job->evidence.databases_differ = databases != job->databases;
+    job->evidence.databases_differ = job->databases != before;
     return rewound_wal_read_source_history(paths, job->wal.fork, &job->source, err);
 }
 

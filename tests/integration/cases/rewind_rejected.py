@@ -90,7 +90,6 @@ def short_commit(context):
 
 @case("rewind-standby-short-commit-archiving")
 def short_commit_archiving(context):
-    """With archiving, crash recovery ends with a segment switch."""
     standby_ahead(context, spans_checkpoint=False, dcs=ARCHIVING)
 
 
@@ -138,11 +137,13 @@ def promoted_still_prepared(context):
     two_failovers(context, commits=False)
 
 
-def try_site(context, spans_checkpoint):
+def try_site(context, spans_checkpoint, reclone=True):
     """A standby cluster is promoted for a test, takes an open INSERT for aborted, and is demoted again."""
     cluster, a, b = two_sites(context)
     writer = context.load()
     primary, leader = cluster.leader(), standby_leader(b)
+    if not reclone:
+        leader.ctl("edit-config", "--force", "-s", "postgresql.auto_reclone=false")
     primary.sql(f"{TABLE} limit 0")
     session = primary.connect()
     context.more.append(session.close)
@@ -160,10 +161,18 @@ def try_site(context, spans_checkpoint):
     session.commit()
     primary.sql("create table afterwards ()")
     leader.ctl("demote-cluster", "--force", "--host", hosts(a))
+    if not reclone:
+        wait_for("both rewinds are rejected",
+                 lambda: all(evidence.message("hint bits") in node.logs() for node in b), 120, 0.5)
+        for node in b:
+            wait_for(f"the command for {node}", lambda n=node: any(
+                f'"pgvigilctl reinit {n.name}"' in text for text in n.alarms().values()), 120, 0.5)
+            node.ctl("reinit", node.name, "--force", "--wait")
     for node in b:
         wait_for(f"{node} follows", lambda n=node: n.sql("select count(*) from afterwards"), 120, 0.5)
         assert node.sql("select count(*) from t") == [(1000,)]
-        assert (evidence.message("hint bits") in node.logs()) == bool(old_directories(node)) == spans_checkpoint
+        assert (evidence.message("hint bits") in node.logs()) == spans_checkpoint
+        assert not reclone or bool(old_directories(node)) == spans_checkpoint
     wait_site(b)
     wait_rows(writer, b)
 
@@ -171,6 +180,12 @@ def try_site(context, spans_checkpoint):
 @case("rewind-standby-site-open-transaction")
 def site_open_transaction(context):
     try_site(context, spans_checkpoint=True)
+
+
+@case("rewind-standby-site-without-reclone")
+def site_without_reclone(context):
+    """No member of the site can start or lead, until the alarms' commands are run."""
+    try_site(context, spans_checkpoint=True, reclone=False)
 
 
 @case("rewind-standby-site-short-transaction")
@@ -297,3 +312,36 @@ def database_moved(context):
     wait_for("the reinit", lambda: new.ctl("reinit", old.name, "--force"), 60, 1)
     check_rejoined(old, new, "moved a database", "app")
     context.settle()
+
+
+def discard_spgist_entries(context, entries, objection):
+    """The former primary has written its index's metapage after the fork, and later leads again."""
+    insert = "insert into words select md5(random()::text) from generate_series(1, %s)"
+    old, new = up(context, ttl=5)
+    old.sql(f"{TABLE}; create table words (word text); create index on words using spgist (word)")
+    old.sql(insert, 1000)
+    old.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql(insert, entries, options=LOCAL, timeout=60)
+    old.sql("checkpoint", timeout=60)
+    fail_over(context, old, new)
+    new.sql(insert, 1000, timeout=60)
+    old.start()
+    check_rejoined(old, new, objection)
+    context.cluster.wait_sync(60, standby=old)
+    new.ctl("switchover", "--force", "--candidate", old.name)
+    assert context.cluster.wait_leader(60, other_than=new) is old
+    for _ in range(10):
+        old.sql(insert, 500, timeout=60)
+    context.settle()
+
+
+@case("rewind-spgist-truncated")
+def spgist_truncated(context):
+    discard_spgist_entries(context, 10000, "SP-GiST")
+
+
+@case("rewind-spgist-sound")
+def spgist_sound(context):
+    discard_spgist_entries(context, 10, None)
