@@ -481,6 +481,8 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
+    /* Its checkpoints belong to no history, so their segment must not be marked .ready. */
+    arguments_add(&arguments, "--archive_mode=off");
     arguments_add(&arguments, "template1");
     op_run_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
                 after_recovery);
