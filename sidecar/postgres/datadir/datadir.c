@@ -139,6 +139,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
         dir.backup_label = file_exists_in(paths->data, "backup_label");
         dir.rewinding = file_exists(paths->rewinding);
         wal_newest_complete_segment(paths, dir.newest_segment);
+        wal_newest_missed_segment(paths, dir.newest_segment, dir.missed_segment);
         conf_state_read(paths, &dir.conf);
     }
     *ret = dir;

@@ -23,6 +23,7 @@ struct datadir {
     bool backup_label;
     bool rewinding; /* pg_rewind was interrupted, so only a clone can repair the data */
     char newest_segment[WAL_NAME_MAX]; /* the newest WAL segment marked .ready or .done */
+    char missed_segment[WAL_NAME_MAX]; /* the last one before it without a mark */
     char error[512];                   /* with DATA_DIR_BROKEN: the problem and its remedy */
     const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_evidence() */
     struct upgrade_files upgrade; /* an unsettled stage gives DATA_DIR_BROKEN, without an error */

@@ -16,6 +16,7 @@
 enum { START_WITHIN_MS = 5000, COMMAND_MS = 10000 };
 
 struct archiving {
+    struct archiver *archiver;
     char name[WAL_NAME_MAX]; /* the file that is being archived; "": none */
 };
 
@@ -33,12 +34,19 @@ static enum err_code save_to_spool(const struct pg_paths *paths, void *arg, stru
     return spool_save(paths, path_join(wal, paths->data, "pg_wal"), NULL, redo_file, err);
 }
 
+static void after_spooling(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code == ERR_OK)
+        archiver_note_backlog_saved(op_state(op, struct archiving)->archiver);
+    op_finish(op, code, err);
+}
+
 static void spool_remaining_files(struct pg_op *op)
 {
     char *redo_file = mem_new(WAL_NAME_MAX);
     if (op->found->control_known)
         controldata_redo_file(&op->found->control, redo_file);
-    op_work_with_job(op, redo_file, free, save_to_spool, op_finish);
+    op_work_with_job(op, redo_file, free, save_to_spool, after_spooling);
 }
 
 static void after_archive_command(struct pg_op *op, const struct tool_result *result)
@@ -118,13 +126,13 @@ static void archive_next_file(struct pg_op *op)
 
 /* Archives the .ready files, unless they are another cluster's or may be half copied by a
  * rewind. */
-void pg_archive_wal(struct pg_op *op)
+static void archive_own_files(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
     uint64_t system_id =
         scan->result.control_known ? scan->result.control.system_id : scan->result.dir.system_id;
     if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
-        op_run_after(op, 10, pg_archive_wal);
+        op_run_after(op, 10, archive_own_files);
     else if (!scan->dir_known)
         op_fail(op, ERR_TIMEOUT,
                 "the data directory could not be inspected, and may have unarchived WAL");
@@ -135,6 +143,12 @@ void pg_archive_wal(struct pg_op *op)
         op_work(op, move_spool_aside, op_finish);
     else
         op_done(op);
+}
+
+void pg_archive_wal(struct pg_op *op, struct archiver *archiver)
+{
+    op_state(op, struct archiving)->archiver = archiver;
+    archive_own_files(op);
 }
 
 /* STEP_SEAL_WAL. PostgreSQL writes the shutdown checkpoint into a new segment, which it does not

@@ -6,6 +6,7 @@
 #include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/storage/archiver.h"
 #include "sidecar/postgres/unmanaged.h"
 
 op_fn pg_start_primary, pg_promote, pg_list_timelines;
@@ -14,9 +15,10 @@ op_fn pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_rec
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
 op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_query_flush_lsn,
     pg_wake_waiting_commits;
-op_fn pg_archive_wal, pg_check_disk_space, pg_move_data_aside, pg_mark_last_segment_ready;
+op_fn pg_check_disk_space, pg_move_data_aside, pg_mark_last_segment_ready;
 
 void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots);
+void pg_archive_wal(struct pg_op *op, struct archiver *archiver);
 void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster);
 void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);

@@ -133,6 +133,11 @@ static void start_standby(struct pg_op *op)
     pg_start_standby(op, op->steps->postgres->slot_upkeep);
 }
 
+static void archive_wal(struct pg_op *op)
+{
+    pg_archive_wal(op, op->steps->postgres->archiver);
+}
+
 static void stop_fast(struct pg_op *op)
 {
     pg_stop_fast(op, op->steps->postgres->postmaster);
@@ -219,7 +224,7 @@ static const struct {
     [STEP_REMOVE_DATA] = { .begin = remove_data, .writes = true },
     [STEP_CHECK_DISK_SPACE] = { .begin = pg_check_disk_space },
     [STEP_SET_ASIDE] = { .begin = pg_move_data_aside, .writes = true },
-    [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
+    [STEP_ARCHIVE_WAL] = { .begin = archive_wal, .writes = true },
     [STEP_BYPASS_ARCHIVE] = { .begin = bypass_archive },
     [STEP_SEAL_WAL] = { .begin = pg_mark_last_segment_ready, .writes = true },
     [STEP_RECOVER] = { .begin = pg_recover, .writes = true },

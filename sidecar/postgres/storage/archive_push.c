@@ -29,7 +29,7 @@ struct locate_job {
     char data[LIMIT_PATH], wal[LIMIT_PATH], name[WAL_NAME_MAX];
     uint64_t segment_size;
     bool reservation;
-    bool library, always; /* archive_library is set; archive_mode is "always" */
+    bool library;         /* archive_library is set */
     bool present, queued; /* queued: PostgreSQL's archiver will archive the file */
 };
 
@@ -113,6 +113,7 @@ static void run_archive_command(struct archive_push *push)
         look_for_archived_copy(push);
 }
 
+/* A .done file proves nothing, even with archive_mode = always: clones and rewinds leave some. */
 static void check_file_in_pg_wal(void *arg)
 {
     struct locate_job *job = arg;
@@ -124,8 +125,7 @@ static void check_file_in_pg_wal(void *arg)
         return;
     job->present = file_exists(path_join(path, job->wal, job->name));
     job->queued =
-        job->present && ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
-                         wal_is_ready(job->wal, job->name) ||
+        job->present && (wal_is_ready(job->wal, job->name) ||
                          (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
     job->queued &= !(job->reservation && job->library); /* a later attempt finds it archived */
 }
@@ -137,7 +137,7 @@ static void on_pg_wal_checked(void *arg)
     push->work = source_free(push->work);
     push->present = job->present;
     if (job->queued)
-        finish_push(push, PUSH_DONE);
+        finish_push(push, job->reservation ? PUSH_DONE : PUSH_QUEUED);
     else
         run_archive_command(push);
 }
@@ -147,7 +147,6 @@ static void locate_file(struct archive_push *push)
     struct locate_job *job = mem_struct(struct locate_job);
     job->push = push;
     job->library = push->library;
-    job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
     job->reservation = push->source == PUSH_RESERVATION;
     job->segment_size = push->segment_size;
     memcpy(job->data, push->server->paths.data, sizeof(job->data));

@@ -20,6 +20,7 @@ enum push_source {
 
 enum push_result {
     PUSH_DONE,
+    PUSH_QUEUED, /* it is marked .ready, for PostgreSQL's archiver */
     PUSH_FAILED,
     PUSH_MISSING,     /* the file is not on this member, and restore_command did not find it */
     PUSH_INTERRUPTED, /* the server could not be reached */

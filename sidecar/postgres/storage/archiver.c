@@ -40,6 +40,7 @@ struct scan_job {
     /* The segment that this primary was writing when the job began; tli is 0 on a non-leader. */
     struct wal_file writing;
     struct wal_range completed; /* the segments before it that the ledger has yet to pass */
+    bool follows_queueing;      /* it began after the inherited file was marked .ready */
     struct spool_scan scan;
 };
 
@@ -67,11 +68,13 @@ struct archiver {
     struct archive_ledger ledger; /* the cluster's archiving progress; the leader writes it */
     /* The first segment that this member had not completed when it last was the primary. */
     struct wal_file written_to;
+    bool backlog_saved; /* no file before it is only in pg_wal */
     struct archive_report report;
 
     bool pushing, from_spool;
     char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
     struct wal_file inherited;
+    bool queued;        /* PostgreSQL's archiver has that file, and the ledger still lists it */
     uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
     bool spool_fails, spooled_done;
     uint64_t held_in_turn; /* spooled files that were kept for an undo since the last attempt */
@@ -238,6 +241,14 @@ static struct wal_file inherited_file(const struct archiver *archiver)
                                     : archiver->inherited;
 }
 
+static void remove_inherited(struct archiver *archiver)
+{
+    struct wal_file file = archiver->inherited;
+    ledger_remove(&archiver->ledger,
+                  (struct wal_range){ file.tli, file.segment, file.segment + 1 });
+    archiver->queued = false;
+}
+
 static void on_archive_result(void *arg, enum push_result result)
 {
     struct archiver *archiver = arg;
@@ -255,12 +266,13 @@ static void on_archive_result(void *arg, enum push_result result)
     } else if (result == PUSH_DONE && archiver->reserving != 0) {
         archiver->ledger.histories = file.tli;
     } else if (result == PUSH_DONE) {
-        ledger_remove(&archiver->ledger,
-                      (struct wal_range){ file.tli, file.segment, file.segment + 1 });
+        remove_inherited(archiver);
+    } else if (result == PUSH_QUEUED) {
+        archiver->queued = true;
     } else if (result != PUSH_INTERRUPTED && archiver->inherited_failure != PUSH_MISSING) {
         archiver->inherited_failure = result;
     }
-    if (result == PUSH_DONE || archiver->spooled_done)
+    if (result == PUSH_DONE || result == PUSH_QUEUED || archiver->spooled_done)
         archiver->progress_at = archiver_now(archiver);
     else
         archiver->retry_at = mono_add(archiver_now(archiver), RETRY_MS);
@@ -298,7 +310,8 @@ static bool skip_file_past_fork(struct archiver *archiver)
 static void archive_next_file(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
-    bool inherits = count_inherited(archiver) > 0 && !former_primary_is_archiving(archiver);
+    bool inherits = count_inherited(archiver) > 0 && !archiver->queued &&
+                    !former_primary_is_archiving(archiver);
     if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
         mono_before(archiver_now(archiver), archiver->retry_at))
         return;
@@ -360,6 +373,10 @@ static void update_leader_progress(struct archiver *archiver, const struct scan_
         return;
     ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
+    /* `next` now covers a queued segment, but `history_pending` means only the current timeline. */
+    if (job->follows_queueing && archiver->queued &&
+        (archiver->inherited.segment != WAL_HISTORY || !job->scan.history_ready))
+        remove_inherited(archiver);
     if (ledger->tli == 0) { /* no backup in this archive is on an earlier timeline */
         ledger->since = ledger->next;
         ledger->began = archiver->began < ledger->since ? archiver->began : 1;
@@ -372,11 +389,19 @@ static void update_leader_progress(struct archiver *archiver, const struct scan_
 static void update_former_primary_report(struct archiver *archiver, const struct scan_job *job)
 {
     uint64_t oldest = job->scan.oldest_of_timeline;
-    if (job->query.tli != archiver->written_to.tli)
+    if (job->query.tli == 0 || job->query.tli != archiver->written_to.tli)
         return;
+    archiver->backlog_saved |= job->scan.ready == 0;
     archiver->report.tli = archiver->written_to.tli;
     archiver->report.next = min_u64(oldest, archiver->written_to.segment);
     archiver->report.busy = oldest != UINT64_MAX;
+}
+
+/* If pg_wal is gone and its backlog is not in the spool, the absence of .ready files proves nothing. */
+static void end_report(struct archiver *archiver)
+{
+    archiver->written_to = (struct wal_file){ .tli = 0 };
+    archiver->report.busy = false;
 }
 
 static void on_scanned(void *arg)
@@ -390,6 +415,8 @@ static void on_scanned(void *arg)
     if (job->scan.readable) {
         update_leader_progress(archiver, job);
         update_former_primary_report(archiver, job);
+    } else if (!archiver->backlog_saved) {
+        end_report(archiver);
     }
     archive_next_file(archiver);
     if (job->save[0] != '\0' && job->err.code == ERR_OK)
@@ -431,6 +458,7 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (acts_as_standby(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
     job->received = newly_received_end(archiver, view);
+    job->follows_queueing = archiver->queued;
     job->marks_received = mode == ARCHIVE_ON;
     controldata_redo_file(&archiver->found->control, job->redo);
     if (acts_as_leader(archiver) && mode != ARCHIVE_OFF)
@@ -446,21 +474,32 @@ static void start_scan(struct archiver *archiver, const struct view *view)
 
 /* ---- the cycle ---- */
 
+/* A report would count that segment as archived. Without one, the next leader archives it. */
+static bool ledger_needs_missed_segment(const struct archiver *archiver)
+{
+    struct wal_file missed;
+    return wal_file_parse(archiver->found->dir.missed_segment, archiver->segment_size, &missed) &&
+           missed.segment >= ledger_oldest_needed(&archiver->ledger);
+}
+
 /* Notes the last complete segment of this former primary while it is stopped. Only then do its
- * .done files prove archiving, because a standby marks everything .done. */
+ * .done files prove archiving, because a standby marks everything .done. After the crash recovery for
+ * its rewind, only standby.signal tells a standby from a primary. */
 static void note_end_of_own_wal(struct archiver *archiver, const struct view *view)
 {
     struct wal_file end;
     const struct pg_view *pg = &view->pg;
     if (pg->state != PG_DOWN || !pg->down.was_primary || pg->down.rewinding ||
+        archiver->found->dir.signal != STANDBY_SIGNAL_ABSENT ||
         pg->system_id != view->dcs.initialize ||
         !wal_file_parse(archiver->found->dir.newest_segment, archiver->segment_size, &end) ||
-        end.tli != pg->timeline.tli)
+        end.tli != pg->timeline.tli || ledger_needs_missed_segment(archiver))
         return;
     end.segment++;
     if (end.tli == archiver->written_to.tli && end.segment == archiver->written_to.segment)
         return;
     archiver->written_to = end;
+    archiver->backlog_saved = false;
     archiver->upkeep.due = archiver->progress_at = view->now;
 }
 
@@ -531,6 +570,8 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         archiver->ledger = (struct archive_ledger){ .tli = 0 };
     if (acts_as_leader(archiver))
         update_leader_ledger(archiver, view);
+    else
+        archiver->queued = false;
     note_end_of_own_wal(archiver, view);
     if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > PROGRESS_TIMEOUT_MS)
         archiver->report.busy = false;
@@ -546,6 +587,11 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         archiver->upkeep.due = view->now;
     if (upkeep_is_due(&archiver->upkeep, view->now))
         start_scan(archiver, view);
+}
+
+void archiver_note_backlog_saved(struct archiver *archiver)
+{
+    archiver->backlog_saved = true;
 }
 
 const struct archive_ledger *archiver_ledger_to_publish(const struct archiver *archiver)

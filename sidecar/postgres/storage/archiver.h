@@ -22,6 +22,8 @@ void archiver_free(struct archiver *archiver);
 /* Call once per cycle. Updates the archiving progress and alarms, and starts a scan if due. */
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys);
+/* Every .ready file has been archived or spooled, so pg_wal may be replaced. */
+void archiver_note_backlog_saved(struct archiver *archiver);
 /* Return the archiving progress that this member should write to etcd, or NULL if none. */
 const struct archive_ledger *archiver_ledger_to_publish(const struct archiver *archiver);
 const struct archive_report *archiver_report_to_publish(const struct archiver *archiver);

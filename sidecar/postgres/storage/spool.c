@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "sidecar/postgres/storage/tree.h"
 
-enum { SEGMENT_NAME_LEN = 24 };
+enum { SEGMENT_NAME_LEN = 24, TIMELINE_NAME_LEN = 8 };
 
 const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH])
 {
@@ -235,6 +235,20 @@ static bool lacks_status(const char *wal, const char *name)
 {
     char path[LIMIT_PATH];
     return !wal_is_marked(wal, name) && file_exists(path_join(path, wal, name));
+}
+
+void wal_newest_missed_segment(const struct pg_paths *paths, const char *newest,
+                               char ret_name[WAL_NAME_MAX])
+{
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    auto_dir struct dir dir = { 0 };
+    ret_name[0] = '\0';
+    if (newest[0] != '\0' && dir_list(path_join(wal, paths->data, "pg_wal"), &dir, NULL) != ERR_OK)
+        (void)text_copy(ret_name, WAL_NAME_MAX, newest);
+    while (next_file(&dir, "", name))
+        if (strlen(name) == SEGMENT_NAME_LEN && strncmp(name, newest, TIMELINE_NAME_LEN) == 0 &&
+            strcmp(name, newest) < 0 && strcmp(name, ret_name) > 0 && lacks_status(wal, name))
+            memcpy(ret_name, name, sizeof(name));
 }
 
 enum err_code wal_mark_missed_ready(const char *wal, uint64_t segment_size,

@@ -42,6 +42,10 @@ void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                 struct spool_scan *ret_scan);
 /* The newest segment that is marked .ready or .done; "" if there is none. */
 void wal_newest_complete_segment(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX]);
+/* The last segment of its timeline before `newest` that has neither mark, as after a crash at its end;
+ * "" if there is none, and `newest` if that is unknown. */
+void wal_newest_missed_segment(const struct pg_paths *paths, const char *newest,
+                               char ret_name[WAL_NAME_MAX]);
 
 /* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
  * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready

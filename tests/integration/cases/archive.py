@@ -1,9 +1,12 @@
 """The WAL archive stays complete across failovers."""
+import re
 import signal
 
 from lab.cluster import DATA, wait_for
 from lab.proc import SIDECAR
+from scenarios import evidence
 from scenarios.archive import (
+    ARCHIVE,
     archived,
     archiving,
     backlog,
@@ -15,6 +18,7 @@ from scenarios.archive import (
     wait_quiet,
     write_segments,
 )
+from scenarios.rejoin import catch_up, up_with_third
 
 from . import case
 
@@ -117,6 +121,30 @@ def archiver_hung(context):
     return words
 
 
+@case("archive-ready-file-missed-by-former-primary")
+def ready_file_missed_by_former_primary(context):
+    """The primary completes a later segment, and is lost before its sidecar has seen the one without a status.
+    It then makes no report, so its successor needs restore_command to see what it archives."""
+    cluster, old, new = archiving(context, wal_keep_size="1GB")
+    new.ctl("edit-config", "--force", "-s", "postgresql.recovery_conf.restore_command=cp /shared/%f %p")
+    wait_quiet(old)
+    assert old.signal("^postgres: .*archiver", signal.SIGSTOP)
+    (missed,) = write_segments(old, 1)
+    later = write_segments(old, 1)
+    context.writer.wait_writes()
+    cluster.witness.exec("touch", "/shared/down")
+    assert old.signal(SIDECAR, signal.SIGSTOP)
+    old.exec("rm", f"{DATA}/pg/data/pg_wal/archive_status/{missed}.ready")
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    old.start()
+    cluster.wait_sync(90, standby=old)
+    cluster.witness.exec("rm", "/shared/down")
+    wait_archived(cluster, {missed} | later)
+    wait_quiet(old, new)
+    context.settle()
+
+
 @case("archive-ready-file-missed")
 def ready_file_missed(context):
     """A crash at the end of a segment leaves it without a .ready file. It must not count as archived."""
@@ -133,3 +161,97 @@ def ready_file_missed(context):
     assert cluster.wait_leader(60, other_than=old) is new
     assert missed in archived(cluster)
     context.settle(sync=False)
+
+
+@case("archive-backlog-standby-ahead")
+def backlog_standby_ahead(context):
+    """After the crash recovery for its rewind, a standby looks like a former primary that has archived all its WAL."""
+    old, new, third = up_with_third(context, shared=True, dcs={
+        "postgresql": {"parameters": {"archive_mode": "on", "archive_command": ARCHIVE}}})
+    cluster = context.cluster
+    wait_for("the standby's archive slot", lambda: "pgvigil_archive" in slots(new), 20, 0.2)
+    names = backlog(context, old)
+    new.cut_wal(old, third)
+    old.sql("create table lonely ()", options="-c synchronous_commit=local")
+    catch_up(old, third)
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+    cluster.wait_sync(120, standby=third)
+    assert evidence.planned(third, "pg_rewind")
+    cluster.witness.exec("rm", "/shared/down")
+    wait_archived(cluster, names)
+    old.start()
+    context.settle()
+
+
+@case("archive-backlog-always")
+def backlog_always(context):
+    """A base backup marks its WAL as archived, also for a standby that archives what it streams."""
+    cluster, old, new = archiving(context, archive_mode="always", archive_command=f"cmp -s %p /shared/%f || ({ARCHIVE})")
+    cluster.witness.exec("touch", "/shared/down")
+    reinit(new)
+    label = new.exec("cat", f"{DATA}/pg/data/backup_label.old")
+    first = re.search(r"\(file (\w+)\)", label)[1]
+    names = backlog(context, old)
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    cluster.witness.exec("rm", "/shared/down")
+    wait_archived(cluster, {first} | names | write_segments(new, 1))
+    context.settle(sync=False)
+
+
+def failing_library(context):
+    cluster, primary, standby = archiving(context, archive_command="", archive_library="basic_archive",
+                                          **{"basic_archive.archive_directory": "/shared"})
+    cluster.witness.exec("chmod", "a-w", "/shared", user="root")
+    return cluster, primary, standby
+
+
+def fail_over_and_repair_library(context, old, new, names):
+    cluster = context.cluster
+    context.writer.wait_writes()
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    cluster.witness.exec("chmod", "a+w", "/shared", user="root")
+    wait_for("the backlog in the archive", lambda: write_segments(new, 1) and names <= archived(cluster), 90, 4)
+    context.settle(sync=False)
+
+
+@case("archive-backlog-library")
+def backlog_library(context):
+    _, old, new = failing_library(context)
+    fail_over_and_repair_library(context, old, new, write_segments(old, 3))
+    wait_for("no backlog", lambda: new.metric("pgvigil_archive_pending_files") == 0, 60, 0.3)
+
+
+@case("archive-backlog-library-history")
+def backlog_library_history(context):
+    """An earlier timeline's history file waits in the queue of a primary that is lost."""
+    cluster, first, second = failing_library(context)
+    for old, new in ((first, second), (second, first)):
+        old.ctl("switchover", "--force", "--candidate", new.name)
+        cluster.wait_sync(90, standby=old)
+    wait_for("the earlier history file is queued", lambda: "00000002.history.ready" in first.exec(
+        "ls", f"{DATA}/pg/data/pg_wal/archive_status"), 90, 0.5)
+    fail_over_and_repair_library(context, first, second, {f"{timeline:08}.history" for timeline in (2, 3, 4)})
+
+
+@case("archive-backlog-removed-by-hand")
+def backlog_removed_by_hand(context):
+    """The former primary waits for a reinit, and its data directory is removed instead."""
+    cluster, old, new = archiving(context)
+    new.ctl("edit-config", "--force", "-s", "postgresql.use_pg_rewind=false", "-s", "postgresql.auto_reclone=false")
+    names = backlog(context, old)
+    new.cut_wal(old)
+    old.sql("create table lonely ()", options="-c synchronous_commit=local")
+    old.kill()
+    assert cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+    old.start()
+    wait_for("the alarm", lambda: "reinit-required" in old.alarms(), 90, 0.5)
+    old.exec("mv", f"{DATA}/pg/data", f"{DATA}/removed")
+    cluster.wait_sync(120, standby=old)
+    cluster.witness.exec("rm", "/shared/down")
+    wait_archived(cluster, names)
+    context.settle()
