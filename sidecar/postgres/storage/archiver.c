@@ -397,9 +397,13 @@ static void update_former_primary_report(struct archiver *archiver, const struct
     archiver->report.busy = oldest != UINT64_MAX;
 }
 
-/* If pg_wal is gone and its backlog is not in the spool, the absence of .ready files proves nothing. */
-static void end_report(struct archiver *archiver)
+/* Once unarchived files have vanished from pg_wal or the spool, their absence proves nothing. */
+static void end_report_after_loss(struct archiver *archiver, const struct scan_job *job)
 {
+    bool wal_lost = !job->scan.readable && !archiver->backlog_saved;
+    bool spool_lost = job->scan.spooled + (job->remove[0] != '\0') < archiver->scan.spooled;
+    if (!wal_lost && !spool_lost)
+        return;
     archiver->written_to = (struct wal_file){ .tli = 0 };
     archiver->report.busy = false;
 }
@@ -410,13 +414,12 @@ static void on_scanned(void *arg)
     struct archiver *archiver = job->archiver;
     uint64_t before = archiver->ledger.next + archiver->report.next;
     archiver->upkeep.work = source_free(archiver->upkeep.work);
+    end_report_after_loss(archiver, job);
     archiver->scan = job->scan;
     archiver->disk_error = job->err;
     if (job->scan.readable) {
         update_leader_progress(archiver, job);
         update_former_primary_report(archiver, job);
-    } else if (!archiver->backlog_saved) {
-        end_report(archiver);
     }
     archive_next_file(archiver);
     if (job->save[0] != '\0' && job->err.code == ERR_OK)
