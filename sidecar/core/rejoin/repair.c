@@ -200,6 +200,28 @@ static bool decide_search(const struct view *view, struct decision *decision)
         view->dcs.leader);
 }
 
+/* A standby leader on an earlier timeline may be the diverged one, until the remote feeds it (I2). */
+static bool standby_leader_may_be_stale(const struct view *view)
+{
+    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
+    return leader->role == MEMBER_ROLE_STANDBY_LEADER && view->policy.remote_streams &&
+           !leader->streaming && leader->timeline < view->pg.timeline.tli &&
+           !view->pg.down.rewinding;
+}
+
+/* A running server raises replay-stalled instead. */
+static bool keep_later_timeline(const struct view *view, struct decision *decision)
+{
+    decision->needs_reinit =
+        view->pg.state != PG_UP && mono_diff(view->now, view->pg.state_since) > view->policy.ttl_ms;
+    return set_decision(
+        decision, ACT_WAIT,
+        "the standby leader has an earlier timeline and does not stream, so this member may have the "
+        "last copy of later commits; stop the leader's sidecar to let this member lead, or discard "
+        "them with \"pgvigilctl reinit %s\"",
+        view->self);
+}
+
 bool repair_decide(const struct view *view, struct decision *decision, enum history_verdict verdict)
 {
     const char *relation =
@@ -228,6 +250,8 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             decision, disconnect_if_diverged(view, decision, verdict) ? ACT_FOLLOW : ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member",
             relation, view->dcs.leader);
+    if (standby_leader_may_be_stale(view))
+        return keep_later_timeline(view, decision);
     if (was_recovered_to_target_by_hand(view))
         return decide_needs_reinit(
             view, decision, verdict,

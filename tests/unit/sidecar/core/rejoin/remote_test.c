@@ -409,6 +409,8 @@ START_TEST(members_follow_the_standby_leader)
     leader->xlog_location = forked.entries[0].switch_at;
     DECIDES(&view, "idle", ACT_WAIT);
     leader->xlog_location++;
+    DECIDES(&view, "rewind-running", ACT_WAIT); /* the leader may be the diverged one */
+    leader->streaming = true;
     ck_assert_str_eq(DECIDES(&view, "rewind-running", ACT_REWIND).peer, "b");
     view.guard.tree_alive = false;
     view.pg = (struct pg_view){ .dir = DATA_DIR_EMPTY };
