@@ -100,6 +100,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_replay_waits", false, &member->replay_waits, err);
     if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_later_timeline", false, &member->later_timeline, err);
+    if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_closed", false, &member->closed, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_damaged", false, &member->damaged, err);
@@ -218,6 +220,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
     put_flag_if_true(object, "pgvigil_unproven", member->unproven);
     put_flag_if_true(object, "pgvigil_replay_waits", member->replay_waits);
+    put_flag_if_true(object, "pgvigil_later_timeline", member->later_timeline);
     put_flag_if_true(object, "pgvigil_closed", member->closed);
     upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)

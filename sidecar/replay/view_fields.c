@@ -126,6 +126,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, resumes)                                                                           \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
+    FIELD(bool, later_timeline)                                                                    \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \

@@ -72,10 +72,16 @@ static bool has_more_wal(const struct view *view, const struct peer *peer)
            (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS);
 }
 
+/* Such a member may be stopped, and then has no position and cannot take a switchover. */
+static bool keeps_later_timeline(const struct peer *peer)
+{
+    return peer->has_key && peer->member.later_timeline;
+}
+
 static const struct member *member_ahead(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (has_more_wal(view, &view->dcs.peers[i]))
+        if (has_more_wal(view, &view->dcs.peers[i]) || keeps_later_timeline(&view->dcs.peers[i]))
             return &view->dcs.peers[i].member;
     return NULL;
 }
@@ -215,6 +221,12 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
                     "the standby cluster is not promoted, because %s. See the server log, and "
                     "check that replay is not paused; to give up the missing WAL, %s",
                     obstacle, give_up);
+    else if (ahead != NULL && ahead->later_timeline)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has a later timeline. Stop this member's sidecar, and "
+            "run \"pgvigilctl failover --candidate %s\" unless it takes over; to give up that timeline, %s",
+            ahead->name, ahead->name, give_up);
     else if (ahead != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,

@@ -97,6 +97,15 @@ static bool leader_is_ready(const struct view *view)
            leader->member.state == MEMBER_RUNNING;
 }
 
+/* A standby leader on an earlier timeline may be the diverged one, until the remote feeds it (I2). */
+static bool standby_leader_may_be_stale(const struct view *view)
+{
+    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
+    return leader->role == MEMBER_ROLE_STANDBY_LEADER && view->policy.remote_streams &&
+           !leader->streaming && leader->timeline < view->pg.timeline.tli &&
+           !view->pg.down.rewinding;
+}
+
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision)
 {
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
@@ -113,7 +122,7 @@ bool repair_decide_wal_missing(const struct view *view, struct decision *decisio
         return false;
     if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
         !(removes || repair_may_move_data_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
-        awaits_removal)
+        awaits_removal || standby_leader_may_be_stale(view))
         return false;
     copy_member_name(decision->peer, view->dcs.leader);
     decision->keeps_data = !removes;
@@ -200,18 +209,10 @@ static bool decide_search(const struct view *view, struct decision *decision)
         view->dcs.leader);
 }
 
-/* A standby leader on an earlier timeline may be the diverged one, until the remote feeds it (I2). */
-static bool standby_leader_may_be_stale(const struct view *view)
-{
-    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
-    return leader->role == MEMBER_ROLE_STANDBY_LEADER && view->policy.remote_streams &&
-           !leader->streaming && leader->timeline < view->pg.timeline.tli &&
-           !view->pg.down.rewinding;
-}
-
-/* A running server raises replay-stalled instead. */
+/* The alarm leaves a new standby leader time to connect. A running server has replay-stalled. */
 static bool keep_later_timeline(const struct view *view, struct decision *decision)
 {
+    decision->later_timeline = true;
     decision->needs_reinit =
         view->pg.state != PG_UP && mono_diff(view->now, view->pg.state_since) > view->policy.ttl_ms;
     return set_decision(

@@ -319,8 +319,7 @@ def archive_only_site(context):
     assert not context.writer.missing(old)
 
 
-@case("ahead-standby-leader-without-remote")
-def standby_leader_without_remote(context):
+def stale_standby_leader(context):
     """A diverged member leads a standby cluster whose remote is lost. The other has the last copy of timeline 2."""
     cluster, a, b = two_sites(context, dcs={"synchronous_mode_strict": True})
     context.load().stop()
@@ -344,13 +343,31 @@ def standby_leader_without_remote(context):
     assert standby_leader([diverged]) is diverged
     sound.start()
     wait_for("the alarm", lambda: "earlier timeline" in sound.alarms().get("reinit-required", ""), 60, 0.5)
+    return diverged, sound
+
+
+@case("ahead-standby-leader-promoted")
+def standby_leader_promoted(context):
+    diverged, sound = stale_standby_leader(context)
+    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_for("the alarm", lambda: "has a later timeline" in diverged.alarms().get("promotion-blocked", ""), 60, 0.5)
+    diverged.stop()
+    wait_for("the promotion", lambda: sound.rest("/primary")[0] == 200, 90, 0.5)
+    diverged.start()
+    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
+    assert not any(context.writer.missing(node) for node in (diverged, sound))
+
+
+@case("ahead-standby-leader-without-remote")
+def standby_leader_without_remote(context):
+    diverged, sound = stale_standby_leader(context)
     diverged.stop()
     assert standby_leader([sound]) is sound
     assert sound.sql("table kept") == [(1,)]
-    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": new.pg_port}})[0] == 200
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
     diverged.start()
     wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
-    assert not any(context.writer.missing(node) for node in b)
+    assert not any(context.writer.missing(node) for node in (diverged, sound))
 
 
 @case("ahead-checkpoint")
