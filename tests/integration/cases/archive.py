@@ -188,7 +188,8 @@ def backlog_standby_ahead(context):
 @case("archive-backlog-always")
 def backlog_always(context):
     """A base backup marks its WAL as archived, also for a standby that archives what it streams."""
-    cluster, old, new = archiving(context, archive_mode="always", archive_command=f"cmp -s %p /shared/%f || ({ARCHIVE})")
+    cluster, old, new = archiving(context, archive_mode="always",
+                                  archive_command=f"cmp -s %p /shared/%f || ({ARCHIVE})")
     cluster.witness.exec("touch", "/shared/down")
     reinit(new)
     label = new.exec("cat", f"{DATA}/pg/data/backup_label.old")
