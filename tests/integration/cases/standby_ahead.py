@@ -312,7 +312,7 @@ def archive_only_site(context):
     crash_and_return(other)
     wait_for("the alarm", lambda: any("reinit-required" in node.alarms() for node in b), 60, 0.5)
     for node in b:
-        assert timeline(node) == 1
+        assert wait_for("the first probe", lambda n=node: n.rest("/patroni")[1].get("timeline"), 30, 0.2) == 1
         context.incomparable[node] = "is held on a discarded timeline"
     old.start()
     wait_following(old, new)
