@@ -111,7 +111,7 @@ done
 def wait_confirmed(cluster, leader):
     timeline = leader.rest("/patroni")[1]["timeline"]
     wait_for(f"a standby confirms on timeline {timeline}",
-             lambda: json.loads(cluster.key("pgvigil/confirmed"))["timeline"] == timeline, 10, 0.1)
+             lambda: json.loads(cluster.key("pgvigil/confirmed") or "{}").get("timeline") == timeline, 10, 0.1)
 
 
 @case("many-promotions")
