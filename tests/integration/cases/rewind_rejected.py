@@ -317,7 +317,7 @@ def database_moved(context):
 def discard_spgist_entries(context, entries, objection):
     """The former primary has written its index's metapage after the fork, and later leads again."""
     insert = "insert into words select md5(random()::text) from generate_series(1, %s)"
-    old, new = up(context, ttl=5)
+    old, new = up(context, ttl=5, dcs={"synchronous_mode_strict": True})
     old.sql(f"{TABLE}; create table words (word text); create index on words using spgist (word)")
     old.sql(insert, 1000)
     old.sql("checkpoint", timeout=60)
@@ -326,7 +326,7 @@ def discard_spgist_entries(context, entries, objection):
     old.sql(insert, entries, options=LOCAL, timeout=60)
     old.sql("checkpoint", timeout=60)
     fail_over(context, old, new)
-    new.sql(insert, 1000, timeout=60)
+    new.sql(insert, 1000, options=LOCAL, timeout=60)
     old.start()
     check_rejoined(old, new, objection)
     context.cluster.wait_sync(60, standby=old)
