@@ -67,14 +67,15 @@ struct member {
     /* pgvigil_unproven: this running standby is held or fails in replay (W5), or this starting one is
      * a base backup that is not consistent yet (S10) */
     bool unproven;
-    bool replay_waits;   /* pgvigil_replay_waits: its replay is delayed, paused or blocked (S10) */
-    bool later_timeline; /* pgvigil_later_timeline: it keeps one that the standby leader lacks */
-    bool streaming;      /* replication_state is "streaming" */
+    bool replay_waits; /* pgvigil_replay_waits: its replay is delayed, paused or blocked (S10) */
+    bool streaming;    /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */
     lsn_t receive_lsn;
     lsn_t replay_lsn;
     uint32_t timeline; /* 0 when not known */
+    /* pgvigil_data_timeline: in a standby cluster, that of its files if it is later than `timeline` */
+    uint32_t data_timeline;
     struct upgrade_report upgrade;
     struct tags tags;
 };

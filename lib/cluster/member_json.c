@@ -58,22 +58,33 @@ static enum err_code read_string_fields(struct json_reader reader, struct member
     return ERR_OK;
 }
 
+static enum err_code read_timeline(struct json_reader reader, const char *key, uint32_t *ret,
+                                   struct err *err)
+{
+    int64_t timeline;
+    enum err_code code = json_opt_int(reader, key, 0, &timeline, err);
+    if (code != ERR_OK)
+        return code;
+    if (timeline < 0 || timeline > UINT32_MAX)
+        return err_set(err, ERR_PROTOCOL, "%s: %s: out of range", reader.name, key);
+    *ret = (uint32_t)timeline;
+    return ERR_OK;
+}
+
 static enum err_code read_wal_positions(struct json_reader reader, struct member *member,
                                         struct err *err)
 {
-    int64_t timeline;
     enum err_code code = read_lsn(reader, "xlog_location", &member->xlog_location, err);
     if (code == ERR_OK)
         code = read_lsn(reader, "receive_lsn", &member->receive_lsn, err);
     if (code == ERR_OK)
         code = read_lsn(reader, "replay_lsn", &member->replay_lsn, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "timeline", 0, &timeline, err);
+        code = read_timeline(reader, "timeline", &member->timeline, err);
+    if (code == ERR_OK)
+        code = read_timeline(reader, "pgvigil_data_timeline", &member->data_timeline, err);
     if (code != ERR_OK)
         return code;
-    if (timeline < 0 || timeline > UINT32_MAX)
-        return err_set(err, ERR_PROTOCOL, "%s: timeline: out of range", reader.name);
-    member->timeline = (uint32_t)timeline;
     member->has_receive_lsn = member->receive_lsn != LSN_NONE;
     return ERR_OK;
 }
@@ -99,8 +110,6 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
         code = json_opt_bool(reader, "pgvigil_unproven", false, &member->unproven, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_replay_waits", false, &member->replay_waits, err);
-    if (code == ERR_OK)
-        code = json_opt_bool(reader, "pgvigil_later_timeline", false, &member->later_timeline, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_closed", false, &member->closed, err);
     if (code == ERR_OK)
@@ -207,6 +216,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_set_nonempty(object, "replication_state", member->streaming ? streaming : "");
     if (member->timeline != 0)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
+    if (member->data_timeline != 0)
+        json_object_set_new(object, "pgvigil_data_timeline", json_integer(member->data_timeline));
     put_flag_if_true(object, "pause", member->pause);
     put_flag_if_true(object, "pgvigil_votes", member->votes);
     put_flag_if_true(object, "pgvigil_stalled", member->stalled);
@@ -220,7 +231,6 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
     put_flag_if_true(object, "pgvigil_unproven", member->unproven);
     put_flag_if_true(object, "pgvigil_replay_waits", member->replay_waits);
-    put_flag_if_true(object, "pgvigil_later_timeline", member->later_timeline);
     put_flag_if_true(object, "pgvigil_closed", member->closed);
     upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)

@@ -153,6 +153,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     stall_fill_member(view, member);
     gate_fill_member(view, member);
     replay_adjust_published_lsns(view, member);
+    promotion_fill_member(view, member);
     upgrade_fill_member(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
      * publishes this state (sync_standby_needs_clone). */
@@ -164,7 +165,6 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     member->replay_waits =
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->resumes = machine->decision.resumes;
-    member->later_timeline = machine->decision.later_timeline;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A

@@ -302,6 +302,8 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
     pg->newest_history = scan->result.newest_history;
+    if (scan->dir_known && (pg->held || !probe->answered))
+        pg->later_wal = scan->result.later_wal;
     pg->unobserved = probe->unobserved;
     if (postgres->server.state == PG_STARTING && (probe->stale || probe->starting))
         pg->no_session = probe->stale ? NO_SESSION_FAILING : NO_SESSION_RECOVERING;

@@ -126,13 +126,13 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, resumes)                                                                           \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
-    FIELD(bool, later_timeline)                                                                    \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \
     FIELD(lsn_t, receive_lsn)                                                                      \
     FIELD(lsn_t, replay_lsn)                                                                       \
     FIELD(uint32_t, timeline)                                                                      \
+    FIELD(uint32_t, data_timeline)                                                                 \
     FIELD(struct upgrade_report, upgrade)                                                          \
     FIELD(struct tags, tags)
 #define LEASE_HOLDER_FIELDS(FIELD, TEXT, LIST)                                                     \

@@ -72,17 +72,68 @@ static bool has_more_wal(const struct view *view, const struct peer *peer)
            (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS);
 }
 
-/* Such a member may be stopped, and then has no position and cannot take a switchover. */
-static bool keeps_later_timeline(const struct peer *peer)
+void promotion_fill_member(const struct view *view, struct member *member)
 {
-    return peer->has_key && peer->member.later_timeline;
+    const struct pg_view *pg = &view->pg;
+    if (!view->policy.standby_cluster || pg->system_id != view->dcs.initialize ||
+        pg->down.rewinding)
+        return;
+    uint32_t tli = history_own_latest_timeline(pg);
+    member->data_timeline = tli > member->timeline ? tli : 0;
 }
 
-static const struct member *member_ahead(const struct view *view)
+/* A standby leader that the remote does not feed may be the diverged member. */
+static bool is_cut_off(const struct view *view)
 {
+    return view->lease.owns_key && view->policy.remote_streams && !view->pg.standby.streaming;
+}
+
+/* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
+static void remember_later_timelines(struct view *view)
+{
+    struct promotion_memory *memory = &view->memory.promotion;
+    uint32_t own = view->pg.timeline.tli;
+    lsn_t streams_from = view->memory.streams_from;
+    bool replays_remote = view->lease.owns_key && streams_from != LSN_NONE &&
+                          view->pg.standby.replayed > streams_from;
+    if (!view->policy.standby_cluster || replays_remote || own >= memory->later_timeline) {
+        memory->later_members.n = 0;
+        memory->later_timeline = 0;
+    }
+    for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        uint32_t tli = member->data_timeline != 0 ? member->data_timeline : member->timeline;
+        if (!view->dcs.peers[i].has_key || tli == 0)
+            continue;
+        if (tli <= own && member->streaming) {
+            names_remove(&memory->later_members, member->name);
+        } else if (tli > own && is_cut_off(view)) {
+            names_add(&memory->later_members, member->name);
+            memory->later_timeline = tli > memory->later_timeline ? tli : memory->later_timeline;
+        }
+    }
+}
+
+/* Prefers a member that is present, because it can take over. */
+static const char *member_on_later_timeline(const struct view *view)
+{
+    const struct names *later = &view->memory.promotion.later_members;
+    if (!is_cut_off(view) || later->n == 0)
+        return NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (has_more_wal(view, &view->dcs.peers[i]) || keeps_later_timeline(&view->dcs.peers[i]))
-            return &view->dcs.peers[i].member;
+        if (view->dcs.peers[i].has_key && names_has(later, view->dcs.peers[i].member.name))
+            return view->dcs.peers[i].member.name;
+    return later->name[0];
+}
+
+static const char *member_ahead(const struct view *view)
+{
+    const char *later = member_on_later_timeline(view);
+    if (later != NULL)
+        return later;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (has_more_wal(view, &view->dcs.peers[i]))
+            return view->dcs.peers[i].member.name;
     return NULL;
 }
 
@@ -106,13 +157,13 @@ bool promotion_waits_for_member(const struct view *view, const char *name)
 bool promotion_decide_wait(const struct view *view, struct decision *decision)
 {
     const char *obstacle = source_obstacle(view);
-    const struct member *ahead = member_ahead(view);
+    const char *ahead = member_ahead(view);
     if (obstacle != NULL)
         return set_decision(decision, ACT_WAIT, "standby leader; the promotion waits: %s",
                             obstacle);
     if (ahead != NULL)
         return set_decision(decision, ACT_WAIT,
-                            "standby leader; the promotion waits: %s has more WAL", ahead->name);
+                            "standby leader; the promotion waits: %s has more WAL", ahead);
     return set_decision(decision, ACT_WAIT,
                         "standby leader; all WAL has arrived for the promotion");
 }
@@ -185,6 +236,7 @@ bool promotion_update_memory(struct view *view)
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
+    remember_later_timelines(view);
     if (!promotion_is_waiting_for_wal(view) || !view->no_time_jump || promotion_wait_is_over(view))
         return false;
     if (!view->requests.accept_loss &&
@@ -208,7 +260,7 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
     if (!promotion_is_waiting_for_wal(view) || view->drain.stalled_ms <= BLOCKED_MS)
         return;
     const char *obstacle = source_obstacle(view);
-    const struct member *ahead = member_ahead(view);
+    const char *ahead = member_ahead(view);
     if (obstacle != NULL && view->pg.held)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
@@ -221,18 +273,18 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
                     "the standby cluster is not promoted, because %s. See the server log, and "
                     "check that replay is not paused; to give up the missing WAL, %s",
                     obstacle, give_up);
-    else if (ahead != NULL && ahead->later_timeline)
+    else if (member_on_later_timeline(view) != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
-            "the standby cluster is not promoted, because %s has a later timeline. Stop this member's sidecar, and "
+            "the standby cluster is not promoted, because %s has a later timeline. While its sidecar runs, stop this one, and "
             "run \"pgvigilctl failover --candidate %s\" unless it takes over; to give up that timeline, %s",
-            ahead->name, ahead->name, give_up);
+            ahead, ahead, give_up);
     else if (ahead != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
             "the standby cluster is not promoted, because %s has more WAL. Run \"pgvigilctl "
             "switchover --candidate %s\" or, to give up that WAL, %s",
-            ahead->name, ahead->name, give_up);
+            ahead, ahead, give_up);
 }
 
 /* --- the records --- */

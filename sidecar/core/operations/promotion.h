@@ -25,6 +25,9 @@ bool promotion_is_pending(const struct view *view);
 /* Is this standby leader held back from promotion because that member has more WAL? */
 bool promotion_waits_for_member(const struct view *view, const char *name);
 
+/* Publishes the timeline of a server that cannot report it, so that a promotion waits for it. */
+void promotion_fill_member(const struct view *view, struct member *member);
+
 /* The standby leader has the WAL that the remote had, or the remote is down. */
 bool promotion_has_remote_wal(const struct view *view);
 /* Makes the standby leader's decision while its promotion waits for WAL. Always returns true. */

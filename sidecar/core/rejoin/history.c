@@ -30,6 +30,11 @@ static bool standby_leader_is_behind(const struct view *view, const struct timel
            timeline_contains(&view->pg.timeline, timeline, leader->xlog_location);
 }
 
+uint32_t history_own_latest_timeline(const struct pg_view *pg)
+{
+    return pg->later_wal > pg->timeline.tli ? pg->later_wal : pg->timeline.tli;
+}
+
 uint32_t history_latest_timeline(const struct dcs_view *dcs)
 {
     uint32_t next = dcs->history_end.tli + 1;

@@ -30,6 +30,8 @@ bool received_ends_record(const struct pg_view *pg);
  * verdicts, this needs no leader. */
 bool history_is_past_fork(const struct view *view);
 
+/* Returns the highest timeline of which this member has WAL, replayed or not. */
+uint32_t history_own_latest_timeline(const struct pg_view *pg);
 /* Returns the highest timeline on which this cluster is known to have had a primary (V3). */
 uint32_t history_latest_timeline(const struct dcs_view *dcs);
 /* This member is on that timeline, or on a later one that was not published. */

@@ -102,7 +102,7 @@ static bool standby_leader_may_be_stale(const struct view *view)
 {
     const struct member *leader = &view_peer(view, view->dcs.leader)->member;
     return leader->role == MEMBER_ROLE_STANDBY_LEADER && view->policy.remote_streams &&
-           !leader->streaming && leader->timeline < view->pg.timeline.tli &&
+           !leader->streaming && leader->timeline < history_own_latest_timeline(&view->pg) &&
            !view->pg.down.rewinding;
 }
 
@@ -212,7 +212,6 @@ static bool decide_search(const struct view *view, struct decision *decision)
 /* The alarm leaves a new standby leader time to connect. A running server has replay-stalled. */
 static bool keep_later_timeline(const struct view *view, struct decision *decision)
 {
-    decision->later_timeline = true;
     decision->needs_reinit =
         view->pg.state != PG_UP && mono_diff(view->now, view->pg.state_since) > view->policy.ttl_ms;
     return set_decision(

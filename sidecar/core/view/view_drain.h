@@ -8,6 +8,7 @@
 
 #include "base/instant.h"
 #include "cluster/lsn.h"
+#include "cluster/sync_state.h"
 #include "sidecar/core/view/view_struct.h"
 
 /* If the remote has several hosts, the highest value among them is used. */
@@ -43,6 +44,9 @@ struct drain_view {
     /* create_revision of the leader key under which the wait for WAL ended; 0: none */            \
     FIELD(int64_t, cleared_for)                                                                    \
     FIELD(bool, complete) /* the wait ended with proof that no archive has more WAL */             \
+    /* The latest timeline that this standby leader lacks, and the members seen on one. */         \
+    FIELD(uint32_t, later_timeline)                                                                \
+    FIELD(struct names, later_members)                                                             \
     /* At the last leader race, /sync did not guarantee that this member had all commits. */       \
     FIELD(bool, outside_sync)                                                                      \
     /* This data ran as the primary, and no other member has held the leader key since. */         \

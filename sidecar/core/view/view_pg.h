@@ -227,10 +227,12 @@ struct pg_primary_view {
     FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
     FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
     FIELD(uint32_t, newest_history)   /* the last history file in pg_wal before this start */      \
-    FIELD(bool, repository)           /* WAL is archived to the built-in backup repository */      \
-    FIELD(bool, has_archived)         /* etcd records that this cluster has archived WAL */        \
-    FIELD(bool, pending_reload)       /* the configuration files must be rewritten and reloaded */ \
-    FIELD(bool, slots_differ)         /* leader: member slots are missing or left over */          \
+    /* stopped, starting or held: a timeline with WAL that the control file has not reached */     \
+    FIELD(uint32_t, later_wal)                                                                     \
+    FIELD(bool, repository)     /* WAL is archived to the built-in backup repository */            \
+    FIELD(bool, has_archived)   /* etcd records that this cluster has archived WAL */              \
+    FIELD(bool, pending_reload) /* the configuration files must be rewritten and reloaded */       \
+    FIELD(bool, slots_differ)   /* leader: member slots are missing or left over */                \
     FIELD(struct pg_down_view, down, VIEW_FLAT)                                                    \
     FIELD(struct pg_standby_view, standby, VIEW_FLAT)                                              \
     FIELD(struct pg_primary_view, primary, VIEW_FLAT)

@@ -43,7 +43,8 @@ struct scan_job {
     uint32_t tli, newest_history;
     struct timeline timeline, later_history;
     uint64_t segment_size;
-    bool has_later_wal, on_later_history;
+    uint32_t later_wal;
+    bool on_later_history;
     char *config;
     json_t *saved;
     enum err_code code;
@@ -87,7 +88,8 @@ static void read_later_histories(struct scan_job *job)
         job->later_history = later;
         job->on_later_history =
             wal_segment_matches_name(wal, wal_file_name(first, size, name), size);
-        job->has_later_wal |= job->on_later_history;
+        if (job->on_later_history)
+            job->later_wal = tli;
     }
 }
 
@@ -121,7 +123,7 @@ static void on_history(void *arg)
     scan->partial.newest_history = job->newest_history;
     scan->partial.later_history = job->later_history;
     scan->partial.on_later_history = job->on_later_history;
-    scan->partial.has_later_wal = job->has_later_wal;
+    scan->partial.later_wal = job->later_wal;
     if (job->code == ERR_OK)
         scan->partial.timeline = job->timeline;
     else
@@ -471,6 +473,7 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.ends_early = scan->fork.ends_early;
     pg->down.searched_for = scan->fork.searched_for;
     pg->down.delayed = scan->fork.delayed;
+    pg->later_wal = scan->state.result.later_wal;
     pg->down.later_history = scan->state.result.later_history;
     pg->down.on_later_history = scan->state.result.on_later_history;
     pg->in_backup = scan_result_in_backup(&scan->state.result);

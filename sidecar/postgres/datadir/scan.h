@@ -19,7 +19,8 @@ struct scan_result {
     uint32_t newest_history;       /* the highest timeline with a history file */
     struct timeline later_history; /* as in the view */
     bool on_later_history;
-    bool has_later_wal; /* pg_wal has the first segment of a later timeline than pg_control's */
+    /* the last timeline after pg_control's whose first segment is in pg_wal; 0: none */
+    uint32_t later_wal;
 };
 
 struct scan_state {

@@ -134,7 +134,7 @@ static void read_discarded_wal(struct pg_op *op, enum err_code code, const struc
     check->promoted_at = check->evidence.may_prepare ? begin : LSN_NONE;
     bool wanted = check->evidence.was_standby || check->promoted_at != LSN_NONE;
     /* Crash recovery does not cover a timeline that the control file has not reached. */
-    if (!wanted || !found->control_known || fork == LSN_NONE || found->has_later_wal)
+    if (!wanted || !found->control_known || fork == LSN_NONE || found->later_wal != 0)
         after_discarded_wal(op, false);
     else if (end <= fork)
         after_discarded_wal(op, true);

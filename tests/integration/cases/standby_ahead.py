@@ -346,11 +346,34 @@ def stale_standby_leader(context):
     return diverged, sound
 
 
+def wait_promotion_blocked(leader):
+    wait_renewals(leader, 2)
+    assert leader.sql("select pg_is_in_recovery()") == [(True,)], "the diverged member was promoted"
+    wait_for("the alarm", lambda: "has a later timeline" in leader.alarms().get("promotion-blocked", ""), 60, 0.5)
+
+
+@case("ahead-standby-leader-loss-accepted")
+def standby_leader_loss_accepted(context):
+    diverged, sound = stale_standby_leader(context)
+    sound.stop()
+    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_promotion_blocked(diverged)
+    diverged.ctl("promote-cluster", "--accept-loss", "--force")
+    wait_for("the promotion", lambda: diverged.rest("/primary")[0] == 200, 90, 0.5)
+    sound.start()
+    wait_for("the repair", lambda: sound.sql("select to_regclass('kept'), count(*) from discarded") == [(None, 0)], 120, 0.5)
+
+
 @case("ahead-standby-leader-promoted")
 def standby_leader_promoted(context):
     diverged, sound = stale_standby_leader(context)
-    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
-    wait_for("the alarm", lambda: "has a later timeline" in diverged.alarms().get("promotion-blocked", ""), 60, 0.5)
+    for event in (lambda: diverged.rest("/config", "PATCH", {"standby_cluster": None}),
+                  lambda: diverged.ctl("pause", "--wait"),
+                  lambda: diverged.ctl("resume", "--wait"),
+                  lambda: diverged.ctl("restart", diverged.name, "--force"),
+                  sound.stop, sound.start):
+        event()
+        wait_promotion_blocked(diverged)
     diverged.stop()
     wait_for("the promotion", lambda: sound.rest("/primary")[0] == 200, 90, 0.5)
     diverged.start()

@@ -102,6 +102,80 @@ START_TEST(waits_for_a_member_with_more_wal)
 }
 END_TEST
 
+static struct peer *stopped_on_later_timeline(void)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_UNREACHABLE;
+    struct peer *peer = view_edit_peer(&view, "b");
+    peer->member = (struct member){ .name = "b", .data_timeline = view.pg.timeline.tli + 1 };
+    ck_assert(!promotion_update_memory(&view));
+    return peer;
+}
+
+START_TEST(a_later_timeline_outlasts_its_members_restart)
+{
+    struct peer *peer = stopped_on_later_timeline();
+    peer->member.data_timeline = 0;
+    peer->has_key = _i != 0;
+    if (_i == 2)
+        view.dcs.n_peers = 0;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.stalled_ms = 60000;
+    ck_assert(is_blocked());
+    view.requests.accept_loss = true;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(neither_a_brief_stream_nor_another_members_repair_is_evidence)
+{
+    struct member *other = &stopped_on_later_timeline()->member;
+    copy_member_name(other->name, "other");
+    ck_assert(!promotion_update_memory(&view));
+    other->data_timeline = 0;
+    other->timeline = view.pg.timeline.tli;
+    other->streaming = view.pg.standby.streaming = true;
+    ck_assert(!promotion_update_memory(&view));
+    view.pg.standby.streaming = false;
+    ck_assert(!promotion_update_memory(&view));
+    struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
+    SAYS(decision, "b has more WAL");
+}
+END_TEST
+
+START_TEST(evidence_ends_the_wait_for_a_later_timeline)
+{
+    struct member *other = &stopped_on_later_timeline()->member;
+    if (_i == 0) {
+        view.pg.timeline.tli++;
+    } else if (_i == 1) {
+        *other =
+            (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .streaming = true };
+    } else if (_i == 2) {
+        view.dcs.n_peers = 0;
+        view.pg.standby.replayed = view.pg.position;
+        view.memory.streams_from = view.pg.position - 1;
+    } else {
+        view.drain.remote = REMOTE_IS_PRIMARY;
+        view.pg.standby.streaming = true;
+    }
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(a_stopped_member_publishes_the_timeline_of_usable_files)
+{
+    promoting(true, false);
+    view.pg.state = PG_DOWN;
+    view.policy.pause = true;
+    view.pg.down.rewinding = _i == 1;
+    view.pg.system_id += _i == 2;
+    struct member member = { .timeline = 0 };
+    promotion_fill_member(&view, &member);
+    ck_assert_uint_eq(member.data_timeline, _i == 0 ? view.pg.timeline.tli : 0);
+}
+END_TEST
+
 START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
 {
     promoting(false, true);
@@ -297,6 +371,10 @@ int main(void)
     tcase_add_test(tests, waits_for_what_the_remote_has);
     tcase_add_test(tests, a_lost_remote_is_not_waited_for);
     tcase_add_test(tests, waits_for_a_member_with_more_wal);
+    tcase_add_loop_test(tests, a_later_timeline_outlasts_its_members_restart, 0, 3);
+    tcase_add_test(tests, neither_a_brief_stream_nor_another_members_repair_is_evidence);
+    tcase_add_loop_test(tests, evidence_ends_the_wait_for_a_later_timeline, 0, 4);
+    tcase_add_loop_test(tests, a_stopped_member_publishes_the_timeline_of_usable_files, 0, 3);
     tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);
     tcase_add_test(tests, a_primary_is_not_demoted_for_a_leftover_copy);
     tcase_add_loop_test(tests, an_asynchronous_failover_keeps_restore_command, 0, 2);

@@ -8,6 +8,7 @@
 #include "sidecar/core/plan/await.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -418,6 +419,22 @@ START_TEST(members_follow_the_standby_leader)
 }
 END_TEST
 
+START_TEST(wal_that_the_control_file_has_not_reached_is_kept_too)
+{
+    struct view view;
+    view_of_standby(&view);
+    set_standby_cluster(&view);
+    forget_sync(&view);
+    struct member *leader = &view_edit_peer(&view, "b")->member;
+    leader->role = MEMBER_ROLE_STANDBY_LEADER;
+    leader->timeline = view.pg.timeline.tli + 1;
+    view.pg.later_wal = leader->timeline + (uint32_t)_i;
+    struct decision decision = { .action = ACT_WAIT };
+    ck_assert(repair_decide(&view, &decision, HISTORY_DIVERGED));
+    ck_assert_int_eq(decision.action, _i == 0 ? ACT_REWIND : ACT_WAIT);
+}
+END_TEST
+
 static struct effects observe(struct machine *machine)
 {
     const struct machine_event event = { MACHINE_OBSERVED, .observed.dcs.cluster_id = 1 };
@@ -716,6 +733,7 @@ int main(void)
     tcase_add_test(tcase, the_last_copy_is_replaced_from_the_remote);
     tcase_add_test(tcase, bootstrap_writes_config_before_anybody_can_race);
     tcase_add_test(tcase, members_follow_the_standby_leader);
+    tcase_add_loop_test(tcase, wal_that_the_control_file_has_not_reached_is_kept_too, 0, 2);
     tcase_add_test(tcase, the_machine_keeps_orders_and_forgets_rewinds);
     tcase_add_test(tcase, a_reinit_under_a_leader_does_not_copy_the_remote);
     tcase_add_loop_test(tcase, a_reinit_from_the_remote_ends_with_its_source, 0, 4);
