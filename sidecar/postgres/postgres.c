@@ -302,7 +302,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
     pg->newest_history = scan->result.newest_history;
-    if (scan->dir_known && (pg->held || !probe->answered))
+    if (scan->dir_known && (pg->held || !pg->standby.streaming))
         pg->later_wal = scan->result.later_wal;
     pg->unobserved = probe->unobserved;
     if (postgres->server.state == PG_STARTING && (probe->stale || probe->starting))

@@ -227,7 +227,7 @@ struct pg_primary_view {
     FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
     FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
     FIELD(uint32_t, newest_history)   /* the last history file in pg_wal before this start */      \
-    /* stopped, starting or held: a timeline with WAL that the control file has not reached */     \
+    /* a timeline with WAL that the control file had not reached before this start; 0: none */     \
     FIELD(uint32_t, later_wal)                                                                     \
     FIELD(bool, repository)     /* WAL is archived to the built-in backup repository */            \
     FIELD(bool, has_archived)   /* etcd records that this cluster has archived WAL */              \

@@ -361,7 +361,8 @@ def standby_leader_loss_accepted(context):
     diverged.ctl("promote-cluster", "--accept-loss", "--force")
     wait_for("the promotion", lambda: diverged.rest("/primary")[0] == 200, 90, 0.5)
     sound.start()
-    wait_for("the repair", lambda: sound.sql("select to_regclass('kept'), count(*) from discarded") == [(None, 0)], 120, 0.5)
+    query = "select to_regclass('kept'), count(*) from discarded"
+    wait_for("the repair", lambda: sound.sql(query) == [(None, 0)], 120, 0.5)
 
 
 @case("ahead-standby-leader-promoted")
