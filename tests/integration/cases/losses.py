@@ -76,6 +76,7 @@ def etcd_data_spoilt(context):
     primary = cluster.leader()
     postmaster = primary.postmaster()
     victim = next(n for n in cluster.data if n is not primary)
+    cluster.move_raft_leader(primary)  # a lease of 3 s may not outlast an election
     victim.kill()
     log = f"{DATA}/etcd/data/member/wal/*.wal"
     victim.on_volume(f"grep -q peerURLs {log} && LC_ALL=C sed -i s/peerURLs/peerURLx/ {log}")
