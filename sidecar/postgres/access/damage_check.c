@@ -40,7 +40,8 @@ static const char access_sql[] =
     " methods AS (SELECT datname, (SELECT auth_method FROM rules WHERE datallowconn AND CASE"
     " WHEN name ^@ '/' THEN datname ~ substr(name, 2) ELSE name IN ('all', datname) END LIMIT 1) method"
     " FROM pg_database WHERE NOT datistemplate)"
-    " SELECT hashtext(string_agg(datname, ',' ORDER BY datname) || pg_conf_load_time()) FROM methods"
+    " SELECT hashtext(string_agg(datname, ',' ORDER BY datname) || pg_conf_load_time()),"
+    " hashtext(pg_conf_load_time()::text) FROM methods"
     " WHERE method IS DISTINCT FROM (SELECT method FROM methods WHERE datname = current_database())";
 
 struct damage_check {
@@ -51,7 +52,7 @@ struct damage_check {
     bool loaded, unsaved, unread; /* loaded: since the server started */
     bool wanted, followed, leader_changed;
     uint32_t occasions;
-    int64_t copy_revision, access_hash;
+    int64_t copy_revision, access_hash, reload_hash;
     int64_t inputs_hash, examined_hash; /* of inputs_sql: the latest, and the one for access_hash */
     int64_t retry_ms; /* after a search that skipped a database by accident; 0: it did not */
     struct mono awaited_until, searched_at, repair_due, access_due;
@@ -313,8 +314,11 @@ static void on_access_read(void *arg, const struct session_answer *answer)
     if (answer->code != ERR_OK)
         return;
     int64_t hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
-    if (hash != check->access_hash)
+    int64_t reload = strtoll(PQgetvalue(answer->result, 0, 1), NULL, 10);
+    /* pg_hba_file_rules shows the file, so a search can be refused by rules that it never showed. */
+    if (hash != check->access_hash || (reload != check->reload_hash && check->skipped[0] != '\0'))
         damage_check_request(check);
+    check->reload_hash = reload;
     check->access_hash = hash;
     check->examined_hash = check->inputs_hash;
 }

@@ -241,6 +241,12 @@ def search_barred(context):
     assert context.settle() is standby and evidence.planned(primary, "pg_rewind")
     set_hba()
     wait_for("their end", lambda: not unchecked(), 60, 1)
+    # Only a search meets a rule for a group.
+    set_hba("local app +postgres reject", "host app +postgres all reject")
+    primary.ctl("restart", "--force", primary.name)
+    wait_for("the finding after a restart", lambda: primary in unchecked(), 60, 1)
+    set_hba()
+    wait_for("its end", lambda: not unchecked(), 60, 1)
 
 
 @case("damage-search-is-rare")
