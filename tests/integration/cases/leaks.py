@@ -7,8 +7,10 @@ from lab.proc import SIDECAR
 from . import case
 
 GUARD = r"^\S*pgvigil-guard .*--socket"
-TURNS = 20
-WARM = 4               # every kind of buffer has been used by then, on both nodes
+# The 64 recorded views contain timeline histories, so their buffers double near timelines 16 and 55, up to a limit.
+# The measured turns lie between those steps.
+WARM = 20
+TURNS = WARM + 20
 MEMORY_MORE_KB = 512   # what pages that are touched late may add
 FILES_MORE = 2         # a connection that is open right now
 WAL_KEPT = 10          # segments: wal_keep_size, and two
@@ -68,7 +70,7 @@ def grown(before, after):
 
 @case("twenty-switchovers", short=True)
 def twenty(context):
-    """20 switchovers in a row under load: none fails, nothing leaks (memory, files, slots, WAL)."""
+    """20 switchovers in a row under load, after a warm-up: none fails, nothing leaks (memory, files, slots, WAL)."""
     cluster = context.up()
     writer = context.load()
     before, gaps = None, []
@@ -85,7 +87,12 @@ def twenty(context):
             cluster.wait_sync(60, standby=old)
             before = footprint(cluster)
     leader = context.settle()
-    wait_for("memory and files as before", lambda: not grown(before, footprint(cluster)), 20, 0.5)
+
+    def as_before():
+        if words := grown(before, footprint(cluster)):
+            raise ValueError("; ".join(words))
+        return True
+    wait_for("memory and files as before", as_before, 20, 0.5)
     others = {n.name: [m.name for m in cluster.data if m is not n] for n in cluster.data}
     wait_for("a slot for the other node, and no more", lambda: all(
         set(found) <= set(others[name]) for name, found in slots(cluster).items()), 20, 0.5)
