@@ -140,9 +140,13 @@ bool upstream_address_refresh(struct upstream_address *address)
     return changed;
 }
 
-static void resolve_member(struct upstream_address *address, const char *host, int port)
+static void resolve_member(struct upstream_address *address, const char *conn_url, struct mono now)
 {
-    char list[CONF_HOSTADDR_MAX];
+    char host[LIMIT_URL], list[CONF_HOSTADDR_MAX];
+    int port;
+    if (!conf_parse_url(conn_url, host, &port))
+        return;
+    address->resolve_at = mono_add(now, RESOLVE_MS);
     hostaddr_format(http_host_addresses(address->http, host, false).list, list);
     address->taken |= list[0] != '\0' && port == address->role->upstream_port &&
                       !text_equal(host, address->host) && hostaddr_same(list, address->list);
@@ -153,14 +157,13 @@ void upstream_address_resolve_members(struct upstream_address *address, const st
     if (mono_before(view->now, address->resolve_at))
         return;
     address->taken = false;
-    for (size_t i = 0; i < view->dcs.n_peers; i++) {
-        char host[LIMIT_URL];
-        int port;
-        const struct member *member = &view->dcs.peers[i].member;
-        if (text_equal(member->name, view->self) || !conf_parse_url(member->conn_url, host, &port))
-            continue;
-        resolve_member(address, host, port);
-        address->resolve_at = mono_add(view->now, RESOLVE_MS);
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        resolve_member(address, view->dcs.peers[i].member.conn_url, view->now);
+    /* PostgreSQL also lets a standby stream from itself. */
+    if (upstream_address_list(address)[0] != '\0') {
+        auto_text struct text own = text_newf(LIMIT_URL, "postgres://%s/",
+                                              address->server->config->postgresql.connect_address);
+        resolve_member(address, text_str(&own), view->now);
     }
 }
 

@@ -170,7 +170,7 @@ def slow(context):
 
 @case("dns-stale-upstream")
 def stale_upstream(context):
-    """Stale DNS leads a standby to another standby. It leaves that stream for the primary's once DNS is right."""
+    """Stale DNS leads a standby to another standby, or to itself. It returns to the primary once DNS is right."""
     server, primary, wrong = up_with_names(context, data=3)
     context.load(lanes=1)
     strayed = next(node for node in context.cluster.data if node not in (primary, wrong))
@@ -181,10 +181,11 @@ def stale_upstream(context):
     context.compare_copies()
     primary.rest("/config", "PATCH", {"synchronous_mode": False, "postgresql": {"use_slots": False}})
     wait_for("a stream without a slot", lambda: strayed.sql("show primary_slot_name") == [("",)], 30)
-    server.addresses[name_of(primary)] = wrong.ip
-    strayed.stop()
-    strayed.start()
-    wait_stream_from(wrong)
-    server.addresses[name_of(primary)] = primary.ip
-    wait_stream_from(primary)
+    for upstream in (wrong, strayed):
+        server.addresses[name_of(primary)] = upstream.ip
+        strayed.stop()
+        strayed.start()
+        wait_stream_from(upstream)
+        server.addresses[name_of(primary)] = primary.ip
+        wait_stream_from(primary)
     context.settle(sync=False)
