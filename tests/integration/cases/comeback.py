@@ -7,6 +7,7 @@ from lab.proc import SIDECAR
 from scenarios.members import roles, streaming
 from scenarios.promotion import follow_remote
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
+from scenarios.slots import patch
 
 from . import case, now
 
@@ -386,6 +387,29 @@ def timeline_not_reused(context):
     assert timeline(cluster.wait_leader()) == 3
     wait_for("it is recorded", lambda: cluster.key("pgvigil/timeline") == "3", 30, 0.2)
     replace_and_rejoin(context, first, second, expected_timeline=4)
+
+
+@case("timeline-skipped-second-archive")
+def skipped_second_archive(context):
+    """The manual's remedy restores across a skipped number from an archive that pg_receivewal fills."""
+    first, second = up(context, ttl=5, dcs={**ASYNC, "maximum_lag_on_failover": 1 << 30})
+    client = f"-d 'host={first.ip} user=replicator password=demo-replication'"
+    keeper = context.cluster.witness
+    patch(context.cluster, {"slots": {"barman": {"type": "physical"}}})
+    wait_for("the slot", lambda: first.sql("select 1 from pg_replication_slots where slot_name = 'barman'"), 30)
+    keeper.exec("sh", "-ec", f"mkdir /tmp/wal; pg_basebackup {client} -D /tmp/base -c fast -X none")
+    other_leads_and_is_lost(context, first, second)
+    assert timeline(context.cluster.wait_leader()) == 3
+    first.sql("create table later as select generate_series(1, 500)")
+    first.sql("select pg_switch_wal()")
+    end = first.sql("select pg_logical_emit_message(true, 'test', 'end')::text")[0][0]
+    keeper.exec("sh", "-ec", f"pg_receivewal {client} -S barman -D /tmp/wal -n -E {end}")
+    keeper.exec("sh", "-ec", """cd /tmp/base; touch recovery.signal; echo local all all trust >pg_hba.conf
+        test ! -e /tmp/wal/00000002.history
+        printf '%s\\n' "restore_command='cp /tmp/wal/%f %p'" recovery_target_timeline=3 hot_standby=off >postgresql.conf
+        pg_ctl -D . -o '-k /tmp' -l /tmp/restore.log -W start""")
+    count = ("psql", "-h", "/tmp", "-Atc", "select count(*) from later")
+    assert wait_for("the end of recovery", lambda: keeper.exec(*count), 90, 0.5) == "500"
 
 
 @case("timeline-lost-before-published")
