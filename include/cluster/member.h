@@ -64,6 +64,7 @@ struct member {
     bool verified; /* pgvigil_verified: this standby passed a self-test during a leader stall */
     bool closed;   /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
     bool resumes;  /* pgvigil_resumes: the last leader is about to start as primary again */
+    bool disputes; /* pgvigil_disputes: it has WAL that the standby leader's history may lack */
     /* pgvigil_unproven: this running standby is held or fails in replay (W5), or this starting one is
      * a base backup that is not consistent yet (S10) */
     bool unproven;

@@ -100,6 +100,7 @@ static void review_pause(const struct view *view, struct decision *decision)
         (void)repair_decide(view, &resumed, HISTORY_UNKNOWN);
     else if (view->pg.in_recovery && history_compare_with_leader(view) == HISTORY_DIVERGED)
         (void)repair_decide(view, &resumed, HISTORY_DIVERGED);
+    decision->disputes = resumed.disputes;
     decision->needs_reinit = resumed.needs_reinit;
     if (resumed.needs_reinit)
         (void)set_decision(decision, ACT_WAIT, "%s", resumed.reason);
@@ -123,7 +124,7 @@ void decision_defer(struct decision *decision, enum action running)
 {
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
         return;
-    decision->needs_reinit = decision->source_damaged = false;
+    decision->needs_reinit = decision->source_damaged = decision->disputes = false;
     (void)set_decision(decision, decision->action, "%s is in progress",
                        running == ACT_REWIND ? "pg_rewind" : "a base backup");
 }

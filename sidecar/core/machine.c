@@ -75,6 +75,7 @@ static void update_memory(struct machine *machine)
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
+    mono_track_since(&view->memory.disputes_since, machine->decision.disputes, view->now);
     repair_update_memory(view);
     replay_update_stall(view);
     if (standby_streams_steadily(view) && !replay_is_broken(view))
@@ -165,6 +166,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     member->replay_waits =
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->resumes = machine->decision.resumes;
+    member->disputes = machine->decision.disputes;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A

@@ -124,6 +124,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \
+    FIELD(bool, disputes)                                                                          \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
     FIELD(bool, streaming)                                                                         \

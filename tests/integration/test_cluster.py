@@ -55,7 +55,7 @@ FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "pow
              "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
 # The files about rejoining, and such cases in other files. Their copies are also compared page by page.
 REJOIN_FILES = ("former_primary", "leftovers", "prepared", "rejoin", "rewind_rejected", "rewound_wal", "standby_ahead",
-                "unsent_wal")
+                "standby_leader_diverged", "unsent_wal")
 REJOIN_PREFIXES = ("diverged-", "rewind-")
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,

@@ -82,12 +82,6 @@ void promotion_fill_member(const struct view *view, struct member *member)
     member->data_timeline = tli > member->timeline ? tli : 0;
 }
 
-/* A standby leader that the remote does not feed may be the diverged member. */
-static bool is_cut_off(const struct view *view)
-{
-    return view->lease.owns_key && view->policy.remote_streams && !view->pg.standby.streaming;
-}
-
 /* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
 static void remember_later_timelines(struct view *view)
 {
@@ -100,25 +94,29 @@ static void remember_later_timelines(struct view *view)
         memory->later_members.n = 0;
         memory->later_timeline = 0;
     }
+    bool leads = view->lease.owns_key && view->policy.standby_cluster;
     for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;
         uint32_t tli = member->data_timeline != 0 ? member->data_timeline : member->timeline;
         if (!view->dcs.peers[i].has_key || tli == 0)
             continue;
-        if (tli <= own && member->streaming) {
+        if (member->disputes && tli <= own) /* it may be the later one despite its number */
+            tli = own + 1;
+        if (tli == own && member->streaming) {
             names_remove(&memory->later_members, member->name);
-        } else if (tli > own && is_cut_off(view)) {
+        } else if (tli > own && leads) {
             names_add(&memory->later_members, member->name);
             memory->later_timeline = tli > memory->later_timeline ? tli : memory->later_timeline;
         }
     }
 }
 
-/* Prefers a member that is present, because it can take over. */
+/* Only a primary shows that this leader is not the diverged member. Prefers a member that is
+ * present, because it can take over. */
 static const char *member_on_later_timeline(const struct view *view)
 {
     const struct names *later = &view->memory.promotion.later_members;
-    if (!is_cut_off(view) || later->n == 0)
+    if (view->drain.remote == REMOTE_IS_PRIMARY || later->n == 0)
         return NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (view->dcs.peers[i].has_key && names_has(later, view->dcs.peers[i].member.name))
@@ -276,7 +274,7 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
     else if (member_on_later_timeline(view) != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
-            "the standby cluster is not promoted, because %s has a later timeline. While its sidecar runs, stop this one, and "
+            "the standby cluster is not promoted, because %s has another timeline. While its sidecar runs, stop this one, and "
             "run \"pgvigilctl failover --candidate %s\" unless it takes over; to give up that timeline, %s",
             ahead, ahead, give_up);
     else if (ahead != NULL)

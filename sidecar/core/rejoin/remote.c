@@ -71,6 +71,21 @@ bool remote_reuses_timeline_number(const struct view *view)
            history_reuses_number(&view->remote.timeline, &view->pg.timeline);
 }
 
+bool remote_must_confirm_leader(const struct view *view)
+{
+    return view->policy.remote_streams && view->memory.disputes_since.ms != 0;
+}
+
+/* The leader's stream shows nothing: a refused attempt also counts as streaming for a moment, and a
+ * standby of the remote may have the same discarded timeline. */
+bool remote_confirms_leader(const struct view *view)
+{
+    const struct timeline *remote = &view->remote.timeline, *leader = history_of_leader(view);
+    return view->policy.remote_streams && view->remote.system_id == view->pg.system_id &&
+           remote->tli != 0 && remote->tli == view_peer(view, view->dcs.leader)->member.timeline &&
+           (leader == NULL || !history_reuses_number(remote, leader));
+}
+
 bool remote_can_be_copied(const struct view *view, bool basebackup)
 {
     const struct policy *policy = &view->policy;

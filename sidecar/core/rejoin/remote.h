@@ -31,6 +31,10 @@ bool remote_history_is_needed(const struct view *view);
 bool has_diverged_from_remote(const struct view *view);
 /* The remote has a different timeline with the local one's number, so only a clone can follow it. */
 bool remote_reuses_timeline_number(const struct view *view);
+/* This member and the standby leader have diverged, so the remote must be asked which one fits. */
+bool remote_must_confirm_leader(const struct view *view);
+/* The remote primary has stated that it is on the standby leader's timeline (I2). */
+bool remote_confirms_leader(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
 /* The same, and the cluster is not being promoted. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -97,13 +98,24 @@ static bool leader_is_ready(const struct view *view)
            leader->member.state == MEMBER_RUNNING;
 }
 
-/* A standby leader on an earlier timeline may be the diverged one, until the remote feeds it (I2). */
-static bool standby_leader_may_be_stale(const struct view *view)
+static bool standby_leader_has_earlier_timeline(const struct view *view)
 {
     const struct member *leader = &view_peer(view, view->dcs.leader)->member;
-    return leader->role == MEMBER_ROLE_STANDBY_LEADER && view->policy.remote_streams &&
-           !leader->streaming && leader->timeline < history_own_latest_timeline(&view->pg) &&
-           !view->pg.down.rewinding;
+    return leader->role == MEMBER_ROLE_STANDBY_LEADER &&
+           leader->timeline < history_own_latest_timeline(&view->pg);
+}
+
+/* Could a repair from the standby leader discard WAL of the remote (I2)? A former primary wrote
+ * its last WAL itself, and a search discards nothing. */
+static bool disputes_standby_leader(const struct view *view, enum history_verdict verdict)
+{
+    const struct pg_down_view *down = &view->pg.down;
+    if (view_peer(view, view->dcs.leader)->member.role != MEMBER_ROLE_STANDBY_LEADER ||
+        down->rewinding)
+        return false;
+    bool ends_by_fork = verdict == HISTORY_UNKNOWN && down->ends_by != LSN_NONE;
+    return standby_leader_has_earlier_timeline(view) ||
+           !(down->was_primary || ends_by_fork || verdict == HISTORY_NEEDS_SEARCH);
 }
 
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision)
@@ -122,7 +134,7 @@ bool repair_decide_wal_missing(const struct view *view, struct decision *decisio
         return false;
     if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
         !(removes || repair_may_move_data_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
-        awaits_removal || standby_leader_may_be_stale(view))
+        awaits_removal || standby_leader_has_earlier_timeline(view))
         return false;
     copy_member_name(decision->peer, view->dcs.leader);
     decision->keeps_data = !removes;
@@ -209,16 +221,16 @@ static bool decide_search(const struct view *view, struct decision *decision)
         view->dcs.leader);
 }
 
-/* The alarm leaves a new standby leader time to connect. A running server has replay-stalled. */
-static bool keep_later_timeline(const struct view *view, struct decision *decision)
+/* The alarm leaves the remote time to answer. */
+static bool keep_disputed_timeline(const struct view *view, struct decision *decision,
+                                   enum history_verdict verdict)
 {
     decision->needs_reinit =
-        view->pg.state != PG_UP && mono_diff(view->now, view->pg.state_since) > view->policy.ttl_ms;
+        mono_true_for(view->memory.disputes_since, view->now, view->policy.ttl_ms);
     return set_decision(
-        decision, ACT_WAIT,
-        "the standby leader has an earlier timeline and does not stream, so this member may have the "
-        "last copy of later commits; stop the leader's sidecar to let this member lead, or discard "
-        "them with \"pgvigilctl reinit %s\"",
+        decision, disconnect_if_diverged(view, decision, verdict) ? ACT_FOLLOW : ACT_WAIT,
+        "no remote primary confirms the standby leader's timeline, so this member may have the last "
+        "copy of some commits; see the runbook to keep them, or run \"pgvigilctl reinit %s\"",
         view->self);
 }
 
@@ -250,8 +262,9 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             decision, disconnect_if_diverged(view, decision, verdict) ? ACT_FOLLOW : ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member",
             relation, view->dcs.leader);
-    if (standby_leader_may_be_stale(view))
-        return keep_later_timeline(view, decision);
+    decision->disputes = disputes_standby_leader(view, verdict);
+    if (decision->disputes && !remote_confirms_leader(view))
+        return keep_disputed_timeline(view, decision, verdict);
     if (was_recovered_to_target_by_hand(view))
         return decide_needs_reinit(
             view, decision, verdict,

@@ -204,12 +204,13 @@ struct catch_up_memory {
     /* the verdict on a held server before its start, and the fork that it was for */              \
     FIELD(enum admission, admission)                                                               \
     FIELD(lsn_t, admission_fork)                                                                   \
-    FIELD(bool, record_past_fork)  /* the search before this start has found one */                \
-    FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
-    FIELD(unsigned, clones)        /* since replay last advanced on a stream */                    \
-    FIELD(lsn_t, streams_from)     /* the replay position when the stream was first seen */        \
-    FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
-    FIELD(struct mono, started_at) /* start time of this process */                                \
+    FIELD(bool, record_past_fork)      /* the search before this start has found one */            \
+    FIELD(bool, clone_unproven)        /* this member was cloned and has not streamed since */     \
+    FIELD(unsigned, clones)            /* since replay last advanced on a stream */                \
+    FIELD(struct mono, disputes_since) /* see struct decision; 0: it does not */                   \
+    FIELD(lsn_t, streams_from)         /* the replay position when the stream was first seen */    \
+    FIELD(bool, handed_over)           /* the guard was told that the requested stop may go on */  \
+    FIELD(struct mono, started_at)     /* start time of this process */                            \
     /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \
     FIELD(struct mono, failsafe_ack_until, "promised_until")                                       \
     TEXT(failsafe_ack_to, LIMIT_NAME, "promised_to")                                               \

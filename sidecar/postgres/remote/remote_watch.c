@@ -193,7 +193,7 @@ void remote_watch_update(struct remote_watch *watch, struct view *view)
     }
     if (is_running_standby_leader(view) && !view->policy.remote_streams)
         watch_archive(watch, view);
-    else if (!remote_history_is_needed(view))
+    else if (!remote_history_is_needed(view) && !remote_must_confirm_leader(view))
         reset_watch(watch);
     else if (watch->tool == NULL && !tools_busy(watch->server->tools) &&
              (watch->queried_at.ms == 0 ||

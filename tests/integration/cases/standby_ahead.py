@@ -18,7 +18,7 @@ from scenarios.rejoin import (
     write_wal,
 )
 from scenarios.slots import CDC, consume, patch, slots_of, wait_slot, wait_synchronized
-from scenarios.standby_cluster import standby_leader, two_sites, wait_site
+from scenarios.standby_cluster import two_sites, wait_site
 
 from . import case
 
@@ -317,81 +317,6 @@ def archive_only_site(context):
     old.start()
     wait_following(old, new)
     assert not context.writer.missing(old)
-
-
-def stale_standby_leader(context):
-    """A diverged member leads a standby cluster whose remote is lost. The other has the last copy of timeline 2."""
-    cluster, a, b = two_sites(context, dcs={"synchronous_mode_strict": True})
-    context.load().stop()
-    old = cluster.wait_leader()
-    new, = (node for node in a if node is not old)
-    diverged, sound = wait_site(b)
-    sound.stop()
-    catch_up(old, new)
-    new.cut_wal(old)
-    old.sql("create table discarded ()", options=LOCAL)
-    catch_up(old, diverged)
-    diverged.kill()
-    lose(old, new)
-    old.start()
-    sound.start()
-    new.sql("create table kept as select 1", timeout=120)
-    wait_for("the commit at the second site", lambda: sound.sql("table kept"), 120, 0.5)
-    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 1}})[0] == 200
-    sound.stop()
-    diverged.start()
-    assert standby_leader([diverged]) is diverged
-    sound.start()
-    wait_for("the alarm", lambda: "earlier timeline" in sound.alarms().get("reinit-required", ""), 60, 0.5)
-    return diverged, sound
-
-
-def wait_promotion_blocked(leader):
-    wait_renewals(leader, 2)
-    assert leader.sql("select pg_is_in_recovery()") == [(True,)], "the diverged member was promoted"
-    wait_for("the alarm", lambda: "has a later timeline" in leader.alarms().get("promotion-blocked", ""), 60, 0.5)
-
-
-@case("ahead-standby-leader-loss-accepted")
-def standby_leader_loss_accepted(context):
-    diverged, sound = stale_standby_leader(context)
-    sound.stop()
-    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
-    wait_promotion_blocked(diverged)
-    diverged.ctl("promote-cluster", "--accept-loss", "--force")
-    wait_for("the promotion", lambda: diverged.rest("/primary")[0] == 200, 90, 0.5)
-    sound.start()
-    query = "select to_regclass('kept'), count(*) from discarded"
-    wait_for("the repair", lambda: sound.sql(query) == [(None, 0)], 120, 0.5)
-
-
-@case("ahead-standby-leader-promoted")
-def standby_leader_promoted(context):
-    diverged, sound = stale_standby_leader(context)
-    for event in (lambda: diverged.rest("/config", "PATCH", {"standby_cluster": None}),
-                  lambda: diverged.ctl("pause", "--wait"),
-                  lambda: diverged.ctl("resume", "--wait"),
-                  lambda: diverged.ctl("restart", diverged.name, "--force"),
-                  sound.stop, sound.start):
-        event()
-        wait_promotion_blocked(diverged)
-    diverged.stop()
-    wait_for("the promotion", lambda: sound.rest("/primary")[0] == 200, 90, 0.5)
-    diverged.start()
-    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
-    assert not any(context.writer.missing(node) for node in (diverged, sound))
-
-
-@case("ahead-standby-leader-without-remote")
-def standby_leader_without_remote(context):
-    diverged, sound = stale_standby_leader(context)
-    diverged.stop()
-    assert standby_leader([sound]) is sound
-    assert sound.sql("table kept") == [(1,)]
-    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
-    diverged.start()
-    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
-    assert not any(context.writer.missing(node) for node in (diverged, sound))
 
 
 @case("ahead-checkpoint")

@@ -143,6 +143,22 @@ START_TEST(neither_a_brief_stream_nor_another_members_repair_is_evidence)
 }
 END_TEST
 
+START_TEST(only_a_primary_settles_a_dispute)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_STANDBY;
+    view.pg.standby.streaming = true;
+    view_edit_peer(&view, "b")->member = (struct member){
+        .name = "b", .timeline = view.pg.timeline.tli, .streaming = true, .disputes = true
+    };
+    ck_assert(!promotion_update_memory(&view));
+    view.dcs.n_peers = 0;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
 START_TEST(evidence_ends_the_wait_for_a_later_timeline)
 {
     struct member *other = &stopped_on_later_timeline()->member;
@@ -373,6 +389,7 @@ int main(void)
     tcase_add_test(tests, waits_for_a_member_with_more_wal);
     tcase_add_loop_test(tests, a_later_timeline_outlasts_its_members_restart, 0, 3);
     tcase_add_test(tests, neither_a_brief_stream_nor_another_members_repair_is_evidence);
+    tcase_add_test(tests, only_a_primary_settles_a_dispute);
     tcase_add_loop_test(tests, evidence_ends_the_wait_for_a_later_timeline, 0, 4);
     tcase_add_loop_test(tests, a_stopped_member_publishes_the_timeline_of_usable_files, 0, 3);
     tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);

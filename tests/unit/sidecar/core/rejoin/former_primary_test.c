@@ -115,7 +115,7 @@ static void observe_cluster(const struct state *state)
     other->member.tags.nofailover = view.tags.nofailover = true;
     if (setting.standby_cluster && view_other_leads(&view))
         other->member.role = MEMBER_ROLE_STANDBY_LEADER;
-    if (state->leader == SELF_LEADS)
+    if (setting.standby_cluster && state->leader != NO_LEADER)
         view.remote = (struct remote_view){ view.pg.system_id, timeline_number(3) };
     view.dcs.sync = (struct sync_state){ .exists = false };
     view.dcs.confirmed_exists = view.guard.has_deadline = view.policy.sync_on = false;

@@ -410,8 +410,15 @@ START_TEST(members_follow_the_standby_leader)
     leader->xlog_location = forked.entries[0].switch_at;
     DECIDES(&view, "idle", ACT_WAIT);
     leader->xlog_location++;
-    DECIDES(&view, "rewind-running", ACT_WAIT); /* the leader may be the diverged one */
+    DECIDES(&view, "rewind-running", ACT_FOLLOW); /* the leader may be the diverged one */
+    view.pg.standby.upstream[0] = '\0';
     leader->streaming = true;
+    ck_assert(DECIDES(&view, "rewind-running", ACT_WAIT).disputes);
+    view.remote = (struct remote_view){ 42, forked };
+    DECIDES(&view, "rewind-running", ACT_WAIT);
+    view.remote = (struct remote_view){ 43, { .tli = 1 } };
+    DECIDES(&view, "rewind-running", ACT_WAIT);
+    view.remote.system_id = 42;
     ck_assert_str_eq(DECIDES(&view, "rewind-running", ACT_REWIND).peer, "b");
     view.guard.tree_alive = false;
     view.pg = (struct pg_view){ .dir = DATA_DIR_EMPTY };
@@ -429,9 +436,35 @@ START_TEST(wal_that_the_control_file_has_not_reached_is_kept_too)
     leader->role = MEMBER_ROLE_STANDBY_LEADER;
     leader->timeline = view.pg.timeline.tli + 1;
     view.pg.later_wal = leader->timeline + (uint32_t)_i;
+    view.pg.down.ends_by = VIEW_LSN;
     struct decision decision = { .action = ACT_WAIT };
-    ck_assert(repair_decide(&view, &decision, HISTORY_DIVERGED));
+    ck_assert(repair_decide(&view, &decision, HISTORY_UNKNOWN));
     ck_assert_int_eq(decision.action, _i == 0 ? ACT_REWIND : ACT_WAIT);
+}
+END_TEST
+
+START_TEST(a_standby_leaders_later_timeline_needs_the_remote_too)
+{
+    struct view view;
+    view_of_standby(&view);
+    set_standby_cluster(&view);
+    forget_sync(&view);
+    struct peer *leader = view_edit_peer(&view, "b");
+    leader->member.role = MEMBER_ROLE_STANDBY_LEADER;
+    leader->member.timeline = forked.tli;
+    leader->timeline = forked;
+    view.pg.standby.upstream[0] = '\0';
+    ck_assert(!DECIDES(&view, "rewind-running", ACT_WAIT).needs_reinit);
+    view.memory.disputes_since = mono_add(view.now, -view.policy.ttl_ms);
+    ck_assert(DECIDES(&view, "rewind-running", ACT_WAIT).needs_reinit);
+    ck_assert(remote_must_confirm_leader(&view));
+    view.remote = (struct remote_view){ 42, forked };
+    view.remote.timeline.entries[0].switch_at = VIEW_LSN;
+    DECIDES(&view, "rewind-running", ACT_WAIT);
+    view.remote.timeline = forked;
+    DECIDES(&view, "rewind-running", ACT_REWIND);
+    view.policy.remote_streams = false;
+    DECIDES(&view, "rewind-running", ACT_WAIT);
 }
 END_TEST
 
@@ -709,6 +742,8 @@ START_TEST(a_member_is_not_rewound_against_a_leader_that_reuses_its_number)
     leader->member.timeline = 2;
     leader->timeline = other_two;
     view.policy.use_rewind = _i;
+    ck_assert_str_eq(DECIDES(&view, "rewind-running", ACT_FOLLOW).peer, "");
+    view.remote = (struct remote_view){ 42, other_two };
     struct decision decision = DECIDES(&view, "rewind-running", ACT_FOLLOW);
     SAYS(decision, "same number");
     ck_assert(decision.needs_reinit && decision.peer[0] == '\0');
@@ -733,6 +768,7 @@ int main(void)
     tcase_add_test(tcase, the_last_copy_is_replaced_from_the_remote);
     tcase_add_test(tcase, bootstrap_writes_config_before_anybody_can_race);
     tcase_add_test(tcase, members_follow_the_standby_leader);
+    tcase_add_test(tcase, a_standby_leaders_later_timeline_needs_the_remote_too);
     tcase_add_loop_test(tcase, wal_that_the_control_file_has_not_reached_is_kept_too, 0, 2);
     tcase_add_test(tcase, the_machine_keeps_orders_and_forgets_rewinds);
     tcase_add_test(tcase, a_reinit_under_a_leader_does_not_copy_the_remote);

@@ -1,0 +1,166 @@
+"""The leader of a standby cluster has diverged, and another member has the last copy of the remote's commits (I2)."""
+from lab.cluster import wait_for
+from scenarios import evidence
+from scenarios.members import wait_renewals
+from scenarios.rejoin import catch_up
+from scenarios.standby_cluster import answers, hosts, standby_leader, two_sites, wait_site
+
+from . import case
+
+LOCAL = "-c synchronous_commit=local"
+
+
+def wait_kept(node, rewinds=0):
+    wait_for("the alarm", lambda: evidence.planned(node, "pg_rewind") > rewinds
+             or "last copy" in node.alarms().get("reinit-required", ""), 60, 0.5)
+    assert evidence.planned(node, "pg_rewind") == rewinds, "the last copy was rewound"
+
+
+def stale_standby_leader(context, lose_successor=False):
+    """A diverged member leads a standby cluster whose remote is lost. The other has the last copy of timeline 2."""
+    cluster, a, b = two_sites(context, dcs={"synchronous_mode_strict": True})
+    context.load().stop()
+    old = cluster.wait_leader()
+    new, = (node for node in a if node is not old)
+    diverged, sound = wait_site(b)
+    sound.stop()
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("create table discarded ()", options=LOCAL)
+    catch_up(old, diverged)
+    diverged.kill()
+    old.kill()
+    wait_for("the promotion", lambda: answers(new, "/primary"), 60, 0.2)
+    new.heal()
+    sound.start()
+    new.sql("create table kept as select 1", options=LOCAL, timeout=120)
+    wait_for("the commit at the second site", lambda: sound.sql("table kept"), 120, 0.5)
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 1}})[0] == 200
+    sound.stop()
+    if lose_successor:
+        new.kill()
+    old.start()
+    diverged.start()
+    assert standby_leader([diverged]) is diverged
+    sound.start()
+    wait_kept(sound)
+    return diverged, sound, old, new
+
+
+def wait_promotion_blocked(leader):
+    wait_renewals(leader, 2)
+    assert leader.sql("select pg_is_in_recovery()") == [(True,)], "the diverged member was promoted"
+    wait_for("the alarm", lambda: "has another timeline" in leader.alarms().get("promotion-blocked", ""), 60, 0.5)
+
+
+@case("ahead-standby-leader-loss-accepted")
+def standby_leader_loss_accepted(context):
+    diverged, sound, *_ = stale_standby_leader(context)
+    sound.stop()
+    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_promotion_blocked(diverged)
+    diverged.ctl("promote-cluster", "--accept-loss", "--force")
+    wait_for("the promotion", lambda: diverged.rest("/primary")[0] == 200, 90, 0.5)
+    sound.start()
+    query = "select to_regclass('kept'), count(*) from discarded"
+    wait_for("the repair", lambda: sound.sql(query) == [(None, 0)], 120, 0.5)
+
+
+@case("ahead-standby-leader-promoted")
+def standby_leader_promoted(context):
+    diverged, sound, *_ = stale_standby_leader(context)
+    for event in (lambda: diverged.rest("/config", "PATCH", {"standby_cluster": None}),
+                  lambda: diverged.ctl("pause", "--wait"),
+                  lambda: diverged.ctl("resume", "--wait"),
+                  lambda: diverged.ctl("restart", diverged.name, "--force"),
+                  sound.stop, sound.start):
+        event()
+        wait_promotion_blocked(diverged)
+    diverged.stop()
+    wait_for("the promotion", lambda: sound.rest("/primary")[0] == 200, 90, 0.5)
+    diverged.start()
+    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
+    assert not any(context.writer.missing(node) for node in (diverged, sound))
+
+
+@case("ahead-standby-leader-without-remote")
+def standby_leader_without_remote(context):
+    diverged, sound, *_ = stale_standby_leader(context)
+    diverged.stop()
+    assert standby_leader([sound]) is sound
+    assert sound.sql("table kept") == [(1,)]
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
+    diverged.start()
+    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
+    assert not any(context.writer.missing(node) for node in (diverged, sound))
+
+
+def promote_sound_member(context, diverged, sound):
+    assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_promotion_blocked(diverged)
+    diverged.stop()
+    wait_for("the promotion", lambda: answers(sound, "/primary"), 90, 0.5)
+    diverged.start()
+    wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
+    assert not any(context.writer.missing(node) for node in (diverged, sound))
+
+
+@case("ahead-standby-leader-stale-remote")
+def standby_leader_stale_remote(context):
+    """Only the remote's former primary returns. It may not lead, but it feeds the diverged member."""
+    diverged, sound, old, new = stale_standby_leader(context, lose_successor=True)
+    assert diverged.rest("/config", "PATCH", {"standby_cluster": {"host": old.ip, "port": 5432}})[0] == 200
+    wait_for("the stream", lambda: diverged.rest("/patroni")[1].get("replication_state") == "streaming", 60)
+    wait_renewals(diverged, 4)
+    wait_kept(sound)
+    promote_sound_member(context, diverged, sound)
+    new.start()
+    context.cluster.wait_leader(60)
+    wait_for("the remote's repair", lambda: old.sql("table kept"), 120, 0.5)
+
+
+def drilled_standby_leader(context):
+    """A member has missed the rewind after a drill. It leads with the later timeline, and the remote is lost."""
+    cluster, a, b = two_sites(context)
+    context.load().stop()
+    primary = cluster.wait_leader()
+    sound, drilled = wait_site(b)
+    sound.ctl("promote-cluster", "--force")
+    sound.sql("select pg_switch_wal(); create table drill as select 1", timeout=60)
+    wait_for("the drill's commit", lambda: drilled.sql("table drill"), 60)
+    drilled.stop()
+    sound.ctl("demote-cluster", "--force", "--host", hosts(a))
+    primary.sql("create table kept as select 1", timeout=60)
+    wait_for("the remote's commit", lambda: sound.sql("table kept"), 120, 0.5)
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 1}})[0] == 200
+    rewinds = evidence.planned(sound, "pg_rewind")
+    sound.stop()
+    drilled.start()
+    assert standby_leader([drilled]) is drilled
+    sound.start()
+    wait_kept(sound, rewinds)
+    return drilled, sound
+
+
+@case("ahead-standby-leader-drilled")
+def standby_leader_drilled(context):
+    drilled, sound = drilled_standby_leader(context)
+    assert drilled.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_promotion_blocked(drilled)
+    drilled.stop()
+    wait_for("the start", lambda: sound.sql("table kept"), 60, 0.5)
+    wait_for("the failover", lambda: sound.ctl("failover", "--force", "--candidate", sound.name), 60, 1)
+    wait_for("the promotion", lambda: answers(sound, "/primary"), 90, 0.5)
+    drilled.start()
+    wait_for("the repair", lambda: drilled.sql("select to_regclass('drill') from kept") == [(None,)], 120, 0.5)
+    assert not any(context.writer.missing(node) for node in (drilled, sound))
+
+
+@case("ahead-standby-leader-drilled-remote-returns")
+def standby_leader_drilled_remote_returns(context):
+    site = drilled_standby_leader(context)
+    assert site[0].rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
+    for node in site:
+        wait_for("the repair", lambda n=node: n.sql("select to_regclass('drill') from kept") == [(None,)], 120, 0.5)
+        assert not context.writer.missing(node)
+    wait_site(site)
