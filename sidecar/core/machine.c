@@ -166,7 +166,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     member->replay_waits =
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->resumes = machine->decision.resumes;
-    member->disputes = machine->decision.disputes;
+    member->disputes = machine->decision.disputes && !remote_confirms_leader(view);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A

@@ -167,6 +167,10 @@ static const struct timeline *peer_timeline(const struct view *view, const struc
 
 static bool peer_is_better_candidate(const struct view *view, const struct peer *peer)
 {
+    /* A drill's timeline would rank first, although its lag keeps that member from leading. */
+    if (view->policy.standby_cluster && !sync_mode_is_active(&view->dcs.sync) &&
+        peer->position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime)
+        return false;
     const struct candidate self = { &view->pg.timeline, view->pg.position,
                                     view->tags.failover_priority, view->self };
     const struct candidate other = { peer_timeline(view, peer), peer->position,

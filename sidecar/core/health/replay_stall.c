@@ -108,13 +108,15 @@ static bool has_diverged(const struct view *view)
            history_compare_with_leader(view) == HISTORY_DIVERGED;
 }
 
-/* Is replay seen to work again? The loss of the leader alone does not end a stall. */
+/* Is replay seen to work again? The loss of the leader alone does not end a stall. A diverged
+ * member leads only on request, and a promotion then makes its timeline the cluster's. */
 static bool replay_has_resumed(const struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return is_running_standby_leader(view)
-                   ? pg->standby.replayed != memory->stalled_at || standby_streams_steadily(view)
+                   ? pg->standby.replayed != memory->stalled_at || standby_streams_steadily(view) ||
+                         view->policy.promoting
                    : view_leader_is_primary(view) && history_of_leader(view) != NULL;
     if (memory->stall == REPLAY_STALL_HELD)
         return pg->standby.replay_wait != REPLAY_PAUSED &&

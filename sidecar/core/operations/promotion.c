@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -82,53 +83,11 @@ void promotion_fill_member(const struct view *view, struct member *member)
     member->data_timeline = tli > member->timeline ? tli : 0;
 }
 
-/* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
-static void remember_later_timelines(struct view *view)
-{
-    struct promotion_memory *memory = &view->memory.promotion;
-    uint32_t own = view->pg.timeline.tli;
-    lsn_t streams_from = view->memory.streams_from;
-    bool replays_remote = view->lease.owns_key && streams_from != LSN_NONE &&
-                          view->pg.standby.replayed > streams_from;
-    if (!view->policy.standby_cluster || replays_remote || own >= memory->later_timeline) {
-        memory->later_members.n = 0;
-        memory->later_timeline = 0;
-    }
-    bool leads = view->lease.owns_key && view->policy.standby_cluster;
-    for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
-        const struct member *member = &view->dcs.peers[i].member;
-        uint32_t tli = member->data_timeline != 0 ? member->data_timeline : member->timeline;
-        if (!view->dcs.peers[i].has_key || tli == 0)
-            continue;
-        if (member->disputes && tli <= own) /* it may be the later one despite its number */
-            tli = own + 1;
-        if (tli == own && member->streaming) {
-            names_remove(&memory->later_members, member->name);
-        } else if (tli > own && leads) {
-            names_add(&memory->later_members, member->name);
-            memory->later_timeline = tli > memory->later_timeline ? tli : memory->later_timeline;
-        }
-    }
-}
-
-/* Only a primary shows that this leader is not the diverged member. Prefers a member that is
- * present, because it can take over. */
-static const char *member_on_later_timeline(const struct view *view)
-{
-    const struct names *later = &view->memory.promotion.later_members;
-    if (view->drain.remote == REMOTE_IS_PRIMARY || later->n == 0)
-        return NULL;
-    for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (view->dcs.peers[i].has_key && names_has(later, view->dcs.peers[i].member.name))
-            return view->dcs.peers[i].member.name;
-    return later->name[0];
-}
-
 static const char *member_ahead(const struct view *view)
 {
-    const char *later = member_on_later_timeline(view);
-    if (later != NULL)
-        return later;
+    const char *other = other_timelines_member(view);
+    if (other != NULL)
+        return other;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (has_more_wal(view, &view->dcs.peers[i]))
             return view->dcs.peers[i].member.name;
@@ -162,6 +121,10 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision)
     if (ahead != NULL)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; the promotion waits: %s has more WAL", ahead);
+    if (other_timelines_are_uncompared(view))
+        return set_decision(
+            decision, ACT_WAIT,
+            "standby leader; the promotion waits: a member is on an earlier timeline");
     return set_decision(decision, ACT_WAIT,
                         "standby leader; all WAL has arrived for the promotion");
 }
@@ -234,11 +197,13 @@ bool promotion_update_memory(struct view *view)
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
-    remember_later_timelines(view);
+    other_timelines_remember(view);
+    mono_track_since(&memory->waits_since, promotion_is_waiting_for_wal(view), view->now);
     if (!promotion_is_waiting_for_wal(view) || !view->no_time_jump || promotion_wait_is_over(view))
         return false;
     if (!view->requests.accept_loss &&
-        (source_obstacle(view) != NULL || member_ahead(view) != NULL))
+        (source_obstacle(view) != NULL || member_ahead(view) != NULL ||
+         other_timelines_are_uncompared(view)))
         return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);
@@ -271,12 +236,14 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
                     "the standby cluster is not promoted, because %s. See the server log, and "
                     "check that replay is not paused; to give up the missing WAL, %s",
                     obstacle, give_up);
-    else if (member_on_later_timeline(view) != NULL)
+    else if (other_timelines_member(view) != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
-            "the standby cluster is not promoted, because %s has another timeline. While its sidecar runs, stop this one, and "
-            "run \"pgvigilctl failover --candidate %s\" unless it takes over; to give up that timeline, %s",
-            ahead, ahead, give_up);
+            "the standby cluster is not promoted, because %s has another timeline. Either member may be "
+            "the diverged one, so check this one's rows. If they are right, run \"pgvigilctl reinit %s\" "
+            "or, to wait for no more WAL, %s. Otherwise stop this sidecar while the other runs, and run "
+            "\"pgvigilctl failover --candidate %s\" unless it takes over",
+            ahead, ahead, give_up, ahead);
     else if (ahead != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,

@@ -82,8 +82,7 @@ bool remote_confirms_leader(const struct view *view)
 {
     const struct timeline *remote = &view->remote.timeline, *leader = history_of_leader(view);
     return view->policy.remote_streams && view->remote.system_id == view->pg.system_id &&
-           remote->tli != 0 && remote->tli == view_peer(view, view->dcs.leader)->member.timeline &&
-           (leader == NULL || !history_reuses_number(remote, leader));
+           leader != NULL && remote->tli == leader->tli && !history_reuses_number(remote, leader);
 }
 
 bool remote_can_be_copied(const struct view *view, bool basebackup)

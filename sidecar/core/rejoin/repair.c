@@ -105,6 +105,12 @@ static bool standby_leader_has_earlier_timeline(const struct view *view)
            leader->timeline < history_own_latest_timeline(&view->pg);
 }
 
+static bool standby_leader_may_lack_wal(const struct view *view)
+{
+    return standby_leader_has_earlier_timeline(view) ||
+           (view->policy.standby_cluster && history_compare_with_leader(view) != HISTORY_SAME);
+}
+
 /* Could a repair from the standby leader discard WAL of the remote (I2)? A former primary wrote
  * its last WAL itself, and a search discards nothing. */
 static bool disputes_standby_leader(const struct view *view, enum history_verdict verdict)
@@ -134,7 +140,7 @@ bool repair_decide_wal_missing(const struct view *view, struct decision *decisio
         return false;
     if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
         !(removes || repair_may_move_data_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
-        awaits_removal || standby_leader_has_earlier_timeline(view))
+        awaits_removal || standby_leader_may_lack_wal(view))
         return false;
     copy_member_name(decision->peer, view->dcs.leader);
     decision->keeps_data = !removes;

@@ -1,6 +1,7 @@
 """The leader of a standby cluster has diverged, and another member has the last copy of the remote's commits (I2)."""
 from lab.cluster import wait_for
 from scenarios import evidence
+from scenarios.archive import write_segments
 from scenarios.members import wait_renewals
 from scenarios.rejoin import catch_up
 from scenarios.standby_cluster import answers, hosts, standby_leader, two_sites, wait_site
@@ -53,6 +54,14 @@ def wait_promotion_blocked(leader):
     wait_for("the alarm", lambda: "has another timeline" in leader.alarms().get("promotion-blocked", ""), 60, 0.5)
 
 
+def promote_successor(node):
+    """The stop of the former leader is no consent, because a pod can be evicted."""
+    standby_leader([node])
+    wait_promotion_blocked(node)
+    node.ctl("promote-cluster", "--accept-loss", "--force")
+    wait_for("the promotion", lambda: answers(node, "/primary"), 90, 0.5)
+
+
 @case("ahead-standby-leader-loss-accepted")
 def standby_leader_loss_accepted(context):
     diverged, sound, *_ = stale_standby_leader(context)
@@ -77,7 +86,7 @@ def standby_leader_promoted(context):
         event()
         wait_promotion_blocked(diverged)
     diverged.stop()
-    wait_for("the promotion", lambda: sound.rest("/primary")[0] == 200, 90, 0.5)
+    promote_successor(sound)
     diverged.start()
     wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
     assert not any(context.writer.missing(node) for node in (diverged, sound))
@@ -99,7 +108,7 @@ def promote_sound_member(context, diverged, sound):
     assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
     wait_promotion_blocked(diverged)
     diverged.stop()
-    wait_for("the promotion", lambda: answers(sound, "/primary"), 90, 0.5)
+    promote_successor(sound)
     diverged.start()
     wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
     assert not any(context.writer.missing(node) for node in (diverged, sound))
@@ -119,8 +128,8 @@ def standby_leader_stale_remote(context):
     wait_for("the remote's repair", lambda: old.sql("table kept"), 120, 0.5)
 
 
-def drilled_standby_leader(context):
-    """A member has missed the rewind after a drill. It leads with the later timeline, and the remote is lost."""
+def missed_rewind(context, segments=0):
+    """A stopped member has missed the rewind after a drill. The remote writes some WAL, and is lost."""
     cluster, a, b = two_sites(context)
     context.load().stop()
     primary = cluster.wait_leader()
@@ -130,9 +139,15 @@ def drilled_standby_leader(context):
     wait_for("the drill's commit", lambda: drilled.sql("table drill"), 60)
     drilled.stop()
     sound.ctl("demote-cluster", "--force", "--host", hosts(a))
+    write_segments(primary, segments)
     primary.sql("create table kept as select 1", timeout=60)
     wait_for("the remote's commit", lambda: sound.sql("table kept"), 120, 0.5)
     assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 1}})[0] == 200
+    return drilled, sound
+
+
+def drilled_standby_leader(context):
+    drilled, sound = missed_rewind(context)
     rewinds = evidence.planned(sound, "pg_rewind")
     sound.stop()
     drilled.start()
@@ -148,9 +163,13 @@ def standby_leader_drilled(context):
     assert drilled.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
     wait_promotion_blocked(drilled)
     drilled.stop()
+    drilled.start()
+    standby_leader([drilled])
+    wait_promotion_blocked(drilled)
+    drilled.stop()
     wait_for("the start", lambda: sound.sql("table kept"), 60, 0.5)
     wait_for("the failover", lambda: sound.ctl("failover", "--force", "--candidate", sound.name), 60, 1)
-    wait_for("the promotion", lambda: answers(sound, "/primary"), 90, 0.5)
+    promote_successor(sound)
     drilled.start()
     wait_for("the repair", lambda: drilled.sql("select to_regclass('drill') from kept") == [(None,)], 120, 0.5)
     assert not any(context.writer.missing(node) for node in (drilled, sound))
@@ -164,3 +183,41 @@ def standby_leader_drilled_remote_returns(context):
         wait_for("the repair", lambda n=node: n.sql("select to_regclass('drill') from kept") == [(None,)], 120, 0.5)
         assert not context.writer.missing(node)
     wait_site(site)
+
+
+@case("ahead-standby-leader-sound")
+def standby_leader_sound(context):
+    """The other member is the diverged one, and the alarm's reinit lets the promotion continue."""
+    diverged, sound, *_ = stale_standby_leader(context)
+    diverged.stop()
+    assert standby_leader([sound]) is sound
+    diverged.start()
+    wait_kept(diverged)
+    assert sound.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_promotion_blocked(sound)
+    sound.ctl("reinit", diverged.name, "--force", "--wait")
+    wait_for("the promotion", lambda: answers(sound, "/primary"), 90, 0.5)
+    for node in (diverged, sound):
+        assert wait_for("a session", lambda n=node: n.sql("select to_regclass('discarded') from kept"), 60) == [(None,)]
+        assert not context.writer.missing(node)
+
+
+@case("ahead-standby-leader-drilled-rival")
+def standby_leader_drilled_rival(context):
+    """The member with the later timeline lags too much to lead, so the other one must not wait for it."""
+    drilled, sound = missed_rewind(context, segments=4)
+    drilled.start()
+    wait_kept(drilled)
+    sound.stop()
+    wait_for("its refusal", lambda: "maximum_lag_on_failover" in drilled.rest("/patroni")[1]["pgvigil"]["reason"], 60)
+    sound.start()
+    assert standby_leader([drilled, sound]) is sound
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
+    wait_for("the repair", lambda: drilled.sql("table kept"), 120, 0.5)
+    wait_site([drilled, sound])
+    assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 1}})[0] == 200
+    sound.kill()
+    standby_leader([drilled])
+    assert drilled.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
+    wait_for("a promotion without consent", lambda: answers(drilled, "/primary"), 60, 0.5)
+    assert not context.writer.missing(drilled)

@@ -152,10 +152,31 @@ START_TEST(only_a_primary_settles_a_dispute)
         .name = "b", .timeline = view.pg.timeline.tli, .streaming = true, .disputes = true
     };
     ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_IS_PRIMARY; /* the member has not had that answer */
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_IS_STANDBY;
     view.dcs.n_peers = 0;
+    view.pg.standby.replayed = view.pg.position;
+    view.memory.streams_from = view.pg.position - 1;
     ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_PRIMARY;
     ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(an_earlier_timeline_blocks_for_good_only_past_the_fork)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_UNREACHABLE;
+    view.pg.timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
+    view_edit_peer(&view, "b")->member = (struct member){ .name = "b",
+                                                          .timeline = 1,
+                                                          .replay_lsn = VIEW_LSN + (_i == 1),
+                                                          .replay_waits = true,
+                                                          .unproven = _i == 2 };
+    ck_assert(!promotion_update_memory(&view));
+    view.memory.promotion.waits_since = mono_add(view.now, -10000);
+    ck_assert_int_eq(promotion_update_memory(&view), _i == 0);
 }
 END_TEST
 
@@ -168,9 +189,8 @@ START_TEST(evidence_ends_the_wait_for_a_later_timeline)
         *other =
             (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .streaming = true };
     } else if (_i == 2) {
-        view.dcs.n_peers = 0;
-        view.pg.standby.replayed = view.pg.position;
-        view.memory.streams_from = view.pg.position - 1;
+        *other =
+            (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .tags.nostream = true };
     } else {
         view.drain.remote = REMOTE_IS_PRIMARY;
         view.pg.standby.streaming = true;
@@ -390,6 +410,7 @@ int main(void)
     tcase_add_loop_test(tests, a_later_timeline_outlasts_its_members_restart, 0, 3);
     tcase_add_test(tests, neither_a_brief_stream_nor_another_members_repair_is_evidence);
     tcase_add_test(tests, only_a_primary_settles_a_dispute);
+    tcase_add_loop_test(tests, an_earlier_timeline_blocks_for_good_only_past_the_fork, 0, 3);
     tcase_add_loop_test(tests, evidence_ends_the_wait_for_a_later_timeline, 0, 4);
     tcase_add_loop_test(tests, a_stopped_member_publishes_the_timeline_of_usable_files, 0, 3);
     tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);

@@ -1,0 +1,96 @@
+#include "sidecar/core/operations/other_timelines.h"
+
+#include "sidecar/core/rejoin/history.h"
+
+enum { DISPUTE_MS = 10000 };
+
+static uint32_t timeline_of_data(const struct member *member)
+{
+    return member->data_timeline != 0 ? member->data_timeline : member->timeline;
+}
+
+/* A held member with delayed replay has not reached the fork yet. */
+static bool has_diverged(const struct view *view, const struct member *member)
+{
+    const struct timeline *own = &view->pg.timeline;
+    lsn_t end = timeline_span_of(own, member->timeline).end;
+    bool past_fork = member->replay_lsn > end || (member->unproven && member->replay_waits);
+    return member->disputes || (member->timeline < own->tli && end != LSN_NONE && past_fork);
+}
+
+/* Remembers the name until this member has reached that timeline. */
+static void remember(struct promotion_memory *memory, const char *name, uint32_t tli)
+{
+    names_add(&memory->later_members, name);
+    memory->later_timeline = tli > memory->later_timeline ? tli : memory->later_timeline;
+}
+
+/* A member that disputes the leader's timeline can succeed it, after a mere restart of its pod. */
+static void remember_disputed_leader(struct view *view)
+{
+    if (!view->policy.standby_cluster || !view_leader_is_primary(view))
+        return;
+    if (view->memory.disputes_since.ms != 0)
+        remember(&view->memory.promotion, view->dcs.leader,
+                 history_own_latest_timeline(&view->pg) + 1);
+    else if (view->pg.state == PG_UP && history_of_leader(view) != NULL &&
+             timeline_equal(history_of_leader(view), &view->pg.timeline))
+        names_remove(&view->memory.promotion.later_members, view->dcs.leader);
+}
+
+/* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
+void other_timelines_remember(struct view *view)
+{
+    struct promotion_memory *memory = &view->memory.promotion;
+    uint32_t own = view->pg.timeline.tli;
+    if (!view->policy.standby_cluster || own >= memory->later_timeline) {
+        memory->later_members.n = 0;
+        memory->later_timeline = 0;
+    }
+    bool leads = view->lease.owns_key && view->policy.standby_cluster;
+    for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        uint32_t tli = timeline_of_data(member);
+        if (!view->dcs.peers[i].has_key || tli == 0)
+            continue;
+        bool differs = tli > own || has_diverged(view, member);
+        if (differs && leads)
+            remember(memory, member->name, tli > own ? tli : own + 1);
+        else if (!differs && tli == own && (member->streaming || member->tags.nostream))
+            names_remove(&memory->later_members, member->name);
+    }
+    remember_disputed_leader(view);
+}
+
+/* Only a remote primary shows that this leader is not the diverged member. Prefers a member that is
+ * present, because it can take over. */
+const char *other_timelines_member(const struct view *view)
+{
+    const struct names *later = &view->memory.promotion.later_members;
+    bool confirmed = view->drain.remote == REMOTE_IS_PRIMARY;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (peer->has_key &&
+            (peer->member.disputes || (!confirmed && names_has(later, peer->member.name))))
+            return peer->member.name;
+    }
+    return confirmed || later->n == 0 ? NULL : later->name[0];
+}
+
+/* A member on an earlier timeline may have to search its WAL before it can dispute. The wait is
+ * limited, because it may just as well be broken or delayed. */
+static bool may_yet_dispute(const struct view *view, const struct peer *peer)
+{
+    uint32_t tli = timeline_of_data(&peer->member);
+    return peer->has_key && tli != 0 && tli < view->pg.timeline.tli &&
+           view->drain.remote != REMOTE_IS_PRIMARY &&
+           !mono_true_for(view->memory.promotion.waits_since, view->now, DISPUTE_MS);
+}
+
+bool other_timelines_are_uncompared(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (may_yet_dispute(view, &view->dcs.peers[i]))
+            return true;
+    return false;
+}
