@@ -172,7 +172,8 @@ class Node:
     def postmaster(self):
         """The pid of the postmaster as this machine sees it; None when there is none."""
         # A new child has the postmaster's command line for a moment, and process IDs wrap around.
-        pids = self.pids(r"^\S*/?postgres .*(-D|data)")
+        # The sidecar checks settings with "postgres -C".
+        pids = self.pids(r"^\S*/?postgres (?!(.* )?-C ).*(-D|data)")
         return next((p.pid for p in map(live_process, pids) if p and p.parent not in pids), None)
 
     def signal(self, pattern, signum):

@@ -65,10 +65,10 @@ def packets_lost(context):
     for node in cluster.nodes:
         node.lose(5)
     wait_for("a minute passed", lambda: now() - began > 60, 90, 0.5)
-    assert cluster.leader() is primary and primary.postmaster() == postmaster, "there was a takeover"
     gap = writer.gap(began)
     for node in cluster.nodes:
         node.heal()
+    assert cluster.leader() is primary and primary.postmaster() == postmaster, "there was a takeover"
     context.settle()
     return f"longest pause between writes {gap:.2f} s"
 
