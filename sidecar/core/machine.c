@@ -155,7 +155,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     gate_fill_member(view, member);
     replay_adjust_published_lsns(view, member);
     promotion_fill_member(view, member);
-    upgrade_fill_member(view, member);
+    upgrade_fill_member(view, run_current_action(&machine->run), member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
      * publishes this state (sync_standby_needs_clone). */
     if (run_current_action(&machine->run) == ACT_RECLONE &&

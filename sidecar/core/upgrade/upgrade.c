@@ -229,7 +229,7 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
 }
 
 /* The other version's positions and timelines mean nothing to the cluster. */
-void upgrade_fill_member(const struct view *view, struct member *member)
+void upgrade_fill_member(const struct view *view, enum action running, struct member *member)
 {
     member->upgrade = (struct upgrade_report){ view->upgrade.survey,
                                                view->upgrade.finding,
@@ -238,8 +238,10 @@ void upgrade_fill_member(const struct view *view, struct member *member)
                                                view->upgrade.own_slots,
                                                restore_kept_data_was_moved_back(view) };
     (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
+    /* An unread directory may be superseded, and a new clone is "stopped" until its start. */
     if (upgrade_is_restore(&view->dcs.upgrade) && view->dcs.upgrade.phase == UPGRADE_COMMITTED)
-        member->upgrade.unfinished |= view->pg.dir == DATA_DIR_UNKNOWN; /* it may be superseded */
+        member->upgrade.unfinished |=
+            view->pg.dir == DATA_DIR_UNKNOWN || running == ACT_CLONE || running == ACT_RECLONE;
     if (!member->upgrade.superseded)
         return;
     tags_forbid_failover(&member->tags);

@@ -25,6 +25,6 @@ bool upgrade_next_record(const struct view *view, struct upgrade *ret_record);
 
 void upgrade_update_memory(struct view *view, enum action running);
 void upgrade_note_plan_end(struct view *view, const struct ended *end);
-void upgrade_fill_member(const struct view *view, struct member *member);
+void upgrade_fill_member(const struct view *view, enum action running, struct member *member);
 /* Says why pg_upgrade or the recovery of a restore was given up while it ran. */
 void upgrade_explain_abort(const struct view *view, struct err *err);

@@ -346,7 +346,13 @@ START_TEST(kept_data_that_was_moved_back_stays_until_the_finish)
     ck_assert_ptr_nonnull(reinit_objection(&view, false, false));
     ck_assert_str_eq(restore_find_moved_back(&view), "a");
     struct member own = { .timeline = 0 };
-    upgrade_fill_member(&view, &own);
+    struct view cloned = view;
+    cloned.dcs.upgrade.phase = UPGRADE_COMMITTED;
+    upgrade_fill_member(&cloned, ACT_WAIT, &own);
+    ck_assert(!own.upgrade.unfinished);
+    upgrade_fill_member(&cloned, ACT_RECLONE, &own);
+    ck_assert(own.upgrade.unfinished);
+    upgrade_fill_member(&view, ACT_WAIT, &own);
     other()->upgrade = own.upgrade;
     ck_assert_str_eq(restore_find_moved_back(&view), "b");
     other()->upgrade.moved_back = false;
