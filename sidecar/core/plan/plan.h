@@ -168,6 +168,7 @@ struct step {
     enum sync_names_kind sync_names; /* SET_SYNC_NAMES, AWAIT_SYNC_NAMES, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SYNC_NAMES, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */
     int any;            /* the k of "ANY k": how many of `names` must confirm a commit; 0: all */
+    bool keeps_slots;   /* archive pending WAL: no rewind or clone follows */
 };
 
 struct plan {

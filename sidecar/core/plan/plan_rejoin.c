@@ -41,7 +41,9 @@ void plan_start_standby(struct plan_builder *plan)
     /* After a clean stop every connected standby has all WAL, and the archive gets the rest
      * (R1). */
     add_optional_step(plan, STEP_SEAL_WAL, QUICK_MS);
-    add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
+    struct step *archive =
+        add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream);
+    archive->optional = archive->keeps_slots = true;
     add_delete_sync_keys(plan);
     add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
 }

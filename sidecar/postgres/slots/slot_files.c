@@ -11,7 +11,7 @@
 /* Offsets in PostgreSQL's ReplicationSlotOnDisk. The fields up to confirmed_flush have the same
  * offsets in all versions. */
 enum { AT_CHECKSUM = 4, AT_VERSION = 8, AT_LENGTH = 12, HEADER = 16, MAGIC = 0x1051CA1 };
-enum { AT_RESTART_LSN = HEADER + 80 };
+enum { AT_PERSISTENCY = HEADER + 68, AT_RESTART_LSN = HEADER + 80 };
 enum { V5_SIZE = 200, V5_AT_PLUGIN = HEADER + 113, V5_AT_SYNCED = V5_AT_PLUGIN + 64 };
 
 void slot_files_done(struct slot_files *files)
@@ -51,6 +51,29 @@ lsn_t slot_file_restart_lsn(const struct slot_file *file)
     lsn_t lsn;
     memcpy(&lsn, file->bytes + AT_RESTART_LSN, sizeof(lsn));
     return lsn;
+}
+
+lsn_t slot_files_oldest_lsn(const char *data_dir, const char *except)
+{
+    char slots[LIMIT_PATH], slot[LIMIT_PATH], path[LIMIT_PATH];
+    const uint32_t persistent = 0;
+    lsn_t oldest = UINT64_MAX, lsn;
+    auto_dir struct dir dir = { 0 };
+    if (dir_list(path_join(slots, data_dir, "pg_replslot"), &dir, NULL) != ERR_OK)
+        return oldest;
+    for (const char *name; (name = dir_next(&dir)) != NULL;) {
+        auto_text struct text state = text_new(LIMIT_SLOT_STATE);
+        path_join(path, path_join(slot, slots, name), "state");
+        if (text_equal(name, except))
+            continue;
+        if (file_read(path, &state, NULL) != ERR_OK || state.len < AT_RESTART_LSN + sizeof(lsn) ||
+            memcmp(state.data + AT_PERSISTENCY, &persistent, sizeof(persistent)) != 0)
+            return 0;
+        memcpy(&lsn, state.data + AT_RESTART_LSN, sizeof(lsn));
+        if (lsn != LSN_NONE && lsn < oldest)
+            oldest = lsn;
+    }
+    return oldest;
 }
 
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin)

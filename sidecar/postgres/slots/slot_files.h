@@ -26,6 +26,9 @@ void slot_files_done(struct slot_files *files);
 /* Checks magic, length and checksum. A damaged state file would keep the server from starting. */
 bool slot_file_is_intact(const struct slot_file *file);
 lsn_t slot_file_restart_lsn(const struct slot_file *file);
+/* The lowest saved restart_lsn of the slots other than `except`; UINT64_MAX if there is none. It is
+ * 0 while a slot is temporary or unreadable, as during its synchronization. Blocks. */
+lsn_t slot_files_oldest_lsn(const char *data_dir, const char *except);
 /* Clears the `synced` flag: a promoted standby's slots keep it, and a standby cannot advance such a
  * slot. Returns false and changes nothing if the format is not that of PostgreSQL 17 and 18. */
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin);

@@ -20,6 +20,11 @@ struct archiving {
     char name[WAL_NAME_MAX]; /* the file that is being archived; "": none */
 };
 
+struct spooling {
+    char redo_file[WAL_NAME_MAX];
+    bool keeps_slots;
+};
+
 static void archive_next_file(struct pg_op *op);
 
 static const char *current_file(struct pg_op *op)
@@ -29,9 +34,10 @@ static const char *current_file(struct pg_op *op)
 
 static enum err_code save_to_spool(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    const char *redo_file = arg;
+    const struct spooling *job = arg;
     char wal[LIMIT_PATH];
-    return spool_save(paths, path_join(wal, paths->data, "pg_wal"), NULL, redo_file, err);
+    return spool_save(paths, path_join(wal, paths->data, "pg_wal"), NULL, job->redo_file,
+                      job->keeps_slots, err);
 }
 
 static void after_spooling(struct pg_op *op, enum err_code code, const struct err *err)
@@ -43,10 +49,11 @@ static void after_spooling(struct pg_op *op, enum err_code code, const struct er
 
 static void spool_remaining_files(struct pg_op *op)
 {
-    char *redo_file = mem_new(WAL_NAME_MAX);
+    struct spooling *job = mem_struct(struct spooling);
+    job->keeps_slots = op->step.keeps_slots;
     if (op->found->control_known)
-        controldata_redo_file(&op->found->control, redo_file);
-    op_work_with_job(op, redo_file, free, save_to_spool, after_spooling);
+        controldata_redo_file(&op->found->control, job->redo_file);
+    op_work_with_job(op, job, free, save_to_spool, after_spooling);
 }
 
 static void after_archive_command(struct pg_op *op, const struct tool_result *result)

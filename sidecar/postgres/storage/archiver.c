@@ -347,7 +347,7 @@ static void run_scan(void *arg)
         (void)spool_remove(&job->paths, job->remove, &job->err);
     if (job->save[0] != '\0')
         (void)spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), job->save,
-                         job->redo, &job->err);
+                         job->redo, true, &job->err);
     if (job->received != 0)
         (void)wal_clear_received_padding(path_join(wal, job->paths.data, "pg_wal"),
                                          job->query.segment_size, job->received, &job->err);

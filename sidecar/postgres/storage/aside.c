@@ -273,7 +273,7 @@ enum err_code orphan_clear_wal(const struct pg_paths *paths, const char *directo
                 "%s is not a WAL file of this cluster; move it away or configure a different waldir",
                 path);
     if (code == ERR_OK)
-        code = spool_save(paths, directory, NULL, SPOOL_MOVE_ANY, err);
+        code = spool_save(paths, directory, NULL, SPOOL_MOVE_ANY, false, err);
     dir_rewind(&dir);
     for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
         code = dir_remove(path_join(path, directory, name), err);

@@ -10,6 +10,9 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/log.h"
+#include "sidecar/postgres/slots/slot_files.h"
+#include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/storage/tree.h"
 
 enum { SEGMENT_NAME_LEN = 24, TIMELINE_NAME_LEN = 8 };
@@ -266,10 +269,29 @@ enum err_code wal_mark_missed_ready(const char *wal, uint64_t segment_size,
     return code;
 }
 
+/* A segment that a slot retains stays, unless the copies up to `redo` need half of the free space. */
+static bool stays_for_slot(const char *path, const char *redo, lsn_t retained, struct volume volume)
+{
+    struct stat st;
+    struct wal_file file, end;
+    const char *name = strrchr(path, '/') + 1;
+    uint64_t size = stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+    if (size == 0 || !wal_file_parse(name, size, &file) || !wal_file_parse(redo, size, &end) ||
+        file.segment < retained / size)
+        return false;
+    if (volume.free >= space_required(volume, size) &&
+        end.segment <= file.segment + volume.free / 2 / size)
+        return true;
+    log_warn(
+        "archive: moving %s out of pg_wal for lack of space, although a replication slot may need it; if so, copy it back from the archive",
+        name);
+    return false;
+}
+
 /* Copies a WAL file to the spool and marks it .done. Moves only a segment before `redo`, and only
  * if space is short: pg_rewind may read it. A hard link would be overwritten by recycling. */
 static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal, const char *name,
-                                   const char *redo, struct err *err)
+                                   const char *redo, lsn_t retained, struct err *err)
 {
     char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
     if (file_is_absent(path_join(from, wal, name)))
@@ -279,8 +301,8 @@ static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal
         return code;
     path_join(to, spool, name);
     struct volume volume = volume_measure(spool);
-    bool move =
-        strlen(name) == SEGMENT_NAME_LEN && strcmp(name, redo) < 0 && volume.free < volume.size / 2;
+    bool move = strlen(name) == SEGMENT_NAME_LEN && strcmp(name, redo) < 0 &&
+                volume.free < volume.size / 2 && !stays_for_slot(from, redo, retained, volume);
     if (!move || dir_rename(from, to, NULL) != ERR_OK)
         code = volume.free >= space_required(volume, tree_size(from))
                    ? file_copy(from, to, err)
@@ -293,18 +315,20 @@ static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal
 }
 
 enum err_code spool_save(const struct pg_paths *paths, const char *wal, const char *name,
-                         const char *redo, struct err *err)
+                         const char *redo, bool keeps_slots, struct err *err)
 {
     char next[WAL_NAME_MAX];
+    lsn_t retained = keeps_slots ? slot_files_oldest_lsn(paths->data, ARCHIVE_SLOT) : UINT64_MAX;
     /* The name may come from a scan during pg_rewind, which copies the source's .ready files. */
     if (name != NULL)
-        return wal_is_ready(wal, name) ? save_to_spool(paths, wal, name, redo, err) : ERR_OK;
+        return wal_is_ready(wal, name) ? save_to_spool(paths, wal, name, redo, retained, err)
+                                       : ERR_OK;
     auto_dir struct dir status = { 0 };
     enum err_code code = list_archive_status(wal, &status, err);
     if (code != ERR_OK)
         return err_wrap(err, "cannot look for unarchived WAL");
     while (code == ERR_OK && next_file(&status, ".ready", next))
-        code = save_to_spool(paths, wal, next, redo, err);
+        code = save_to_spool(paths, wal, next, redo, retained, err);
     return code;
 }
 

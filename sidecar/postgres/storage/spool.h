@@ -49,10 +49,10 @@ void wal_newest_missed_segment(const struct pg_paths *paths, const char *newest,
 
 /* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
  * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready
- * files. */
+ * files. `keeps_slots`: no rewind or clone follows, so the slots still need their WAL. */
 #define SPOOL_MOVE_ANY "G" /* a `redo` that lets spool_save move any segment */
 enum err_code spool_save(const struct pg_paths *paths, const char *wal, const char *name,
-                         const char *redo, struct err *err);
+                         const char *redo, bool keeps_slots, struct err *err);
 enum err_code spool_remove(const struct pg_paths *paths, const char *name, struct err *err);
 
 /* Marks a .ready file as .done, or all .ready files if `name` is NULL. */

@@ -2,6 +2,9 @@
 import re
 import signal
 
+import psycopg2
+import pytest
+
 from lab.cluster import DATA, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
@@ -18,7 +21,9 @@ from scenarios.archive import (
     wait_quiet,
     write_segments,
 )
-from scenarios.rejoin import catch_up, up_with_third
+from scenarios.members import roles
+from scenarios.rejoin import PGDATA, catch_up, up_with_third
+from scenarios.slots import CDC, check_stream, consume, switch_over, wait_slot, wait_synchronized
 
 from . import case
 
@@ -256,3 +261,29 @@ def backlog_removed_by_hand(context):
     cluster.witness.exec("rm", "/shared/down")
     wait_archived(cluster, names)
     context.settle()
+
+
+@case("archive-spool-keeps-slot")
+def spool_keeps_slot(context):
+    """On a volume that is over half full, the spool leaves a slot's unarchived segments in pg_wal."""
+    cluster = context.up(shared=True, disk_mb=2000, dcs={"slots": {"cdc": CDC}, "postgresql": {"parameters": {
+        "wal_level": "logical", "archive_mode": "on", "archive_command": ARCHIVE}}})
+    old, new = roles(cluster)
+    wait_slot(old, "cdc")
+    context.load(pause=0.02)
+    wait_synchronized(new, "cdc")
+    old.exec("fallocate", "-l", "900M", f"{DATA}/ballast")
+    names = backlog(context, old)
+    switch_over(context, old, new)
+    wait_for("the spool", lambda: names <= set(old.exec("ls", f"{PGDATA}.unarchived").split()), 60, 0.3)
+    assert names <= set(old.exec("ls", f"{PGDATA}/pg_wal").split()), "the slot's WAL was moved"
+    cluster.witness.exec("rm", "/shared/down")
+    wait_archived(cluster, names)
+    wait_synchronized(old, "cdc")
+    switch_over(context, new, old)
+    context.settle()
+    old.exec("rm", f"{PGDATA}/pg_wal/{max(names)}")  # the manual's remedy, for a volume without room
+    with pytest.raises(psycopg2.Error, match="has already been removed"):
+        consume(old)
+    old.exec("cp", f"/shared/{max(names)}", f"{PGDATA}/pg_wal/")
+    return check_stream(context, old, consume(old))

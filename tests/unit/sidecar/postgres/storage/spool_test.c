@@ -39,7 +39,7 @@ static struct spool_scan scan(void)
 START_TEST(ready_file_is_saved)
 {
     struct spool_scan before = scan();
-    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", true, NULL), ERR_OK);
     struct spool_scan after = scan();
     ck_assert_uint_eq(after.ready, 0);
     ck_assert_str_eq(after.next_spooled, history);
@@ -52,7 +52,7 @@ START_TEST(file_marked_done_since_the_scan_is_not_saved)
     struct spool_scan before = scan();
     ck_assert_str_eq(before.oldest_ready, history);
     ck_assert_int_eq(wal_mark_done(wal, NULL, NULL), ERR_OK);
-    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, before.oldest_ready, "", true, NULL), ERR_OK);
     ck_assert_uint_eq(scan().spooled, 0);
 }
 END_TEST
@@ -62,7 +62,7 @@ START_TEST(a_file_that_cannot_be_saved_stays_ready)
     char path[LIMIT_PATH];
     path_join(path, place.parent, "data.unarchived");
     ck_assert_int_eq(file_replace(path, "", 0, 0600, NULL), ERR_OK);
-    ck_assert_int_ne(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_int_ne(spool_save(&place, wal, NULL, "", true, NULL), ERR_OK);
     ck_assert(wal_is_ready(wal, history));
 }
 END_TEST
@@ -80,7 +80,7 @@ START_TEST(received_segments_are_marked_done_unless_ready)
     wal_newest_complete_segment(&place, newest);
     ck_assert_str_eq(newest, names[1]);
     ck_assert(wal_is_ready(wal, names[0]));
-    ck_assert_int_eq(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, NULL, "", true, NULL), ERR_OK);
     ck_assert_uint_eq(scan().spooled, 2);
     ck_assert_int_eq(spool_remove(&place, names[0], NULL), ERR_OK);
     ck_assert_uint_eq(scan().spooled, 1);
@@ -100,9 +100,9 @@ START_TEST(an_unreadable_status_directory_is_not_an_empty_one)
 {
     char path[LIMIT_PATH];
     ck_assert_int_eq(dir_remove(path_join(path, wal, "archive_status"), NULL), ERR_OK);
-    ck_assert_int_eq(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_int_eq(spool_save(&place, wal, NULL, "", true, NULL), ERR_OK);
     ck_assert_int_eq(symlink("archive_status", path), 0);
-    ck_assert_int_ne(spool_save(&place, wal, NULL, "", NULL), ERR_OK);
+    ck_assert_int_ne(spool_save(&place, wal, NULL, "", true, NULL), ERR_OK);
 }
 END_TEST
 
