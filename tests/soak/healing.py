@@ -182,6 +182,8 @@ class Healing:
             return None  # it blames settings that are valid
         if code == "slot-failing" and self.consumer and node is self.workload.primary:
             return self._recreate_slot(node, message)
+        if code == "replay-stalled" and node is self.site.delayed and "To give up the backlog" in message:
+            return None  # it must repair itself once it has replayed its backlog
         if command := COMMAND.search(message):
             argv = shlex.split(command[1].replace("MEMBER", node.name))
             if argv[0] == "reinit":
