@@ -24,7 +24,6 @@
 enum {
     TICK_MS = 200,       /* interval between cycles while a stall test is outstanding */
     LOGIN_MS = 100,      /* how long a test login stands for the test connection */
-    SILENT_MS = 1500,    /* a probe that is unanswered for this long suggests a stall */
     TIME_JUMP_MS = 2000, /* a longer gap between cycles means that the sidecar itself stalled */
     VERIFY_MS = 500,     /* between the tests of a standby whose leader is stalled */
     /* Timeout of test queries. It is long because a backend stuck on the disk would outlive it. */
@@ -215,7 +214,7 @@ static bool is_probe_unanswered(const struct stall_watch *watch)
 {
     struct mono answered_at = probe_state(watch->server->probe)->answered_at;
     struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->server->state_since : answered_at;
-    return mono_diff(current_time(watch), since) > SILENT_MS;
+    return mono_diff(current_time(watch), since) > STALL_SILENT_MS;
 }
 
 /* Handles the result of the test commit. Only a timeout indicates a stall: an error comes from a
@@ -225,7 +224,7 @@ static void on_committed(void *arg, const struct session_answer *answer)
     struct stall_watch *watch = arg;
     if (answer->code != ERR_TIMEOUT && is_probe_unanswered(watch))
         stall_tracker_reset(&watch->run.tracker, &watch->run.facts);
-    watch->run.commit_at = mono_add(current_time(watch), SILENT_MS);
+    watch->run.commit_at = mono_add(current_time(watch), STALL_SILENT_MS);
     session_close(watch->commit);
 }
 

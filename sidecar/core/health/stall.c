@@ -120,12 +120,20 @@ bool stall_is_suspected(const struct view *view)
             mono_diff(view->now, login_since) < view->policy.stall_timeout_ms);
 }
 
+/* A wait for WAL shows in the next sample, unless the probe hangs too. */
+static int64_t time_to_notice_ms(const struct view *view, enum stall_cause cause)
+{
+    if (cause != STALL_WAL)
+        return stall_test_interval_ms(&view->policy);
+    return mono_before(view->pg.stall.sampled_at, view->pg.stall.wal_since) ? STALL_SILENT_MS : 0;
+}
+
 /* Leaves time within primary_stall_timeout for the lease to expire, which is necessary if the
  * processes cannot be killed (G1). */
 int64_t stall_replace_after_ms(const struct view *view, enum stall_cause cause)
 {
     const struct policy *policy = &view->policy;
-    int64_t unnoticed_ms = cause == STALL_WAL ? 0 : stall_test_interval_ms(policy);
+    int64_t unnoticed_ms = time_to_notice_ms(view, cause);
     int64_t left_ms = policy->stall_timeout_ms - policy->ttl_ms - TAKEOVER_MS - unnoticed_ms;
     return left_ms > policy->ttl_ms ? left_ms : policy->ttl_ms;
 }

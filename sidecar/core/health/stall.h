@@ -9,6 +9,8 @@
 
 /* shorter than the wait before a standby is removed (SYNC_RETURN_MS) */
 enum { STALL_SUSPECT_MS = 400 };
+/* A probe that is unanswered for this long suggests a stall. */
+enum { STALL_SILENT_MS = 1500 };
 
 enum stall_cause {
     STALL_NONE,

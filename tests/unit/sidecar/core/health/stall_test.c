@@ -106,6 +106,17 @@ START_TEST(it_is_reported_first_and_replaced_in_time)
 }
 END_TEST
 
+START_TEST(the_wait_for_a_silent_probe_counts_toward_the_timeout)
+{
+    stalled_leader(2 * TTL - 3000);
+    stays("unless it recovers");
+    view.pg.stall.sampled_at = mono_add(view.pg.stall.wal_since, -STALL_SILENT_MS);
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.pg.stall.wal_since = ago(2 * TTL - 4000);
+    stays("unless it recovers");
+}
+END_TEST
+
 START_TEST(it_stays_without_a_proven_successor)
 {
     stalled_leader(9 * TTL);
@@ -640,6 +651,7 @@ int main(void)
     tcase_add_test(tests, any_progress_restarts_the_clock);
     tcase_add_loop_test(tests, a_silent_sender_counts_once_it_has_outlived_its_timeout, 0, 2);
     tcase_add_test(tests, it_is_reported_first_and_replaced_in_time);
+    tcase_add_test(tests, the_wait_for_a_silent_probe_counts_toward_the_timeout);
     tcase_add_test(tests, it_stays_without_a_proven_successor);
     tcase_add_test(tests, enough_voters_must_work);
     tcase_add_test(tests, a_hung_disk_counts_once_clients_wait);
