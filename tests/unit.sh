@@ -55,8 +55,7 @@ for program; do
 		failed=$((failed + 1))
 	else
 		if [ "$failures" != 0 ]; then
-			echo "FAIL $name"
-			grep -E '^[^:]+:[0-9]+:[FES]:' "$log.out" | sed 's/^/    /'
+			grep -E '^[^:]+:[0-9]+:[FES]:' "$log.out" | sed 's/^/FAIL /' | grep . || echo "FAIL $name"
 		fi
 		passed=$((passed + checks - failures))
 		failed=$((failed + failures))
