@@ -65,6 +65,16 @@ static bool has_recent_linearizable_read(const struct dcs *dcs, struct mono now)
     return false;
 }
 
+bool dcs_has_changes_until(const struct dcs *dcs, struct mono at)
+{
+    for (int i = 0; i < FEEDS; i++) {
+        const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
+        if (state->loaded && mono_before(at, state->complete_at))
+            return true;
+    }
+    return false;
+}
+
 /* ---- parsing the keys ------------------------------------------------------------------------ */
 
 static void warn_unparsable(struct etcd_entry *entry, const struct err *err)

@@ -26,6 +26,10 @@ struct etcd *dcs_etcd(const struct dcs *dcs);
  * linearizable response has arrived for a second. */
 void dcs_fill_cluster_view(struct dcs *dcs, struct mono now, struct cluster_view *ret_view);
 
+/* Has a linearizable read shown that the keys have every change up to that time? A watch can
+ * deliver a change after the reply to the request that made it. */
+bool dcs_has_changes_until(const struct dcs *dcs, struct mono at);
+
 /* dcs_get returns a key's entry, or NULL. dcs_next iterates in order over the keys below
  * `prefix`, starting after `after` ("" to begin), and returns NULL at the end. Entries are valid
  * until control returns to the event loop. */

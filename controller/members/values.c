@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/failover.h"
@@ -33,6 +34,7 @@ struct values {
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
+    struct mono written_at;     /* when `call` or `write` last ended */
     char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
     struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
     struct wall modified;
@@ -246,6 +248,7 @@ static void on_config_patched(void *arg, const struct http_result *result)
     struct values *values = arg;
     struct err err;
     values->call = http_call_free(values->call);
+    values->written_at = clock_mono();
     enum err_code code = rest_response_to_err_code(result, &err);
     values->failures = code == ERR_OK ? 0 : values->failures + 1;
     if (result->status == 409)
@@ -262,7 +265,6 @@ static void on_config_patched(void *arg, const struct http_result *result)
                       values->spec.release, err.text);
         add_warning_event(values, "SettingsRefused", text_str(&text));
     }
-    /* After a success, the etcd watch delivers the new /config before the timer fires. */
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
 }
 
@@ -270,6 +272,7 @@ static void on_applied_values_written(void *arg, const struct etcd_write_result 
 {
     struct values *values = arg;
     values->write = etcd_call_free(values->write);
+    values->written_at = clock_mono();
     if (result->outcome.code != ERR_OK)
         log_debug("settings: %s", result->outcome.error);
     source_arm_in(values->timer, RETRY_MS);
@@ -426,7 +429,8 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
 {
     const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
-        source_armed(values->timer) || target == NULL)
+        source_armed(values->timer) || target == NULL ||
+        !dcs_has_changes_until(values->dcs, values->written_at))
         return;
     auto_json json_t *config = dcs_get_json(values->dcs, "", KEY_CONFIG);
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_VALUES);

@@ -43,6 +43,7 @@ struct etcd_feed_state {
     uint64_t id;               /* etcd cluster ID; 0: not known yet */
     int64_t revision;          /* highest revision seen */
     int64_t complete_revision; /* the table has all changes up to this revision */
+    struct mono complete_at;   /* and all changes that were committed before this time */
     uint64_t term;
     /* Send time of the last request that got a linearizable response. */
     struct mono linearizable_at;

@@ -206,8 +206,10 @@ static void on_revision_check(void *arg, const struct etcd_range_result *result)
     record_response_header(feed, header);
     etcd_feed_record_response(feed, feed->check_sent, header->revision, header->raft_term);
     feed->state.behind = watch_is_behind(feed, result);
-    if (!feed->state.behind)
+    if (!feed->state.behind) {
         feed->delivered_revision = header->revision;
+        feed->state.complete_at = feed->check_sent;
+    }
     source_arm_in(feed->timer, feed->state.behind ? BEHIND_MS : feed->spec.check_ms);
 }
 
@@ -252,6 +254,7 @@ static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result
     (void)etcd_table_end_snapshot(table, revision);
     record_response_header(feed, &result->outcome.header);
     feed->state.complete_revision = revision;
+    feed->state.complete_at = feed->read_sent;
     bool complete = !etcd_table_full(table);
     feed->state.loaded = complete;
     feed->spec.changed(feed->spec.arg);

@@ -84,22 +84,6 @@ START_TEST(only_an_explicit_false_promotes)
 }
 END_TEST
 
-/* The values were rolled back to before the demotion, and the cluster was promoted by hand. */
-START_TEST(a_true_after_an_omission_demotes)
-{
-    static char standby[] = "{\"ttl\":7,\"standby_cluster\":{\"host\":\"a\"}}";
-    setenv("PGVIGIL_MANAGE", "settings", 1);
-    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 7));
-    world_key(&world, "config", "{\"ttl\":7}");
-    world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
-    settings("ttl: 7\n");
-    (void)world_begin(&world, 0, "c-0");
-    world_expect_key(&world, "pgvigil/values", "ttl");
-    settings("ttl: 7\nstandby_cluster: {host: a}\n");
-    ck_assert(until(world.loop, config_is, standby, 10000));
-}
-END_TEST
-
 START_TEST(settings_are_merged)
 {
     setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
@@ -569,7 +553,6 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, only_an_explicit_false_promotes);
-    tcase_add_test(tcase, a_true_after_an_omission_demotes);
     tcase_add_test(tcase, a_restore_that_did_not_run_is_reported);
     tcase_add_test(tcase, settings_are_merged);
     tcase_add_test(tcase, immediate_rollback_without_a_leader);

@@ -2,6 +2,7 @@
 
 #include <check.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,10 +18,14 @@ static void pair_close(struct lossy_pair *pair)
 }
 
 /* Small messages on loopback: what was read is written at once. False: the end. */
-static bool pass(int from, int to)
+static bool pass(const struct lossy_proxy *proxy, int from, int to)
 {
+    static const char events[] = "\"events\":";
     char bytes[65536];
     ssize_t len = recv(from, bytes, sizeof(bytes), 0);
+    if (len > 0 && proxy->drops_watch_events &&
+        memmem(bytes, (size_t)len, events, strlen(events)) != NULL)
+        return true;
     return len > 0 && send(to, bytes, (size_t)len, MSG_NOSIGNAL) == len;
 }
 
@@ -28,7 +33,7 @@ static void on_client(void *arg, int events)
 {
     struct lossy_pair *pair = arg;
     (void)events;
-    if (!pass(pair->client, pair->server))
+    if (!pass(pair->proxy, pair->client, pair->server))
         pair_close(pair);
 }
 
@@ -39,7 +44,7 @@ static void on_server(void *arg, int events)
     if (pair->proxy->loses) {
         pair->proxy->lost++;
         pair_close(pair);
-    } else if (!pass(pair->server, pair->client)) {
+    } else if (!pass(pair->proxy, pair->server, pair->client)) {
         pair_close(pair);
     }
 }

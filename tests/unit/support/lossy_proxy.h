@@ -23,6 +23,7 @@ struct lossy_proxy {
     char url[64];
     bool loses; /* what the server answers from now on is lost, and the connection with it */
     int lost;
+    bool drops_watch_events;
     struct lossy_pair pairs[LOSSY_CONNECTIONS];
 };
 

@@ -1,0 +1,105 @@
+/* The chart's settings change again before etcd's watch has delivered the controller's last write. */
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/text.h"
+#include "tests/unit/support/controller_world.h"
+#include "tests/unit/support/lossy_proxy.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
+#include "json/json.h"
+
+/* Time for the controller to receive a reply, but not to notice that its watch is behind. */
+enum { REPLY_MS = 100 };
+
+static struct controller_world world;
+static struct lossy_proxy proxy;
+static int patch_fd;
+static bool patch_arrived;
+
+static void setup(void)
+{
+    world_setup(&world);
+    lossy_proxy_start(&proxy, world.loop, world.dcs.servers[0].client_port);
+    proxy.drops_watch_events = true;
+    setenv("PGVIGIL_ETCD3_HOSTS", proxy.url, 1);
+    setenv("PGVIGIL_MANAGE", "settings", 1);
+    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 5));
+}
+
+static void teardown(void)
+{
+    lossy_proxy_stop(&proxy);
+    world_teardown(&world);
+}
+
+static void put_settings(const char *yaml)
+{
+    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
+                 json_pack("{s:{s:s}}", "data", "config.yml", yaml));
+}
+
+static bool config_has(void *key)
+{
+    return json_object_get(kube_api_get(world.api, "/config"), key) != NULL;
+}
+
+static bool config_lacks(void *key)
+{
+    return !config_has(key);
+}
+
+/* The values were rolled back to before the demotion, and the cluster was promoted by hand. */
+START_TEST(a_true_after_an_omission_demotes)
+{
+    static char key[] = "standby_cluster";
+    world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
+    put_settings("ttl: 5\n");
+    (void)world_begin(&world, 0, "c-0");
+    world_expect_key(&world, "pgvigil/values", "ttl");
+    run_for(world.loop, REPLY_MS);
+    put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
+    ck_assert(until(world.loop, config_has, key, 20000));
+}
+END_TEST
+
+static bool hold_first_patch(const char *head, int fd)
+{
+    if (patch_arrived || !text_starts_with(head, "PATCH /config"))
+        return false;
+    patch_fd = fd;
+    patch_arrived = true;
+    return true;
+}
+
+START_TEST(a_rollback_removes_the_new_setting)
+{
+    static char key[] = "check_timeline";
+    static const char upgraded[] = "{\"ttl\":5,\"check_timeline\":true}";
+    world_key(&world, "pgvigil/values", "{\"ttl\":5}");
+    kube_api_intercept(world.api, hold_first_patch);
+    put_settings("ttl: 5\ncheck_timeline: true\n");
+    (void)world_begin(&world, 0, "c-0");
+    run_until(world.loop, &patch_arrived, 20000);
+    /* Like a member, write to etcd before the reply. */
+    world_key(&world, "config", upgraded);
+    kube_api_put(world.api, "/config", json_loads(upgraded, 0, NULL));
+    ck_assert_int_gt(dprintf(patch_fd, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"), 0);
+    run_for(world.loop, REPLY_MS);
+    put_settings("ttl: 5\n");
+    ck_assert(until(world.loop, config_lacks, key, 20000));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("controller_stale_settings");
+    TCase *tcase = tcase_create("controller_stale_settings");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_set_timeout(tcase, 60);
+    tcase_add_test(tcase, a_true_after_an_omission_demotes);
+    tcase_add_test(tcase, a_rollback_removes_the_new_setting);
+    suite_add_tcase(suite, tcase);
+    return suite_run(suite);
+}
