@@ -46,7 +46,8 @@ struct values {
     bool unmarked;   /* see remove_source_mark() */
     struct mono unmark_at;
     struct http_call *unmark;
-    bool promotes; /* standbyCluster.enabled is false, and not merely absent */
+    bool promotes;       /* standbyCluster.enabled is false, and not merely absent */
+    bool sent_promotion; /* pgvigil/values does not show the controller's own promotion yet */
     bool restore_reported, source_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
 };
@@ -440,7 +441,8 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         return;
     auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
-    values_drop_standby_cluster_if_promoted(patch, stored, config);
+    if (!values->sent_promotion)
+        values_drop_standby_cluster_if_promoted(patch, stored, config);
     auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
     keep_omitted_standby_cluster(values, before, config, patch, recorded);
     record_origin(values);
@@ -456,11 +458,13 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
+        values->sent_promotion |= standby_cluster_is_set(config) && !standby_cluster_is_set(result);
         values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
         return;
     }
     if (values->since.ms == 0)
         values->since = loop_now(values->spec.loop);
+    values->sent_promotion &= !standby_cluster_is_set(config) && standby_cluster_is_set(stored);
     if (json_equal(stored, recorded))
         json_decref(take(values->sent));
     else if (values->write == NULL)

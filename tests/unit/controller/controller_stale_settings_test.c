@@ -73,22 +73,41 @@ static bool hold_first_patch(const char *head, int fd)
     return true;
 }
 
+/* Like a member, writes to etcd before the reply. */
+static void answer_first_patch(const char *config)
+{
+    run_until(world.loop, &patch_arrived, 20000);
+    world_key(&world, "config", config);
+    kube_api_put(world.api, "/config", json_loads(config, 0, NULL));
+    ck_assert_int_gt(dprintf(patch_fd, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"), 0);
+    run_for(world.loop, REPLY_MS);
+}
+
 START_TEST(a_rollback_removes_the_new_setting)
 {
     static char key[] = "check_timeline";
-    static const char upgraded[] = "{\"ttl\":5,\"check_timeline\":true}";
     world_key(&world, "pgvigil/values", "{\"ttl\":5}");
     kube_api_intercept(world.api, hold_first_patch);
     put_settings("ttl: 5\ncheck_timeline: true\n");
     (void)world_begin(&world, 0, "c-0");
-    run_until(world.loop, &patch_arrived, 20000);
-    /* Like a member, write to etcd before the reply. */
-    world_key(&world, "config", upgraded);
-    kube_api_put(world.api, "/config", json_loads(upgraded, 0, NULL));
-    ck_assert_int_gt(dprintf(patch_fd, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"), 0);
-    run_for(world.loop, REPLY_MS);
+    answer_first_patch("{\"ttl\":5,\"check_timeline\":true}");
     put_settings("ttl: 5\n");
     ck_assert(until(world.loop, config_lacks, key, 20000));
+}
+END_TEST
+
+START_TEST(a_rollback_of_a_promotion_demotes)
+{
+    static char key[] = "standby_cluster";
+    static const char standby[] = "{\"ttl\":5,\"standby_cluster\":{\"host\":\"a\"}}";
+    world_key(&world, "pgvigil/values", standby);
+    world_key(&world, "config", standby);
+    kube_api_intercept(world.api, hold_first_patch);
+    put_settings("ttl: 5\nstandby_cluster: null\n");
+    (void)world_begin(&world, 0, "c-0");
+    answer_first_patch("{\"ttl\":5}");
+    put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
+    ck_assert(until(world.loop, config_has, key, 20000));
 }
 END_TEST
 
@@ -100,6 +119,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, a_true_after_an_omission_demotes);
     tcase_add_test(tcase, a_rollback_removes_the_new_setting);
+    tcase_add_test(tcase, a_rollback_of_a_promotion_demotes);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
