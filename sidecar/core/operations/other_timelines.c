@@ -77,12 +77,13 @@ const char *other_timelines_member(const struct view *view)
     return confirmed || later->n == 0 ? NULL : later->name[0];
 }
 
-/* A member on an earlier timeline may have to search its WAL before it can dispute. The wait is
- * limited, because it may just as well be broken or delayed. */
+/* A member on an earlier timeline may have to search its WAL before it can dispute, and a diverged
+ * one with the same number must first see this leader. The wait is limited, because either may just
+ * as well be broken or delayed. */
 static bool may_yet_dispute(const struct view *view, const struct peer *peer)
 {
-    uint32_t tli = timeline_of_data(&peer->member);
-    return peer->has_key && tli != 0 && tli < view->pg.timeline.tli &&
+    uint32_t tli = timeline_of_data(&peer->member), own = view->pg.timeline.tli;
+    return peer->has_key && tli != 0 && (tli < own || (tli == own && peer->member.unproven)) &&
            view->drain.remote != REMOTE_IS_PRIMARY &&
            !mono_true_for(view->memory.promotion.waits_since, view->now, DISPUTE_MS);
 }

@@ -124,7 +124,7 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision)
     if (other_timelines_are_uncompared(view))
         return set_decision(
             decision, ACT_WAIT,
-            "standby leader; the promotion waits: a member is on an earlier timeline");
+            "standby leader; the promotion waits: a member may be on another timeline");
     return set_decision(decision, ACT_WAIT,
                         "standby leader; all WAL has arrived for the promotion");
 }

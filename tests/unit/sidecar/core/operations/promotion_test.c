@@ -180,6 +180,21 @@ START_TEST(an_earlier_timeline_blocks_for_good_only_past_the_fork)
 }
 END_TEST
 
+/* The leader has restarted, and a diverged member disputes only while it sees a leader. */
+START_TEST(an_unproven_member_with_the_same_number_gets_time_to_dispute)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_UNREACHABLE;
+    struct member *other = &view_edit_peer(&view, "b")->member;
+    *other = (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .unproven = _i != 0 };
+    ck_assert_int_eq(promotion_update_memory(&view), _i == 0);
+    other->disputes = _i == 2;
+    view.memory.promotion.waits_since = mono_add(view.now, -10000);
+    (void)promotion_update_memory(&view);
+    ck_assert_int_eq(promotion_wait_is_over(&view), _i != 2);
+}
+END_TEST
+
 START_TEST(evidence_ends_the_wait_for_a_later_timeline)
 {
     struct member *other = &stopped_on_later_timeline()->member;
@@ -411,6 +426,7 @@ int main(void)
     tcase_add_test(tests, neither_a_brief_stream_nor_another_members_repair_is_evidence);
     tcase_add_test(tests, only_a_primary_settles_a_dispute);
     tcase_add_loop_test(tests, an_earlier_timeline_blocks_for_good_only_past_the_fork, 0, 3);
+    tcase_add_loop_test(tests, an_unproven_member_with_the_same_number_gets_time_to_dispute, 0, 3);
     tcase_add_loop_test(tests, evidence_ends_the_wait_for_a_later_timeline, 0, 4);
     tcase_add_loop_test(tests, a_stopped_member_publishes_the_timeline_of_usable_files, 0, 3);
     tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);
