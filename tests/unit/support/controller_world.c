@@ -136,6 +136,7 @@ void world_setup(struct controller_world *world)
     etcd_cluster_start(&world->dcs, world->loop, 1, NULL);
     const struct etcd_config config = { .endpoints = world->dcs.urls };
     world->etcd = etcd_new(world->loop, world->http, &config);
+    etcd_server_wait(&world->dcs, world->etcd, 0);
     setenv("PGVIGIL_RELEASE", "db", 1);
     setenv("PGVIGIL_ETCD3_HOSTS", world->dcs.urls[0], 1);
     setenv("PGVIGIL_MANAGE", "none", 1);
