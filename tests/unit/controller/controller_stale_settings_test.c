@@ -20,6 +20,7 @@ static bool patch_arrived;
 
 static void setup(void)
 {
+    patch_arrived = false;
     world_setup(&world);
     lossy_proxy_start(&proxy, world.loop, world.dcs.servers[0].client_port);
     proxy.drops_watch_events = true;
