@@ -25,6 +25,9 @@ enum {
         5000, /* time for the members to apply new settings and report pending restarts */
 };
 
+/* A key in pgvigil/values. Its value is null, so that no release copies it into a patch. */
+#define PROMOTING "pgvigil_promoting"
+
 struct values {
     struct values_spec spec;
     const struct dcs *dcs;
@@ -46,8 +49,7 @@ struct values {
     bool unmarked;   /* see remove_source_mark() */
     struct mono unmark_at;
     struct http_call *unmark;
-    bool promotes;       /* standbyCluster.enabled is false, and not merely absent */
-    bool sent_promotion; /* pgvigil/values does not show the controller's own promotion yet */
+    bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, source_reported, omission_reported;
     unsigned failures; /* consecutive failed patches */
 };
@@ -101,7 +103,8 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
 void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
                                              const json_t *config)
 {
-    if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config))
+    if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config) &&
+        json_object_get(applied, PROMOTING) == NULL)
         (void)json_object_del(patch, "standby_cluster");
 }
 
@@ -426,6 +429,31 @@ static void keep_omitted_standby_cluster(struct values *values, const json_t *be
         json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
 }
 
+static bool is_unrecorded_promotion(const json_t *stored, const json_t *config,
+                                    const json_t *result)
+{
+    return standby_cluster_is_set(config) && !standby_cluster_is_set(result) &&
+           standby_cluster_is_set(stored) && json_object_get(stored, PROMOTING) == NULL;
+}
+
+static void on_promotion_recorded(void *arg, const struct etcd_write_result *result)
+{
+    struct values *values = arg;
+    bool written = result->outcome.code == ERR_OK;
+    on_applied_values_written(values, result);
+    if (written)
+        source_disarm(values->timer);
+}
+
+/* Precedes the patch, so that no controller takes this promotion for one by hand, which a rollback
+ * would not undo. The next record of the applied values removes the mark. */
+static void record_promotion(struct values *values, json_t *stored)
+{
+    json_object_set_new(stored, PROMOTING, json_null());
+    if (values->write == NULL)
+        values->write = dcs_put(values->dcs, KEY_VALUES, stored, on_promotion_recorded, values);
+}
+
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
 {
     const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
@@ -441,8 +469,7 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         return;
     auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
-    if (!values->sent_promotion)
-        values_drop_standby_cluster_if_promoted(patch, stored, config);
+    values_drop_standby_cluster_if_promoted(patch, stored, config);
     auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
     keep_omitted_standby_cluster(values, before, config, patch, recorded);
     record_origin(values);
@@ -456,15 +483,17 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
                                           .timeout_ms = PATCH_MS };
     if (changed) {
         values->since = (struct mono){ 0 };
+        if (is_unrecorded_promotion(stored, config, result)) {
+            record_promotion(values, stored);
+            return;
+        }
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
-        values->sent_promotion |= standby_cluster_is_set(config) && !standby_cluster_is_set(result);
         values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
         return;
     }
     if (values->since.ms == 0)
         values->since = loop_now(values->spec.loop);
-    values->sent_promotion &= !standby_cluster_is_set(config) && standby_cluster_is_set(stored);
     if (json_equal(stored, recorded))
         json_decref(take(values->sent));
     else if (values->write == NULL)

@@ -97,9 +97,8 @@ START_TEST(a_rollback_removes_the_new_setting)
 }
 END_TEST
 
-START_TEST(a_rollback_of_a_promotion_demotes)
+static void promote_through_the_values(void)
 {
-    static char key[] = "standby_cluster";
     static const char standby[] = "{\"ttl\":5,\"standby_cluster\":{\"host\":\"a\"}}";
     world_key(&world, "pgvigil/values", standby);
     world_key(&world, "config", standby);
@@ -107,8 +106,33 @@ START_TEST(a_rollback_of_a_promotion_demotes)
     put_settings("ttl: 5\nstandby_cluster: null\n");
     (void)world_begin(&world, 0, "c-0");
     answer_first_patch("{\"ttl\":5}");
+}
+
+START_TEST(a_rollback_of_a_promotion_demotes)
+{
+    static char key[] = "standby_cluster";
+    promote_through_the_values();
     put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
     ck_assert(until(world.loop, config_has, key, 20000));
+}
+END_TEST
+
+START_TEST(a_rollback_of_a_promotion_demotes_after_a_restart)
+{
+    static char key[] = "standby_cluster";
+    promote_through_the_values();
+    world_end(&world, 0);
+    put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
+    (void)world_begin(&world, 0, "c-0");
+    ck_assert(until(world.loop, config_has, key, 20000));
+}
+END_TEST
+
+/* A mark that stayed would make the controller undo a later promotion by hand. */
+START_TEST(the_mark_of_a_promotion_is_removed)
+{
+    promote_through_the_values();
+    world_expect_key(&world, "pgvigil/values", "{\"ttl\":5,\"standby_cluster\":null}");
 }
 END_TEST
 
@@ -121,6 +145,8 @@ int main(void)
     tcase_add_test(tcase, a_true_after_an_omission_demotes);
     tcase_add_test(tcase, a_rollback_removes_the_new_setting);
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes);
+    tcase_add_test(tcase, a_rollback_of_a_promotion_demotes_after_a_restart);
+    tcase_add_test(tcase, the_mark_of_a_promotion_is_removed);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -129,6 +129,18 @@ START_TEST(a_promotion_is_not_undone)
 }
 END_TEST
 
+START_TEST(the_controllers_own_promotion_is_undone)
+{
+    auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "a");
+    auto_json json_t *primary = json_object();
+    auto_json json_t *marked = json_deep_copy(standby);
+    json_object_set_new(marked, "pgvigil_promoting", json_null());
+    auto_json json_t *patch = values_build_merge_patch(marked, standby);
+    values_drop_standby_cluster_if_promoted(patch, marked, primary);
+    ck_assert(json_equal(patch, standby));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("values");
@@ -139,6 +151,7 @@ int main(void)
     tcase_add_test(tcase, what_is_remembered);
     tcase_add_test(tcase, whose_restart_it_is);
     tcase_add_test(tcase, a_promotion_is_not_undone);
+    tcase_add_test(tcase, the_controllers_own_promotion_is_undone);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
