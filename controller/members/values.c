@@ -429,29 +429,36 @@ static void keep_omitted_standby_cluster(struct values *values, const json_t *be
         json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
 }
 
-static bool is_unrecorded_promotion(const json_t *stored, const json_t *config,
-                                    const json_t *result)
-{
-    return standby_cluster_is_set(config) && !standby_cluster_is_set(result) &&
-           standby_cluster_is_set(stored) && json_object_get(stored, PROMOTING) == NULL;
-}
-
-static void on_promotion_recorded(void *arg, const struct etcd_write_result *result)
+static void on_promotion_mark_written(void *arg, const struct etcd_write_result *result)
 {
     struct values *values = arg;
     bool written = result->outcome.code == ERR_OK;
+    if (!written)
+        log_warn("settings: could not record the change of standbyCluster.enabled in etcd: %s; "
+                 "will retry",
+                 result->outcome.error);
     on_applied_values_written(values, result);
     if (written)
         source_disarm(values->timer);
 }
 
-/* Precedes the patch, so that no controller takes this promotion for one by hand, which a rollback
- * would not undo. The next record of the applied values removes the mark. */
-static void record_promotion(struct values *values, json_t *stored)
+/* The mark precedes the patch, so that no controller takes a promotion that the values ask for as
+ * one by hand, which a rollback would not undo. It ends with that request, or with the next record
+ * of the applied values. Returns true if the patch that gives `result` must wait for it. */
+static bool update_promotion_mark(struct values *values, json_t *stored, const json_t *config,
+                                  const json_t *result)
 {
-    json_object_set_new(stored, PROMOTING, json_null());
+    bool marked = json_object_get(stored, PROMOTING) != NULL;
+    if (marked && standby_cluster_is_set(config) && standby_cluster_is_set(result))
+        (void)json_object_del(stored, PROMOTING);
+    else if (!marked && standby_cluster_is_set(stored) && !standby_cluster_is_set(values->now) &&
+             !standby_cluster_is_set(result))
+        json_object_set_new(stored, PROMOTING, json_null());
+    else
+        return false;
     if (values->write == NULL)
-        values->write = dcs_put(values->dcs, KEY_VALUES, stored, on_promotion_recorded, values);
+        values->write = dcs_put(values->dcs, KEY_VALUES, stored, on_promotion_mark_written, values);
+    return true;
 }
 
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
@@ -483,10 +490,8 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
                                           .timeout_ms = PATCH_MS };
     if (changed) {
         values->since = (struct mono){ 0 };
-        if (is_unrecorded_promotion(stored, config, result)) {
-            record_promotion(values, stored);
+        if (update_promotion_mark(values, stored, config, result))
             return;
-        }
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
         values->call = rest_send(values->spec.rest, &request, on_config_patched, values);

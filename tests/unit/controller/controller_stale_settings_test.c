@@ -136,6 +136,46 @@ START_TEST(the_mark_of_a_promotion_is_removed)
 }
 END_TEST
 
+static bool refuse_patches(const char *head, int fd)
+{
+    if (!text_starts_with(head, "PATCH /config"))
+        return false;
+    ck_assert_int_gt(dprintf(fd, "HTTP/1.1 400 Bad Request\r\nContent-Length: 2\r\n\r\nno"), 0);
+    patch_arrived = true;
+    return true;
+}
+
+static void ask_in_vain_for_a_promotion(const char *config)
+{
+    world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
+    world_key(&world, "config", config);
+    kube_api_intercept(world.api, refuse_patches);
+    put_settings("ttl: 1\nstandby_cluster: null\n");
+    (void)world_begin(&world, 0, "c-0");
+    run_until(world.loop, &patch_arrived, 20000);
+    run_for(world.loop, REPLY_MS);
+    world_expect_key(&world, "pgvigil/values", "pgvigil_promoting");
+}
+
+START_TEST(the_mark_ends_with_a_refused_request)
+{
+    ask_in_vain_for_a_promotion("{\"ttl\":5,\"standby_cluster\":{\"host\":\"a\"}}");
+    put_settings("ttl: 1\nstandby_cluster: {host: a}\n");
+    world_expect_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
+}
+END_TEST
+
+/* The cluster was promoted by hand, and another setting was refused while the values said false. */
+START_TEST(a_true_after_a_refused_false_demotes)
+{
+    static char key[] = "standby_cluster";
+    ask_in_vain_for_a_promotion("{\"ttl\":5}");
+    kube_api_intercept(world.api, NULL);
+    put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
+    ck_assert(until(world.loop, config_has, key, 20000));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("controller_stale_settings");
@@ -147,6 +187,8 @@ int main(void)
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes);
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes_after_a_restart);
     tcase_add_test(tcase, the_mark_of_a_promotion_is_removed);
+    tcase_add_test(tcase, the_mark_ends_with_a_refused_request);
+    tcase_add_test(tcase, a_true_after_a_refused_false_demotes);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
