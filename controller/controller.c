@@ -150,6 +150,8 @@ static void on_reconcile(void *arg)
     bool holds_lease = kube_lease_held(controller->lease, now);
     if (holds_lease != controller->holds_lease)
         slices_discard_cached_state(controller->slices);
+    if (!holds_lease)
+        values_forget_sent(controller->values);
     controller->holds_lease = holds_lease;
     const struct tls_gate tls = controller_evaluate_tls_mode(controller, holds_lease);
     /* What may be published depends on the pods that are running. */

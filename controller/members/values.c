@@ -50,7 +50,7 @@ struct values {
     struct mono unmark_at;
     struct http_call *unmark;
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
-    bool restore_reported, source_reported, omission_reported;
+    bool restore_reported, source_reported, omission_reported, promotion_reported;
     unsigned failures; /* consecutive failed patches */
 };
 
@@ -100,12 +100,14 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
         json_object_set_new(patch, "slots", slots);
 }
 
-void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
+bool values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
                                              const json_t *config)
 {
-    if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config) &&
-        json_object_get(applied, PROMOTING) == NULL)
+    bool promoted = standby_cluster_is_set(applied) && !standby_cluster_is_set(config) &&
+                    json_object_get(applied, PROMOTING) == NULL;
+    if (promoted)
         (void)json_object_del(patch, "standby_cluster");
+    return promoted;
 }
 
 bool values_omit_standby_cluster(const json_t *before, const json_t *now)
@@ -429,6 +431,19 @@ static void keep_omitted_standby_cluster(struct values *values, const json_t *be
         json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
 }
 
+/* A request that a member carries out after it has timed out looks like one by hand too. */
+static void keep_promotion_by_hand(struct values *values, const json_t *stored,
+                                   const json_t *config, json_t *patch)
+{
+    bool promoted = values_drop_standby_cluster_if_promoted(patch, stored, config);
+    warn_once(values, &values->promotion_reported, "PromotedOutsideValues",
+              promoted && standby_cluster_is_set(values->now)
+                  ? "the values describe a standby cluster, but it has been promoted. Make sure "
+                    "that the other site accepts no writes, and set standbyCluster.enabled=false. "
+                    "Only a later change to true demotes it"
+                  : NULL);
+}
+
 static void on_promotion_mark_written(void *arg, const struct etcd_write_result *result)
 {
     struct values *values = arg;
@@ -476,7 +491,7 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         return;
     auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
-    values_drop_standby_cluster_if_promoted(patch, stored, config);
+    keep_promotion_by_hand(values, stored, config, patch);
     auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
     keep_omitted_standby_cluster(values, before, config, patch, recorded);
     record_origin(values);
@@ -504,6 +519,12 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
     else if (values->write == NULL)
         values->write =
             dcs_put(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
+}
+
+void values_forget_sent(struct values *values)
+{
+    if (values != NULL)
+        json_decref(take(values->sent));
 }
 
 /* ---- restarts -------------------------------------------------------------------------------- */

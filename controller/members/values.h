@@ -32,6 +32,9 @@ void values_set_dcs(struct values *values, const struct dcs *dcs);
 /* Patches /config or updates pgvigil/values, if needed. The active controller calls this in each
  * cycle. */
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster);
+/* Call on the loss of the Lease. The next holder records the values, after which an old patch would
+ * remove settings that an administrator has made since. `values` may be NULL. */
+void values_forget_sent(struct values *values);
 enum tls_mode values_tls_mode(const struct values *values);
 /* When the ConfigMap was last modified, by the API server's clock; 0: unknown. */
 struct wall values_modification_time(const struct values *values);
@@ -58,8 +61,8 @@ json_t *values_build_merge_patch(const json_t *before, const json_t *now);
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
 /* Removes standby_cluster from the patch if an administrator has promoted the standby cluster that
- * the `applied` values created. Demoting it again would discard its commits. */
-void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
+ * the `applied` values created. Demoting it again would discard its commits. Returns true if so. */
+bool values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
                                              const json_t *config);
 
 /* True if `now` merely lacks the standby_cluster of the values `before`. */

@@ -88,5 +88,7 @@ def standby_cluster_swap(context):
     writer.stop()
     wait_rows(writer, second)
     assert "standby_cluster" not in first.rest(first.wait_healthy(), "/config")[1]
+    reported = first.get("events", "--field-selector", "reason=PromotedOutsideValues")["items"]
+    assert {event["involvedObject"]["name"] for event in reported} == {first.name}
     assert first.uids() | second.uids() == pods
     context.tear_down()

@@ -84,6 +84,27 @@ START_TEST(only_an_explicit_false_promotes)
 }
 END_TEST
 
+START_TEST(a_promotion_by_hand_is_kept_and_reported)
+{
+    static char patched[] = "{\"ttl\":7,\"standby_cluster\":{\"host\":\"a\"}}";
+    static char promoted[] = "{\"ttl\":7}";
+    setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
+    objects("r");
+    kube_api_put(world.api, "/config", json_pack("{s:i}", "ttl", 5));
+    settings("ttl: 7\nstandby_cluster: {host: a}\n");
+    (void)world_begin(&world, 0, "c-0");
+    ck_assert(until(world.loop, config_is, patched, 10000));
+    world_key(&world, "config", patched);
+    world_expect_key(&world, "pgvigil/values", "standby_cluster");
+    ck_assert_ptr_null(
+        kube_api_find(world.api, "/api/v1/namespaces/x/events", "reason", "PromotedOutsideValues"));
+    kube_api_put(world.api, "/config", json_loads(promoted, 0, NULL));
+    world_key(&world, "config", promoted);
+    world_expect_event(&world, "PromotedOutsideValues");
+    ck_assert(config_is(promoted));
+}
+END_TEST
+
 START_TEST(settings_are_merged)
 {
     setenv("PGVIGIL_MANAGE", "settings,events,roll", 1);
@@ -553,6 +574,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, only_an_explicit_false_promotes);
+    tcase_add_test(tcase, a_promotion_by_hand_is_kept_and_reported);
     tcase_add_test(tcase, a_restore_that_did_not_run_is_reported);
     tcase_add_test(tcase, settings_are_merged);
     tcase_add_test(tcase, immediate_rollback_without_a_leader);

@@ -41,9 +41,17 @@ static void put_settings(const char *yaml)
                  json_pack("{s:{s:s}}", "data", "config.yml", yaml));
 }
 
+/* As the chart renders standbyCluster.enabled=false. */
+static void put_promoted_settings(const char *yaml)
+{
+    kube_api_put(world.api, "/api/v1/namespaces/x/configmaps/db-settings",
+                 json_pack("{s:{s:{s:s}},s:{s:s}}", "metadata", "annotations", "pgvigil/promote",
+                           "true", "data", "config.yml", yaml));
+}
+
 static bool config_has(void *key)
 {
-    return json_object_get(kube_api_get(world.api, "/config"), key) != NULL;
+    return json_at_path(kube_api_get(world.api, "/config"), key) != NULL;
 }
 
 static bool config_lacks(void *key)
@@ -54,7 +62,7 @@ static bool config_lacks(void *key)
 /* The values were rolled back to before the demotion, and the cluster was promoted by hand. */
 START_TEST(a_true_after_an_omission_demotes)
 {
-    static char key[] = "standby_cluster";
+    static char key[] = "standby_cluster.host";
     world_key(&world, "pgvigil/values", "{\"standby_cluster\":{\"host\":\"a\"}}");
     put_settings("ttl: 5\n");
     (void)world_begin(&world, 0, "c-0");
@@ -103,14 +111,14 @@ static void promote_through_the_values(void)
     world_key(&world, "pgvigil/values", standby);
     world_key(&world, "config", standby);
     kube_api_intercept(world.api, hold_first_patch);
-    put_settings("ttl: 5\nstandby_cluster: null\n");
+    put_promoted_settings("ttl: 5\n");
     (void)world_begin(&world, 0, "c-0");
-    answer_first_patch("{\"ttl\":5}");
+    answer_first_patch("{\"ttl\":5,\"standby_cluster\":{}}");
 }
 
 START_TEST(a_rollback_of_a_promotion_demotes)
 {
-    static char key[] = "standby_cluster";
+    static char key[] = "standby_cluster.host";
     promote_through_the_values();
     put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
     ck_assert(until(world.loop, config_has, key, 20000));
@@ -119,7 +127,7 @@ END_TEST
 
 START_TEST(a_rollback_of_a_promotion_demotes_after_a_restart)
 {
-    static char key[] = "standby_cluster";
+    static char key[] = "standby_cluster.host";
     promote_through_the_values();
     world_end(&world, 0);
     put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
@@ -128,11 +136,29 @@ START_TEST(a_rollback_of_a_promotion_demotes_after_a_restart)
 }
 END_TEST
 
+/* Another controller has recorded the promotion, and the cluster was then demoted by hand. */
+START_TEST(a_former_holder_of_the_lease_does_not_promote_again)
+{
+    static const char demoted[] = "{\"ttl\":5,\"standby_cluster\":{\"host\":\"b\"}}";
+    static char key[] = "check_timeline";
+    promote_through_the_values();
+    kube_api_put(
+        world.api, "/apis/coordination.k8s.io/v1/namespaces/x/leases/db-controller",
+        json_pack("{s:{s:s,s:i}}", "spec", "holderIdentity", "c-1", "leaseDurationSeconds", 2));
+    world_key(&world, "pgvigil/values", "{\"ttl\":5}");
+    world_key(&world, "config", demoted);
+    kube_api_put(world.api, "/config", json_loads(demoted, 0, NULL));
+    put_promoted_settings("ttl: 5\ncheck_timeline: true\n");
+    ck_assert(until(world.loop, config_has, key, 20000));
+    ck_assert_ptr_nonnull(json_at_path(kube_api_get(world.api, "/config"), "standby_cluster.host"));
+}
+END_TEST
+
 /* A mark that stayed would make the controller undo a later promotion by hand. */
 START_TEST(the_mark_of_a_promotion_is_removed)
 {
     promote_through_the_values();
-    world_expect_key(&world, "pgvigil/values", "{\"ttl\":5,\"standby_cluster\":null}");
+    world_expect_key(&world, "pgvigil/values", "{\"ttl\":5}");
 }
 END_TEST
 
@@ -168,7 +194,7 @@ END_TEST
 /* The cluster was promoted by hand, and another setting was refused while the values said false. */
 START_TEST(a_true_after_a_refused_false_demotes)
 {
-    static char key[] = "standby_cluster";
+    static char key[] = "standby_cluster.host";
     ask_in_vain_for_a_promotion("{\"ttl\":5}");
     kube_api_intercept(world.api, NULL);
     put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
@@ -186,6 +212,7 @@ int main(void)
     tcase_add_test(tcase, a_rollback_removes_the_new_setting);
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes);
     tcase_add_test(tcase, a_rollback_of_a_promotion_demotes_after_a_restart);
+    tcase_add_test(tcase, a_former_holder_of_the_lease_does_not_promote_again);
     tcase_add_test(tcase, the_mark_of_a_promotion_is_removed);
     tcase_add_test(tcase, the_mark_ends_with_a_refused_request);
     tcase_add_test(tcase, a_true_after_a_refused_false_demotes);
