@@ -438,9 +438,10 @@ static void keep_promotion_by_hand(struct values *values, const json_t *stored,
     bool promoted = values_drop_standby_cluster_if_promoted(patch, stored, config);
     warn_once(values, &values->promotion_reported, "PromotedOutsideValues",
               promoted && standby_cluster_is_set(values->now)
-                  ? "the values describe a standby cluster, but it has been promoted. Make sure "
-                    "that the other site accepts no writes, and set standbyCluster.enabled=false. "
-                    "Only a later change to true demotes it"
+                  ? "the values describe a standby cluster, but /config no longer does, so both "
+                    "sites may accept writes. Keep clients away from one. If this one is to lead, "
+                    "set standbyCluster.enabled=false; otherwise save its new rows, and run "
+                    "pgvigilctl demote-cluster --host REMOTE"
                   : NULL);
 }
 
