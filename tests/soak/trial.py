@@ -86,15 +86,14 @@ class Trial:
         site = self.site
         site.log("setting up")
         site.make()
-        late = [node for node in site.nodes if node not in site.cluster.voters]  # these must not bootstrap the cluster
         for node in site.cluster.voters:
             site.start(node)
         primary = self.workload.primary = site.cluster.wait_leader(120)
-        for node in late:
-            site.start(node)
         wait_for("the schema", lambda: primary.sql(SCHEMA, timeout=60, options="-c synchronous_commit=local") == [], 60)
-        for node in set(site.machines()) - set(site.nodes):
-            site.start(node)
+        # The others must not bootstrap the cluster, and a delayed standby gets the schema in time only from its clone.
+        for node in site.machines():
+            if node not in site.cluster.voters:
+                site.start(node)
         if self.configuration.logical_slot:
             edit_config(site, "-s", f"slots.{SLOT}={json.dumps(DECLARATION)}")
             created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
