@@ -1,6 +1,7 @@
 """Counts how the members returned after a change of the primary, which shows what a run has covered."""
 import collections
 import dataclasses
+import re
 
 from .history import Round
 
@@ -15,6 +16,13 @@ def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) ->
     if member == round_.caught_up_with:
         return f"{role} that the successor caught up with"
     return f"{role} past the fork" if member in round_.ahead else role
+
+
+def had_wal_past_the_fork(log: str) -> bool:
+    """Whether PostgreSQL's crash recovery before a rewind replayed a record that pg_rewind then placed after the fork."""
+    found = re.match(r".*redo done at (\w+)/(\w+).*?servers diverged at WAL location (\w+)/(\w+)", log, re.DOTALL)
+    lsns = [int(half, 16) for half in found.groups()] if found else []
+    return bool(lsns) and lsns[:2] >= lsns[2:]
 
 
 def way_of(log: str, *, replaced: bool, restarted: bool, waits: bool) -> str:
