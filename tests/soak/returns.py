@@ -19,7 +19,7 @@ def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) ->
 
 
 def had_wal_past_the_fork(log: str) -> bool:
-    """Whether PostgreSQL's crash recovery before a rewind replayed a record that pg_rewind then placed after the fork."""
+    """Whether the crash recovery before a rewind replayed a record at or after the fork that pg_rewind reports."""
     found = re.match(r".*redo done at (\w+)/(\w+).*?servers diverged at WAL location (\w+)/(\w+)", log, re.DOTALL)
     lsns = [int(half, 16) for half in found.groups()] if found else []
     return bool(lsns) and lsns[:2] >= lsns[2:]

@@ -287,8 +287,9 @@ class Trial:
                 node.name, self.site.round, self._promotions(), primary=primary.name,
                 may_rewind=self.configuration.rewind, rewound="pg_rewind: " in logs[node],
                 rejected=returns.REJECTED in logs[node])
-            # A delayed standby keeps its connection to a dead primary, whose kernel sends the rest once a cut is healed.
-            due = node.name in self.repair_due or (node is self.site.delayed and returns.had_wal_past_the_fork(logs[node]))
+            # A delayed standby keeps its connection to a dead primary, whose kernel sends the rest after a cut.
+            diverged_late = node is self.site.delayed and returns.had_wal_past_the_fork(logs[node])
+            due = node.name in self.repair_due or diverged_late
             if due and (returns.REJECTED in logs[node] or not self.configuration.rewind):
                 reason = reason or "it has reached an earlier round's fork, and no rewind could repair it"
             reason = reason or self._reason_for_delayed(node)
