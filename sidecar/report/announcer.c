@@ -20,9 +20,9 @@ struct announcer {
     bool primary_logged, no_sync_standby_logged, refusal_logged; /* the states last logged */
     /* the last other member seen as leader; "": none since this member led */
     char former_leader[LIMIT_NAME];
-    bool handed_over; /* it released the leader key after a clean shutdown */
-    bool lost_key;    /* the key disappeared before it was released */
-    bool recovered;   /* the server was in recovery since it last was the primary */
+    bool handed_over;      /* it released the leader key after a clean shutdown */
+    bool lost_key;         /* the key disappeared before it was released */
+    bool timeline_checked; /* since the server's last recovery, and by this process */
     unsigned crashes_logged;
     struct alarm_history alarm_history;
 };
@@ -73,7 +73,8 @@ static void note_former_leader(struct announcer *announcer, const struct view *v
 }
 
 /* Recovery stops at the first number without a history file. Those files reach only the archive
- * that archive_command writes (V3). */
+ * that archive_command writes (V3). A new sidecar repeats the warning, because its predecessor may
+ * have ended during the promotion. */
 static void announce_skipped_timelines(struct announcer *announcer, const struct timeline *timeline)
 {
     if (!timeline_was_skipped(timeline, timeline->tli - 1))
@@ -82,8 +83,9 @@ static void announce_skipped_timelines(struct announcer *announcer, const struct
         LIMIT_LOG_LINE,
         "the timeline went from %u to %u, because the numbers between were taken. Take a new base "
         "backup in every archive that archive_command does not write, such as one fed by "
-        "pg_receivewal; its restores end at this promotion until then",
-        timeline->entries[timeline->n - 1].tli, timeline->tli);
+        "pg_receivewal, unless it has one of timeline %u; its restores end at that promotion until "
+        "then",
+        timeline->entries[timeline->n - 1].tli, timeline->tli, timeline->tli);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "timeline-skipped" }, "%s",
              text_str(&text));
     publish_event(announcer->publish, "timeline-skipped", text_str(&text));
@@ -94,9 +96,10 @@ static void announce_role(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
     note_former_leader(announcer, view);
-    announcer->recovered |= view->pg.in_recovery;
-    if (leads && announcer->recovered && view->pg.timeline.tli != 0) {
-        announcer->recovered = false;
+    if (view->pg.in_recovery)
+        announcer->timeline_checked = false;
+    if (leads && !announcer->timeline_checked && view->pg.timeline.tli != 0) {
+        announcer->timeline_checked = true;
         announce_skipped_timelines(announcer, &view->pg.timeline);
     }
     if (leads == announcer->primary_logged)

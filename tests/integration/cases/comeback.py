@@ -1,16 +1,18 @@
 """A cluster with intact data gets a primary, also if no server opens for sessions (V1 to V3)."""
+import json
 import signal
 
 from lab import stall
 from lab.cluster import BIN, DATA, wait_for
 from lab.proc import SIDECAR
-from scenarios.members import roles, streaming
+from scenarios.members import restart_sidecar, roles, streaming
 from scenarios.promotion import follow_remote
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
 from scenarios.slots import patch
 
 from . import case, now
 
+SKIP_WARNING = "because the numbers between were taken"
 STRICT = {"synchronous_mode_strict": True}
 SSH_LIKE = {"recovery_conf": {"restore_command": "if [ -e /shared/down ]; then exit 255; else exit 1; fi"}}
 
@@ -366,6 +368,7 @@ def check_timeline(context):
     wait_for("the refusal", lambda: "check_timeline" in wait_alarm(first), 60, 0.3)
     second.start()
     assert timeline(context.settle(sync=False)) == 3
+    assert SKIP_WARNING not in first.logs() + second.logs()
 
 
 def replace_and_rejoin(context, old, new, expected_timeline):
@@ -400,6 +403,10 @@ def skipped_second_archive(context):
     keeper.exec("sh", "-ec", f"mkdir /tmp/wal; pg_basebackup {client} -D /tmp/base -c fast -X none")
     other_leads_and_is_lost(context, first, second)
     assert timeline(context.cluster.wait_leader()) == 3
+    wait_for("the warning", lambda: SKIP_WARNING in first.logs(), 30, 0.2)
+    restart_sidecar(first)
+    wait_for("the new sidecar's warning", lambda: first.logs().count(SKIP_WARNING) == 2, 30, 0.2)
+    assert [row["TL"] for row in json.loads(first.ctl("history", "-f", "json"))] == [1]
     first.sql("create table later as select generate_series(1, 500)")
     first.sql("select pg_switch_wal()")
     end = first.sql("select pg_logical_emit_message(true, 'test', 'end')::text")[0][0]
