@@ -439,9 +439,10 @@ static void keep_promotion_by_hand(struct values *values, const json_t *stored,
     warn_once(values, &values->promotion_reported, "PromotedOutsideValues",
               promoted && standby_cluster_is_set(values->now)
                   ? "the values describe a standby cluster, but /config no longer does, so both "
-                    "sites may accept writes. Keep clients away from one. If this one is to lead, "
-                    "set standbyCluster.enabled=false; otherwise save its new rows, and run "
-                    "pgvigilctl demote-cluster --host REMOTE"
+                    "sites may accept writes. If so, keep clients away from one, save its new "
+                    "rows, and run pgvigilctl demote-cluster there, with --host and --port, or "
+                    "--restore-command, as in its values. If this site is to lead, set "
+                    "standbyCluster.enabled=false and remove any settings.standby_cluster"
                   : NULL);
 }
 

@@ -57,6 +57,22 @@ def swap(old, new, promote):
     return writer
 
 
+def follow_the_events_advice(stray, leading):
+    """Both sites accept writes, and the one that was promoted outside its values is demoted by hand."""
+    leading.upgrade(**{ENABLED: False})
+    leading.wait_healthy(180)
+    primary = stray.wait_healthy()
+    stray.sql("create table discarded as select 1", primary)
+    writer = Writer(leading).start()
+    stray.kubectl("exec", primary, "-c", "sidecar", "--", "pgvigilctl", "demote-cluster", "--force",
+                  "--host", f"{leading.name}-primary", "--port", "5432", timeout=300)
+    wait_standby_leader(stray)
+    writer.stop()
+    wait_rows(writer, stray)
+    for name in names(stray):
+        assert stray.sql("select count(*) from pg_class where relname = 'discarded'", name) == ["0"]
+
+
 @case("standby-cluster-swap", existingSecret="sites", **{"standbyCluster.host": "dr-primary"})
 def standby_cluster_swap(context):
     """Two releases swap roles and swap back under load, with no lost row and no replaced pod."""
@@ -90,5 +106,7 @@ def standby_cluster_swap(context):
     assert "standby_cluster" not in first.rest(first.wait_healthy(), "/config")[1]
     reported = first.get("events", "--field-selector", "reason=PromotedOutsideValues")["items"]
     assert {event["involvedObject"]["name"] for event in reported} == {first.name}
+    writer.remove()
+    follow_the_events_advice(first, second)
     assert first.uids() | second.uids() == pods
     context.tear_down()
