@@ -7,6 +7,8 @@ from .history import Round
 
 REJECTED = "pg_rewind is rejected"
 REWOUND = "pg_rewind: Done!"
+DIVERGED = "servers diverged at WAL location"
+LSN = r"([0-9A-F]+)/([0-9A-F]+)"
 
 
 def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) -> str:
@@ -19,10 +21,13 @@ def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) ->
 
 
 def had_wal_past_the_fork(log: str) -> bool:
-    """Whether the crash recovery before a rewind replayed a record at or after the fork that pg_rewind reports."""
-    found = re.match(r".*redo done at (\w+)/(\w+).*?servers diverged at WAL location (\w+)/(\w+)", log, re.DOTALL)
-    lsns = [int(half, 16) for half in found.groups()] if found else []
-    return bool(lsns) and lsns[:2] >= lsns[2:]
+    """Whether the crash recovery before the first rejected rewind replayed a record at or after that rewind's fork."""
+    *rewinds, fork = log.partition(REJECTED)[0].split(DIVERGED)
+    replayed = re.findall(f"redo done at {LSN}", rewinds[-1]) if rewinds else []
+    if not replayed:
+        return False
+    last, forked = ([int(half, 16) for half in lsn] for lsn in (replayed[-1], re.findall(LSN, fork)[0]))
+    return last >= forked
 
 
 def way_of(log: str, *, replaced: bool, restarted: bool, waits: bool) -> str:
