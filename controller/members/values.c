@@ -440,10 +440,11 @@ static void keep_promotion_by_hand(struct values *values, const json_t *stored,
               promoted && standby_cluster_is_set(values->now)
                   ? "the values describe a standby cluster, but /config no longer does, so both "
                     "sites may accept writes. If so, keep clients away from one, save its new "
-                    "rows, and run pgvigilctl demote-cluster there with the other's --host and "
-                    "--port (--restore-command if it can reach only the archive). In any case, "
-                    "make the values of both describe their roles: the one that leads needs "
-                    "standbyCluster.enabled=false and no settings.standby_cluster"
+                    "rows, and run pgvigilctl demote-cluster there, with --host and --port "
+                    "pointing to the other site (--restore-command if it can reach only the "
+                    "archive). The site that leads needs standbyCluster.enabled=false and no "
+                    "settings.standby_cluster. Set enabled=true for the other only once it has a "
+                    "standby leader"
                   : NULL);
 }
 
