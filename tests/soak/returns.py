@@ -3,12 +3,14 @@ import collections
 import dataclasses
 import re
 
+from lab.pages import as_lsn
+
 from .history import Round
 
 REJECTED = "pg_rewind is rejected"
 REWOUND = "pg_rewind: Done!"
 DIVERGED = "servers diverged at WAL location"
-LSN = r"([0-9A-F]+)/([0-9A-F]+)"
+LSN = r"([0-9A-F]+/[0-9A-F]+)"
 
 
 def role_of(member: str, round_: Round, was_primary: bool, second_site: bool) -> str:
@@ -24,10 +26,7 @@ def had_wal_past_the_fork(log: str) -> bool:
     """Whether the crash recovery before the first rejected rewind replayed a record at or after that rewind's fork."""
     *rewinds, fork = log.partition(REJECTED)[0].split(DIVERGED)
     replayed = re.findall(f"redo done at {LSN}", rewinds[-1]) if rewinds else []
-    if not replayed:
-        return False
-    last, forked = ([int(half, 16) for half in lsn] for lsn in (replayed[-1], re.findall(LSN, fork)[0]))
-    return last >= forked
+    return bool(replayed) and as_lsn(replayed[-1]) >= as_lsn(re.findall(LSN, fork)[0])
 
 
 def way_of(log: str, *, replaced: bool, restarted: bool, waits: bool) -> str:

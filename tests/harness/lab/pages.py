@@ -53,6 +53,11 @@ def lsn_of(page: bytes) -> str:
     return "{:X}/{:X}".format(*struct.unpack_from("<II", page))
 
 
+def as_lsn(text: str) -> int:
+    high, low = text.split("/")
+    return int(high, 16) << 32 | int(low, 16)
+
+
 def _bounds(page: bytes) -> tuple[int, ...]:
     return struct.unpack_from("<HHH", page, 12)
 

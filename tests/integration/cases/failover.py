@@ -5,6 +5,7 @@ import signal
 
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker
+from lab.pages import as_lsn
 from scenarios import evidence
 from scenarios.rejoin import follows_without_rewind, timeline_of
 from suite import speed
@@ -87,11 +88,6 @@ def postmaster_killed_asynchronous(context):
 
 def key_revision(cluster):
     return re.search(r'"CreateRevision" : (\d+)', cluster.etcd("get", "/service/demo/leader", "-w", "fields")).group(1)
-
-
-def as_lsn(text):
-    high, low = text.split("/")
-    return int(high, 16) << 32 | int(low, 16)
 
 
 def came_after_shutdown(old, new):
