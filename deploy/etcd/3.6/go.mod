@@ -2,7 +2,7 @@ module pgvigil/etcd
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 tool (
 	go.etcd.io/etcd/etcdctl/v3
