@@ -121,7 +121,7 @@ upgrade:
       requests: {cpu: 100m, memory: 256Mi}
 
 sidecar:
-  image: pgvigil/sidecar:1.0.0
+  image: pgvigil/sidecar:1.1.0
   logLevel: info
   # The CPU request is well above normal use so that failover stays fast on a busy node.
   resources:
@@ -129,7 +129,7 @@ sidecar:
     limits: {memory: 128Mi}
 
 etcd:
-  image: pgvigil/etcd:1.0.0
+  image: pgvigil/etcd:1.1.0
   # Each failover step writes to etcd, so CPU starvation here delays failover.
   resources:
     requests: {cpu: 100m, memory: 96Mi}
@@ -153,7 +153,7 @@ serviceAccount:
 
 # Also accepts nodeSelector, tolerations, affinity and priorityClassName, like witness.
 controller:
-  image: pgvigil/controller:1.0.0
+  image: pgvigil/controller:1.1.0
   replicas: 2
   logLevel: info
   # Switch over when the primary's node is cordoned, and delay the rollout of a pod on a cordoned node. Creates a

@@ -29,7 +29,7 @@ SOCKETS = "/run/postgresql"
 DISK_KB = 8 * 1024 * 1024
 ROLES = {"postgres": "superuser", "replicator": "replication", "rewinder": "rewind"}
 REPOSITORY = {"repo1-path": "/shared/repository"}
-LATEST_RELEASE = released.V0_7_0
+LATEST_RELEASE = released.V1_0_0
 
 
 class Site:

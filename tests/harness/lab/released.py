@@ -34,6 +34,7 @@ V0_4_0 = Version("0.4.0", "b2db6456d61d43c46897611bfd87c42222261838", V0_3_0.pro
 V0_5_0 = Version("0.5.0", "cb998d9ca0b35b159dc1ec3f86f83593b40c6b79", (*V0_4_0.programs, "pgvigil-upgrade"), None)
 V0_6_0 = Version("0.6.0", "d8e826c0ff3f4da3e8dc4165176516a25bca789b", V0_5_0.programs, None)
 V0_7_0 = Version("0.7.0", "5136032ceb544aff9e42dd577ea20fce0f940140", V0_5_0.programs, None)
+V1_0_0 = Version("1.0.0", "8c3e5dd4129a0f1a6e8b01f0eef522d339237358", V0_5_0.programs, None)
 
 
 class NoHistory(CommandFailed):

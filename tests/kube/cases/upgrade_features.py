@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 0.7.0, with TLS, backups, declared roles, slots and the pooler in use."""
+"""Upgrade from releases 0.2.0 to 1.0.0, with TLS, backups, declared roles, slots and the pooler in use."""
 
 import re
 
@@ -160,10 +160,16 @@ def upgrade_from_0_7_0(context):
     return upgrade_with_features(context, released.V0_7_0)
 
 
-@case("return-to-0.7.0", own=True, **VALUES)
-def return_to_0_7_0(context):
+@case("upgrade-from-1.0.0", own=True, **VALUES)
+def upgrade_from_1_0_0(context):
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    return upgrade_with_features(context, released.V1_0_0)
+
+
+@case("return-to-1.0.0", own=True, **VALUES)
+def return_to_1_0_0(context):
     """The same upgrade, followed by helm rollback."""
-    return upgrade_with_features(context, released.V0_7_0, roll_back=True)
+    return upgrade_with_features(context, released.V1_0_0, roll_back=True)
 
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)
