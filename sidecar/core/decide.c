@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/plan/gate.h"
-#include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 
@@ -96,10 +96,8 @@ static void review_pause(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive)
         (void)(rule_wrong_system_identifier(view, &resumed) || rule_data_broken(view, &resumed) ||
                rule_rewind_stopped_server(view, &resumed));
-    else if (view->pg.in_recovery && admission_of(view) == ADMISSION_DOUBTFUL)
-        (void)repair_decide(view, &resumed, HISTORY_UNKNOWN);
-    else if (view->pg.in_recovery && history_compare_with_leader(view) == HISTORY_DIVERGED)
-        (void)repair_decide(view, &resumed, HISTORY_DIVERGED);
+    else if (view->pg.in_recovery && divergence_in_pause(view) != HISTORY_SAME)
+        (void)repair_decide(view, &resumed, divergence_in_pause(view));
     decision->disputes = resumed.disputes;
     decision->needs_reinit = resumed.needs_reinit;
     if (resumed.needs_reinit)

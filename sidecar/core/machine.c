@@ -146,7 +146,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
         replay_blocks_promotion(view) || view_archive_blocks_promotion(view) ||
-        history_is_past_fork(view))
+        history_has_diverged(view, HISTORY_OF_ETCD))
         tags_forbid_failover(&member->tags);
     if (repair_asks_to_leave_sync(view))
         tags_forbid_sync(&member->tags);
@@ -166,7 +166,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     member->replay_waits =
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->resumes = machine->decision.resumes;
-    member->disputes = machine->decision.disputes && !remote_confirms_leader(view);
+    member->disputes = machine->decision.disputes && !history_of_leader_is_confirmed(view);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A

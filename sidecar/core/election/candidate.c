@@ -310,7 +310,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
-    if (history_is_past_fork(view) && !is_failover_candidate(view))
+    if (history_has_diverged(view, HISTORY_OF_ETCD) && !is_failover_candidate(view))
         return "this member has WAL that a failover has discarded, and none of the commits since; start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     return NULL;
 }

@@ -102,12 +102,6 @@ static bool is_stalled_despite_available_wal(const struct replay_memory *memory,
            (memory->has_record || pg->standby.upstream_check == UPSTREAM_SERVES);
 }
 
-static bool has_diverged(const struct view *view)
-{
-    return view_leader_is_primary(view) && view->dcs.same_cluster &&
-           history_compare_with_leader(view) == HISTORY_DIVERGED;
-}
-
 /* Is replay seen to work again? The loss of the leader alone does not end a stall. A diverged
  * member leads only on request, and a promotion then makes its timeline the cluster's. */
 static bool replay_has_resumed(const struct replay_memory *memory, const struct view *view)
@@ -130,7 +124,8 @@ static bool replay_has_resumed(const struct replay_memory *memory, const struct 
 static void update_stall_of_running_standby(struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (has_diverged(view)) {
+    bool trusts_leader = view_leader_is_primary(view) && view->dcs.same_cluster;
+    if (trusts_leader && history_has_diverged(view, HISTORY_OF_LEADER)) {
         if (memory->stall != REPLAY_STALL_DIVERGED)
             restart_stall_timer(memory, view);
         memory->stall = REPLAY_STALL_DIVERGED;

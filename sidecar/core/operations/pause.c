@@ -35,7 +35,7 @@ static bool restarts_after_switchover(const struct view *view)
     if (view_failover_due(view) && is_self(view, view->dcs.failover.leader))
         return true;
     return view->pg.down.was_primary && view->pg.down.clean_stop && view_other_leads(view) &&
-           history_compare_with_leader(view) == HISTORY_SAME;
+           history_compare(view, HISTORY_OF_LEADER) == HISTORY_SAME;
 }
 
 /* Does a due /failover request name this member? A server that was started by hand first has to

@@ -8,6 +8,7 @@
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/catch_up.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -397,20 +398,12 @@ static void add_stop_to_restart_standby(struct plan_builder *plan)
     add_urgent_stop(plan, STOP_MS, "", false);
 }
 
-/* A standby that is known to be past the fork restarts held, so its rows stay readable (W3). */
-static bool runs_past_fork(const struct view *view)
-{
-    enum history_verdict verdict = history_compare_with_leader(view);
-    return !view->pg.in_backup && (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH ||
-                                   history_is_past_fork(view) || has_diverged_from_remote(view));
-}
-
 static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
         struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
-        start->holds = runs_past_fork(plan->view);
+        start->holds = divergence_holds_restart(plan->view);
         start->defers_archive = admission_defers_archive(plan->view);
         return;
     }

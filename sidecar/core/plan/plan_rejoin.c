@@ -147,8 +147,7 @@ static bool may_run_crash_recovery(const struct view *view)
         return true;
     if (view->pg.in_backup || (view->pg.down.was_primary && view->pg.down.clean_stop))
         return false;
-    return remote_is_wal_source(view) ? has_diverged_from_remote(view)
-                                      : history_compare_with_leader(view) == HISTORY_DIVERGED;
+    return history_has_diverged(view, history_followed(view));
 }
 
 /* Rewinds the local data and starts it as a standby. pg_rewind waits for the leader's first

@@ -158,7 +158,7 @@ enum admission admission_of(const struct view *view)
         return ADMISSION_DEFERRED;
     /* A standby leader proves nothing until it has passed the end of this timeline. */
     if (!source.primary && source.tli <= pg->timeline.tli &&
-        history_compare_with_leader(view) != HISTORY_DIVERGED)
+        !history_has_diverged(view, HISTORY_OF_LEADER))
         return ADMISSION_DEFERRED;
     lsn_t fork = admission_fork_lsn(view);
     if (fork == LSN_NONE || source.history == NULL)

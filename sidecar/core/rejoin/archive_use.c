@@ -1,6 +1,6 @@
 #include "sidecar/core/rejoin/archive_use.h"
 
-#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -119,13 +119,6 @@ static void bypass_if_fatal(struct archive_use *use, const struct archive_facts 
     }
 }
 
-static bool runs_diverged(const struct view *view)
-{
-    if (view_other_leads(view) && view->memory.replay.stall == REPLAY_STALL_DIVERGED)
-        return true;
-    return history_is_past_fork(view) || has_diverged_from_remote(view);
-}
-
 /* After the crash of a backend, PostgreSQL chooses its timeline again, and passes no start step (W3).
  * A divergence is not seen meanwhile, nor during each attempt to stream from a remote. */
 static void update_divergence(struct archive_use *use, struct view *view, bool healthy,
@@ -136,7 +129,8 @@ static void update_divergence(struct archive_use *use, struct view *view, bool h
         view_is_taking_over(view) || view_failover_accepts_loss(view) || view->policy.promoting;
     bool unseen = pg->state != PG_UP || (!healthy && view->policy.remote_streams);
     bool diverged = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup &&
-                    !promotes && (runs_diverged(view) || (use->access.diverged && unseen));
+                    !promotes &&
+                    (divergence_bars_own_restart(view) || (use->access.diverged && unseen));
     if (diverged != use->access.diverged) {
         use->access.diverged = diverged;
         use->diverged_at = view->now;

@@ -1,6 +1,7 @@
 #include "sidecar/core/rejoin/history.h"
 
 #include "base/text.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum { WAL_PAGE_MIN = 1024 }; /* the WAL page size is a multiple of this */
@@ -19,6 +20,15 @@ const struct timeline *history_of_leader(const struct view *view)
     if (leader->timeline.tli == leader->member.timeline && leader->timeline.n > 0)
         return &leader->timeline;
     return NULL;
+}
+
+/* The leader's stream shows nothing: a refused attempt also counts as streaming for a moment, and a
+ * standby of the remote may have the same discarded timeline. */
+bool history_of_leader_is_confirmed(const struct view *view)
+{
+    const struct timeline *remote = &view->remote.timeline, *leader = history_of_leader(view);
+    return view->policy.remote_streams && view->remote.system_id == view->pg.system_id &&
+           leader != NULL && remote->tli == leader->tli && !history_reuses_number(remote, leader);
 }
 
 /* Is the standby leader merely behind this member? It may not have reached a timeline switch that
@@ -79,54 +89,98 @@ bool received_ends_record(const struct pg_view *pg)
     return pg->position % WAL_PAGE_MIN != 0;
 }
 
-/* Judges a member whose WAL position is past the point where the leader's timeline forked. That is
+/* ---- the judge ---- */
+
+enum history_source history_followed(const struct view *view)
+{
+    if (!remote_is_wal_source(view))
+        return HISTORY_OF_LEADER;
+    return view->policy.remote_streams ? HISTORY_OF_REMOTE : HISTORY_OF_ARCHIVE;
+}
+
+static const struct timeline *history_of_remote(const struct view *view)
+{
+    bool known = cannot_follow_remote(view) && view->remote.system_id == view->pg.system_id;
+    return known ? &view->remote.timeline : NULL;
+}
+
+static const struct timeline *history_of_archive(const struct view *view)
+{
+    bool reads = is_running_standby_leader(view) && !view->policy.remote_streams;
+    return reads && view->remote.system_id == view->pg.system_id ? &view->remote.timeline : NULL;
+}
+
+/* Judges a member whose WAL position is past the point where the source's timeline forked. That is
  * harmless if only a partial record lies there, because such a record is never replayed. A
  * standby whose replay is under way will show which it is. */
 static enum history_verdict verdict_past_fork(const struct view *view,
-                                              const struct timeline *leader)
+                                              const struct timeline *history)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->state != PG_UP || pg->standby.replayed == LSN_NONE ||
-        !timeline_contains(leader, &pg->timeline, pg->standby.replayed))
+    bool shows_replay = pg->state == PG_UP && pg->standby.replayed != LSN_NONE;
+    if (!shows_replay || !timeline_contains(history, &pg->timeline, pg->standby.replayed))
         return HISTORY_DIVERGED;
     if (pg->standby.wal_exhausted || !(received_ends_record(pg) || view_replay_is_held_up(view)))
         return HISTORY_SAME;
     return HISTORY_NEEDS_SEARCH;
 }
 
-static enum history_verdict compare_with_leader(const struct view *view)
+static enum history_verdict compare_with(const struct view *view, const struct timeline *history)
 {
-    const struct timeline *leader = history_of_leader(view);
     const struct pg_view *pg = &view->pg;
-    if (leader == NULL || pg->timeline.tli == 0 || !timeline_comparable(leader, &pg->timeline))
+    if (history == NULL || !timeline_comparable(history, &pg->timeline))
         return HISTORY_UNKNOWN;
-    if (timeline_equal(leader, &pg->timeline) || standby_leader_is_behind(view, leader))
+    if (timeline_equal(history, &pg->timeline))
         return HISTORY_SAME;
-    if (!timeline_contains(leader, &pg->timeline, view_position_to_contain(view)))
-        return verdict_past_fork(view, leader);
+    if (!timeline_contains(history, &pg->timeline, view_position_to_contain(view)))
+        return verdict_past_fork(view, history);
     return pg->state == PG_DOWN && pg->held ? HISTORY_UNKNOWN : HISTORY_SAME;
 }
 
-enum history_verdict history_compare_with_leader(const struct view *view)
+/* If the histories say nothing, a pg_rewind that has run against this leader has compared them. */
+static enum history_verdict compare_with_leader(const struct view *view)
 {
+    const struct timeline *leader = history_of_leader(view);
     if (view->pg.down.rewinding)
         return HISTORY_DIVERGED;
-    enum history_verdict verdict = compare_with_leader(view);
+    bool comparable = leader != NULL && timeline_comparable(leader, &view->pg.timeline);
+    if (comparable && standby_leader_is_behind(view, leader))
+        return HISTORY_SAME;
+    enum history_verdict verdict = compare_with(view, leader);
     bool checked = view->memory.rewind_checked && !view->pg.held;
     return verdict == HISTORY_UNKNOWN && checked ? HISTORY_SAME : verdict;
 }
 
-/* The confirmed position can show that /history is out of date. After S4, no other member may lead. */
-bool history_is_past_fork(const struct view *view)
+/* Does /history show where the cluster left this running standby's timeline? The confirmed position
+ * can show that the key is out of date. After S4, no other member may lead. */
+static bool etcd_shows_fork(const struct view *view, lsn_t fork)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    uint32_t own = view->pg.timeline.tli;
+    bool outdated = dcs->confirmed_exists && dcs->confirmed.tli == own && dcs->confirmed_lsn > fork;
+    bool left = own <= dcs->history_end.tli && !outdated;
+    return left && view_standby_is_running(view) && cluster_kind(view)->leader_is_primary &&
+           !text_equal(dcs->sync.leader, view->self);
+}
+
+/* A leader race cannot wait for replay, so a record counts once it is received or found. */
+static enum history_verdict compare_with_etcd(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    const struct dcs_view *dcs = &view->dcs;
     lsn_t fork = view_position_in_history(view, pg->timeline.tli, UINT64_MAX);
-    if (!view_standby_is_running(view) || !cluster_kind(view)->leader_is_primary ||
-        pg->timeline.tli > dcs->history_end.tli || text_equal(dcs->sync.leader, view->self) ||
-        (dcs->confirmed_exists && dcs->confirmed.tli == pg->timeline.tli &&
-         dcs->confirmed_lsn > fork))
-        return false;
-    return pg->standby.replayed > fork || (pg->position > fork && received_ends_record(pg)) ||
-           (pg->held && view->memory.record_past_fork);
+    if (!etcd_shows_fork(view, fork))
+        return HISTORY_UNKNOWN;
+    bool received = pg->position > fork && received_ends_record(pg);
+    bool found = pg->held && view->memory.record_past_fork;
+    return pg->standby.replayed > fork || received || found ? HISTORY_DIVERGED : HISTORY_SAME;
+}
+
+enum history_verdict history_compare(const struct view *view, enum history_source source)
+{
+    if (source == HISTORY_OF_LEADER)
+        return compare_with_leader(view);
+    if (source == HISTORY_OF_ETCD)
+        return compare_with_etcd(view);
+    return compare_with(view, source == HISTORY_OF_REMOTE ? history_of_remote(view)
+                                                          : history_of_archive(view));
 }

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "sidecar/core/rejoin/history.h"
+#include "cluster/timeline_reuse.h"
 
 enum { SLOW_START_MS = 5000 };
 
@@ -41,7 +41,7 @@ bool cluster_demotion_in_progress(const struct view *view)
            (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
 }
 
-static bool cannot_follow_remote(const struct view *view)
+bool cannot_follow_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!remote_is_wal_source(view) || !view->policy.remote_streams)
@@ -76,15 +76,6 @@ bool remote_must_confirm_leader(const struct view *view)
     return view->policy.remote_streams && view->memory.disputes_since.ms != 0;
 }
 
-/* The leader's stream shows nothing: a refused attempt also counts as streaming for a moment, and a
- * standby of the remote may have the same discarded timeline. */
-bool remote_confirms_leader(const struct view *view)
-{
-    const struct timeline *remote = &view->remote.timeline, *leader = history_of_leader(view);
-    return view->policy.remote_streams && view->remote.system_id == view->pg.system_id &&
-           leader != NULL && remote->tli == leader->tli && !history_reuses_number(remote, leader);
-}
-
 bool remote_can_be_copied(const struct view *view, bool basebackup)
 {
     const struct policy *policy = &view->policy;
@@ -115,21 +106,6 @@ bool remote_reinit_is_due(const struct view *view)
     const struct admin_requests *requests = &view->requests;
     return requests->reinit && requests->from_remote &&
            remote_is_usable(view, requests->from_leader);
-}
-
-bool has_diverged_from_remote(const struct view *view)
-{
-    const struct pg_view *pg = &view->pg;
-    const struct remote_view *remote = &view->remote;
-    bool from_archive = is_running_standby_leader(view) && !view->policy.remote_streams;
-    if (!(cannot_follow_remote(view) || from_archive) || remote->timeline.tli == 0 ||
-        pg->timeline.tli == 0 || remote->system_id != pg->system_id ||
-        !timeline_comparable(&remote->timeline, &pg->timeline))
-        return false;
-    /* What it has only received may be a part of a record, or lie behind a delayed backlog. */
-    bool replays = pg->state == PG_UP && pg->standby.replayed != LSN_NONE;
-    return !timeline_contains(&remote->timeline, &pg->timeline,
-                              replays ? pg->standby.replayed : view_position_to_contain(view));
 }
 
 bool initializes_standby_cluster(const struct view *view)

@@ -25,16 +25,14 @@ bool standby_cluster_needs_no_deadline(const struct view *view);
 bool standby_leader_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */
 bool cluster_demotion_in_progress(const struct view *view);
-/* The server cannot start or stream, so the remote must be asked for its timeline history. */
+/* This member should stream from the remote, and its server cannot start or stream, or is held. */
+bool cannot_follow_remote(const struct view *view);
+/* That, or its start is slow, so the remote must be asked for its timeline history. */
 bool remote_history_is_needed(const struct view *view);
-/* The local WAL has records that the remote primary lacks. False while that is not known. */
-bool has_diverged_from_remote(const struct view *view);
 /* The remote has a different timeline with the local one's number, so only a clone can follow it. */
 bool remote_reuses_timeline_number(const struct view *view);
 /* This member and the standby leader have diverged, so the remote must be asked which one fits. */
 bool remote_must_confirm_leader(const struct view *view);
-/* The remote primary has stated that it is on the standby leader's timeline (I2). */
-bool remote_confirms_leader(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
 /* The same, and the cluster is not being promoted. */

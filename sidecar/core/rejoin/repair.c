@@ -82,7 +82,7 @@ void repair_update_memory(struct view *view)
         memory->streams_from = standby->replayed;
     if (standby->replayed > memory->streams_from)
         memory->clones = 0;
-    if (memory->clone_unproven && history_compare_with_leader(view) != HISTORY_DIVERGED)
+    if (memory->clone_unproven && !history_has_diverged(view, HISTORY_OF_LEADER))
         memory->clone_unproven = false;
 }
 
@@ -108,7 +108,8 @@ static bool standby_leader_has_earlier_timeline(const struct view *view)
 static bool standby_leader_may_lack_wal(const struct view *view)
 {
     return standby_leader_has_earlier_timeline(view) ||
-           (view->policy.standby_cluster && history_compare_with_leader(view) != HISTORY_SAME);
+           (view->policy.standby_cluster &&
+            history_compare(view, HISTORY_OF_LEADER) != HISTORY_SAME);
 }
 
 /* Could a repair from the standby leader discard WAL of the remote (I2)? A former primary wrote
@@ -269,7 +270,7 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
             "the local timeline %s that of %s; waiting because /sync still names this member",
             relation, view->dcs.leader);
     decision->disputes = disputes_standby_leader(view, verdict);
-    if (decision->disputes && !remote_confirms_leader(view))
+    if (decision->disputes && !history_of_leader_is_confirmed(view))
         return keep_disputed_timeline(view, decision, verdict);
     if (was_recovered_to_target_by_hand(view))
         return decide_needs_reinit(
@@ -290,6 +291,6 @@ bool repair_decide(const struct view *view, struct decision *decision, enum hist
 bool repair_asks_to_leave_sync(const struct view *view)
 {
     return names_has(&view->dcs.sync.standbys, view->self) && view_leader_is_primary(view) &&
-           (history_compare_with_leader(view) == HISTORY_DIVERGED ||
+           (history_has_diverged(view, HISTORY_OF_LEADER) ||
             admission_of(view) == ADMISSION_DIVERGED);
 }

@@ -7,7 +7,7 @@
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
-#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
@@ -411,17 +411,6 @@ static bool prefers_start_to_rewind(const struct view *view)
             !view->policy.use_rewind || view->memory.rewind_failed);
 }
 
-/* A held server that needs no repair yet starts, and stays held unless it is admitted. */
-static enum history_verdict verdict_for_stopped_server(const struct view *view)
-{
-    if (!admission_holds(view))
-        return history_compare_with_leader(view);
-    enum admission admission = admission_of(view);
-    if (admission == ADMISSION_DIVERGED)
-        return HISTORY_DIVERGED;
-    return admission == ADMISSION_DOUBTFUL ? HISTORY_UNKNOWN : HISTORY_SAME;
-}
-
 /*
  * Compares the timeline histories, including the switch LSNs. The member then follows the leader,
  * is rewound or, if the settings allow it, is cloned again.
@@ -439,7 +428,7 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
     if (admission_needs_search(view) || admission_of(view) == ADMISSION_UNCHECKED)
         return set_decision(decision, ACT_READ_WAL,
                             "checking whether this member has WAL that %s lacks", view->dcs.leader);
-    enum history_verdict verdict = verdict_for_stopped_server(view);
+    enum history_verdict verdict = divergence_to_repair(view);
     if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))
         return false;
     if (verdict == HISTORY_UNKNOWN && history_of_leader(view) == NULL &&

@@ -1,7 +1,7 @@
 /* Rules for a standby cluster: its demotion, and the member that follows the remote. */
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
@@ -22,12 +22,6 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
 static bool remote_lacks_needed_wal(const struct view *view)
 {
     return view->pg.standby.wal_missing && is_remote_primary_name(view->pg.standby.upstream);
-}
-
-static bool has_diverged(const struct view *view)
-{
-    return admission_holds(view) ? admission_of(view) == ADMISSION_DIVERGED
-                                 : has_diverged_from_remote(view);
 }
 
 /* I2: a doubt allows a rewind, but no clone. */
@@ -87,7 +81,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
-    if (view->pg.down.rewinding || has_diverged(view))
+    if (view->pg.down.rewinding || divergence_to_repair(view) == HISTORY_DIVERGED)
         return repair_divergence(view, decision);
     if (admission_of(view) == ADMISSION_DOUBTFUL)
         return repair_doubt(view, decision);
@@ -205,7 +199,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
             "it crashed as a primary or has diverged, and its files may not fit the remote's later timeline");
     if (decide_reused_timeline_number(view, decision))
         return true;
-    if (has_diverged(view))
+    if (divergence_to_repair(view) == HISTORY_DIVERGED)
         return decide_needs_reinit(
             view, decision,
             "the local timeline has diverged from that of the remote primary and "

@@ -98,7 +98,7 @@ bool rule_rewind_running_standby(const struct view *view, struct decision *decis
     if (!standby_up(view) || !view_other_leads(view) || view->policy.pause ||
         admission_of(view) == ADMISSION_DELAYED)
         return false;
-    enum history_verdict verdict = history_compare_with_leader(view);
+    enum history_verdict verdict = history_compare(view, HISTORY_OF_LEADER);
     if (verdict == HISTORY_DIVERGED || verdict == HISTORY_NEEDS_SEARCH)
         return repair_decide(view, decision, verdict);
     if (repair_decide_wal_missing(view, decision))

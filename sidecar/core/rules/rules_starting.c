@@ -67,7 +67,7 @@ static bool handle_start_that_cannot_finish(const struct view *view, struct deci
     /* Its first start has set the control file back to the backup's beginning, before the fork. */
     bool refused = view->pg.in_backup && view->memory.clone_unproven && view->memory.rewind_failed;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
-        (refused || history_compare_with_leader(view) == HISTORY_DIVERGED))
+        (refused || history_has_diverged(view, HISTORY_OF_LEADER)))
         return repair_decide(view, decision, HISTORY_DIVERGED);
     return (may_repair && repair_decide_wal_missing(view, decision)) ||
            decide_lost_backup_end(view, decision) || decide_missing_wal(view, decision) ||

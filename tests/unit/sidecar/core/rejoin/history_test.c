@@ -34,14 +34,14 @@ START_TEST(standby)
 {
     struct view view;
     leader_on_two(&view);
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     view.pg.position = VIEW_LSN + 1;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
     view.pg.timeline = view.dcs.confirmed;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     /* Two different timelines 2 (two crashed promotions). */
     view.pg.timeline.entries[0].switch_at--;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
 }
 END_TEST
 
@@ -52,11 +52,11 @@ START_TEST(stopped_primary)
     leader_on_two(&view);
     down(&view, true, true);
     view.pg.position = VIEW_LSN - 1;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     view.pg.position = VIEW_LSN;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
     view.pg.down.was_primary = false; /* a standby's is the end of what it has */
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
 }
 END_TEST
 
@@ -67,17 +67,17 @@ START_TEST(crashed_primary)
     leader_on_two(&view);
     down(&view, true, false);
     view.pg.position = VIEW_LSN - 1000;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     view.pg.position = VIEW_LSN + 1000;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
     down(&view, false, false);
     view.pg.position = VIEW_LSN - 1000;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     view.memory.rewind_checked = true; /* a pg_rewind that changed nothing is no proof */
     down(&view, true, false);
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     view.pg.down.rewinding = true; /* a later pg_rewind was interrupted */
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
 }
 END_TEST
 
@@ -91,19 +91,19 @@ START_TEST(leader_history)
     b->timeline = (struct timeline){ .tli = 2 };
     view.dcs.confirmed.tli = 1; /* of the leader before */
     view.dcs.confirmed.n = 0;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     b->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     view.dcs.confirmed_exists = false;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     b->timeline = (struct timeline){ .tli = 1 };
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     b->member.timeline = 1; /* timeline 1 has no history */
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     b->member.timeline = 0;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     view.dcs.n_peers = 0;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
 }
 END_TEST
 
@@ -112,13 +112,13 @@ START_TEST(own_history_unknown)
     struct view view;
     leader_on_two(&view);
     view.pg.timeline.tli = 0;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");
     view.dcs.confirmed_exists = false;
     b->timeline = (struct timeline){ .tli = 0 };
     b->member.timeline = 0;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
 }
 END_TEST
 
@@ -134,9 +134,9 @@ START_TEST(surplus_wal)
     PLANS(&view, ACT_READ_WAL, "reach the leader:b, fast stop?, kill");
     view.pg.standby.control_lags = false;
     view.pg.standby.wal_exhausted = true; /* the first part of a record */
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     view.pg.standby.replayed = VIEW_LSN + 100;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_DIVERGED);
 
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
@@ -434,7 +434,7 @@ START_TEST(a_fork_before_the_kept_entries_is_unknown)
         leader->entries[leader->n] = (struct timeline_entry){ 10 + leader->n, VIEW_LSN };
     leader->tli = view_edit_peer(&view, "b")->member.timeline = 10 + LIMIT_TIMELINES;
     ck_assert_ptr_nonnull(history_of_leader(&view));
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);
 }
 END_TEST
 
@@ -529,7 +529,7 @@ START_TEST(a_record_before_the_fork_proves_no_divergence)
     down(&view, false, false);
     view.pg.position = VIEW_LSN - 100;
     view.pg.down.continues_at = VIEW_LSN - 1;
-    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_SAME);
     down(&view, true, false);
     view.pg.down.fork_checked = true;
     ck_assert_int_eq(admission_of(&view), ADMISSION_UNCHECKED);

@@ -655,12 +655,12 @@ START_TEST(histories_that_do_not_overlap_prove_no_divergence)
 {
     struct view view;
     diverged(&view);
-    ck_assert(has_diverged_from_remote(&view));
+    ck_assert(history_has_diverged(&view, history_followed(&view)));
     view.remote.timeline = (struct timeline){ .tli = 300, .n = LIMIT_TIMELINES };
     for (uint32_t i = 0; i < LIMIT_TIMELINES; i++)
         view.remote.timeline.entries[i] =
             (struct timeline_entry){ 300 - LIMIT_TIMELINES + i, 5000 + i };
-    ck_assert(!has_diverged_from_remote(&view));
+    ck_assert(!history_has_diverged(&view, history_followed(&view)));
 }
 END_TEST
 
