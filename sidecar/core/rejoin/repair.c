@@ -62,12 +62,6 @@ const char *repair_no_space_text(const struct view *view)
     return view->pg.no_space ? ", and there is no space to keep the old data" : "";
 }
 
-/* Not if the last clone never streamed, because another one would only use more space. */
-bool repair_may_move_data_aside(const struct view *view)
-{
-    return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
-}
-
 /* A WAL receiver also counts as streaming while it waits for WAL that does not exist, and a remote's
  * history is not known meanwhile. Only replay shows that a clone fits the stream. */
 void repair_update_memory(struct view *view)
@@ -90,6 +84,86 @@ bool repair_clones_are_futile(const struct view *view)
 {
     return view->memory.clones >= CLONES_MAX;
 }
+
+/* ---- the choice ---- */
+
+/* V3 keeps the numbers of one cluster unique, but a standby leader has those of another site. */
+static bool standby_leader_reuses_number(const struct view *view)
+{
+    const struct timeline *leader = history_of_leader(view);
+    return cluster_kind(view)->data_is_copy && leader != NULL &&
+           history_reuses_number(leader, &view->pg.timeline);
+}
+
+/* An interrupted pg_rewind counts as failed: the manual then recommends a new base backup. */
+static bool rewind_has_failed(const struct view *view)
+{
+    return view->memory.rewind_failed || view->pg.down.rewinding ||
+           view->memory.rewinds >= REWINDS_MAX;
+}
+
+/* pg_rewind cannot tell such timelines apart. A doubt about the remote is left to it anyway. */
+static bool source_reuses_number(const struct view *view, enum repair_cause cause)
+{
+    if (!remote_is_wal_source(view))
+        return standby_leader_reuses_number(view);
+    return cause != REPAIR_FOR_DOUBT && remote_reuses_timeline_number(view);
+}
+
+static bool rewind_is_ruled_out(const struct view *view, enum repair_cause cause)
+{
+    return rewind_has_failed(view) ||
+           (view->policy.use_rewind && source_reuses_number(view, cause));
+}
+
+/* Not if the last clone never streamed, because another one would only use more space. */
+static bool may_move_data_aside(const struct view *view)
+{
+    return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
+}
+
+/* An archive may still deliver the WAL, so it rules out a deletion. If the last clone never streamed,
+ * the source removes WAL faster than a clone completes, and another would only add load. */
+static enum repair choose_for_missing_wal(const struct view *view)
+{
+    bool allowed = view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure;
+    if (allowed && !view->pg.standby.archive && !view->memory.clone_unproven)
+        return REPAIR_DELETE;
+    return may_move_data_aside(view) ? REPAIR_MOVE_ASIDE : REPAIR_NONE;
+}
+
+/* After an interrupted rewind with use_pg_rewind off, remove_data_directory_on_diverged_timelines
+ * applies to a copy of the leader, but not `from_remote`. */
+static enum repair choose_without_rewind(const struct view *view, bool failed, bool from_remote)
+{
+    const struct policy *policy = &view->policy;
+    bool never_rewinds = !policy->use_rewind && !(failed && from_remote);
+    if ((failed && policy->clone_on_rewind_failure) ||
+        (never_rewinds && policy->clone_on_divergence))
+        return REPAIR_DELETE;
+    return failed && may_move_data_aside(view) ? REPAIR_MOVE_ASIDE : REPAIR_NONE;
+}
+
+enum repair repair_choose(const struct view *view, enum repair_cause cause)
+{
+    bool from_remote = remote_is_wal_source(view), failed = rewind_is_ruled_out(view, cause);
+    if (cause != REPAIR_FOR_MISSING_WAL && view->policy.use_rewind && !failed)
+        return REPAIR_REWIND;
+    if (cause == REPAIR_FOR_DOUBT || (from_remote && !remote_can_be_copied(view, false)))
+        return REPAIR_NONE;
+    if (cause == REPAIR_FOR_MISSING_WAL)
+        return choose_for_missing_wal(view);
+    return repair_clones_are_futile(view) ? REPAIR_NONE
+                                          : choose_without_rewind(view, failed, from_remote);
+}
+
+enum action repair_action(enum repair repair, struct decision *decision)
+{
+    decision->keeps_data = repair == REPAIR_MOVE_ASIDE;
+    return repair == REPAIR_REWIND ? ACT_REWIND : ACT_RECLONE;
+}
+
+/* ---- a repair from the leader ---- */
 
 static bool leader_is_ready(const struct view *view)
 {
@@ -125,46 +199,31 @@ static bool disputes_standby_leader(const struct view *view, enum history_verdic
            !(down->was_primary || ends_by_fork || verdict == HISTORY_NEEDS_SEARCH);
 }
 
+/* In strict mode the leader removes its last standby from /sync only if that standby asks it to,
+ * which the reclone plan does. */
+static bool awaits_removal_from_sync(const struct view *view)
+{
+    bool asks = view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self);
+    return sync_lists_member(&view->dcs.sync, view->self) && !asks;
+}
+
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision)
 {
-    bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
-                   !view->pg.standby.archive;
-    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored;
-    /* In strict mode the leader removes its last standby from /sync only if that standby asks it
-     * to, which the reclone plan does. */
-    bool requests_removal =
-        view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self);
-    bool awaits_removal = sync_lists_member(&view->dcs.sync, view->self) && !requests_removal;
-    /* The last clone never streamed, so the leader removes WAL faster than a clone completes.
-     * Another clone would fail in the same way and only add load. */
-    if (view->memory.clone_unproven)
+    const struct pg_standby_view *standby = &view->pg.standby;
+    if (!standby->wal_missing || strcmp(standby->upstream, view->dcs.leader) != 0)
         return false;
-    if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
-        !(removes || repair_may_move_data_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
-        awaits_removal || standby_leader_may_lack_wal(view))
+    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored;
+    bool leader_has_all =
+        etcd_trusted && leader_is_ready(view) && !standby_leader_may_lack_wal(view);
+    enum repair repair = repair_choose(view, REPAIR_FOR_MISSING_WAL);
+    if (repair == REPAIR_NONE || !leader_has_all || awaits_removal_from_sync(view))
         return false;
     copy_member_name(decision->peer, view->dcs.leader);
-    decision->keeps_data = !removes;
     return set_decision(
-        decision, ACT_RECLONE,
+        decision, repair_action(repair, decision),
         "%s no longer has the WAL that this member needs, and the configuration allows "
         "a clone",
         view->dcs.leader);
-}
-
-/* V3 keeps the numbers of one cluster unique, but a standby leader has those of another site. */
-static bool standby_leader_reuses_number(const struct view *view)
-{
-    const struct timeline *leader = history_of_leader(view);
-    return cluster_kind(view)->data_is_copy && leader != NULL &&
-           history_reuses_number(leader, &view->pg.timeline);
-}
-
-/* An interrupted pg_rewind counts as failed: the manual then recommends a new base backup. */
-bool repair_rewind_failed(const struct view *view)
-{
-    return view->memory.rewind_failed || view->pg.down.rewinding ||
-           view->memory.rewinds >= REWINDS_MAX;
 }
 
 static const char *rewind_failure_text(const struct view *view)
@@ -176,37 +235,25 @@ static const char *rewind_failure_text(const struct view *view)
     return view->memory.rewinds >= REWINDS_MAX ? "pg_rewind did not help" : "pg_rewind failed";
 }
 
-static bool may_rewind(const struct view *view)
-{
-    return view->policy.use_rewind && !repair_rewind_failed(view) &&
-           !standby_leader_reuses_number(view);
-}
-
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
                             enum history_verdict verdict, const char *relation)
 {
-    bool reused = standby_leader_reuses_number(view);
-    bool failed = repair_rewind_failed(view) || (reused && view->policy.use_rewind);
-    if (may_rewind(view))
-        return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
-                            view->dcs.leader);
-    const char *outcome = rewind_failure_text(view);
-    const char *why = failed || reused ? outcome : rewind_is_off;
-    if (verdict != HISTORY_DIVERGED || repair_clones_are_futile(view))
+    enum repair_cause cause =
+        verdict == HISTORY_DIVERGED ? REPAIR_FOR_DIVERGENCE : REPAIR_FOR_DOUBT;
+    enum repair repair = repair_choose(view, cause);
+    bool failed = rewind_is_ruled_out(view, cause);
+    const char *why =
+        failed || standby_leader_reuses_number(view) ? rewind_failure_text(view) : rewind_is_off;
+    if (repair == REPAIR_NONE)
         return decide_needs_reinit(view, decision, verdict, why);
+    enum action action = repair_action(repair, decision);
+    if (repair == REPAIR_MOVE_ASIDE)
+        return set_decision(decision, action, "%s; moving the old data aside (auto_reclone)", why);
     if (failed && view->policy.clone_on_rewind_failure)
-        return set_decision(decision, ACT_RECLONE, "%s and the configuration allows a clone",
-                            outcome);
-    if (!view->policy.use_rewind && view->policy.clone_on_divergence)
-        return set_decision(
-            decision, ACT_RECLONE,
-            "the local timeline %s that of %s, and the configuration allows a clone", relation,
-            view->dcs.leader);
-    decision->keeps_data = failed && repair_may_move_data_aside(view);
-    if (decision->keeps_data)
-        return set_decision(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)",
-                            why);
-    return decide_needs_reinit(view, decision, verdict, why);
+        return set_decision(decision, action, "%s and the configuration allows a clone", why);
+    return set_decision(decision, action, "the local timeline %s that of %s%s", relation,
+                        view->dcs.leader,
+                        repair == REPAIR_DELETE ? ", and the configuration allows a clone" : "");
 }
 
 /* This member's timeline began at a recovery target, and the leader's history does not show that

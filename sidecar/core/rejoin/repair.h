@@ -4,6 +4,18 @@
 #include "sidecar/core/decide.h"
 #include "sidecar/core/rejoin/history.h"
 
+enum repair_cause {
+    REPAIR_FOR_DOUBT, /* I2: allows a rewind, but no clone */
+    REPAIR_FOR_DIVERGENCE,
+    REPAIR_FOR_MISSING_WAL,
+};
+enum repair { REPAIR_NONE, REPAIR_REWIND, REPAIR_DELETE, REPAIR_MOVE_ASIDE };
+
+/* The only choice of an automatic repair, from the source that this member follows. */
+enum repair repair_choose(const struct view *view, enum repair_cause cause);
+/* Makes a repair other than REPAIR_NONE the decision, and returns its action for set_decision. */
+enum action repair_action(enum repair repair, struct decision *decision);
+
 /* Decides how to handle a verdict other than HISTORY_SAME: stop, rewind, clone again, or wait and
  * give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */
 bool repair_decide(const struct view *view, struct decision *decision,
@@ -13,11 +25,6 @@ bool repair_decide(const struct view *view, struct decision *decision,
  * configuration allows a clone. Otherwise returns false. */
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision);
 
-/* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
-bool repair_rewind_failed(const struct view *view);
-
-/* May auto_reclone move the old data aside and clone? */
-bool repair_may_move_data_aside(const struct view *view);
 /* Once per cycle. Notes that a clone has streamed. */
 void repair_update_memory(struct view *view);
 /* Two clones in a row have not streamed, as when a replica method restores a diverged backup. */

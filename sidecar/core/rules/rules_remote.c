@@ -24,44 +24,22 @@ static bool remote_lacks_needed_wal(const struct view *view)
     return view->pg.standby.wal_missing && is_remote_primary_name(view->pg.standby.upstream);
 }
 
-/* I2: a doubt allows a rewind, but no clone. */
-static bool repair_doubt(const struct view *view, struct decision *decision)
+static bool decide_automatic_repair(const struct view *view, struct decision *decision,
+                                    enum repair_cause cause)
 {
-    return view->policy.use_rewind && !repair_rewind_failed(view) &&
-           set_decision(decision, ACT_REWIND,
-                        "the local timeline may have diverged from that of the remote primary");
-}
-
-static bool repair_divergence(const struct view *view, struct decision *decision)
-{
-    const struct policy *policy = &view->policy;
-    bool failed =
-        repair_rewind_failed(view) || (policy->use_rewind && remote_reuses_timeline_number(view));
-    if (!failed && policy->use_rewind)
-        return set_decision(decision, ACT_REWIND,
-                            "the local timeline has diverged from that of the remote primary");
-    bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
-    if (!remote_can_be_copied(view, false) || repair_clones_are_futile(view) ||
-        (!removes && !(failed && repair_may_move_data_aside(view))))
-        return false;
-    decision->keeps_data = !removes;
-    return set_decision(
-        decision, ACT_RECLONE,
-        "the local timeline has diverged from that of the remote primary and cannot be "
-        "rewound; the configuration allows a clone");
-}
-
-static bool repair_missing_wal(const struct view *view, struct decision *decision)
-{
-    const struct policy *policy = &view->policy;
-    bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
-                   !view->pg.standby.archive && !view->memory.clone_unproven;
-    if (!remote_can_be_copied(view, false) || (!removes && !repair_may_move_data_aside(view)))
-        return false;
-    decision->keeps_data = !removes;
-    return set_decision(decision, ACT_RECLONE,
-                        "the remote primary no longer has the WAL that this member needs, and the "
-                        "configuration allows a clone");
+    static const char *const causes[] = {
+        [REPAIR_FOR_DOUBT] = "the local timeline may have diverged from that of the remote primary",
+        [REPAIR_FOR_DIVERGENCE] = "the local timeline has diverged from that of the remote primary",
+        [REPAIR_FOR_MISSING_WAL] =
+            "the remote primary no longer has the WAL that this member needs",
+    };
+    enum repair repair = repair_choose(view, cause);
+    const char *clone = cause == REPAIR_FOR_DIVERGENCE
+                            ? " and cannot be rewound; the configuration allows a clone"
+                            : ", and the configuration allows a clone";
+    return repair != REPAIR_NONE &&
+           set_decision(decision, repair_action(repair, decision), "%s%s", causes[cause],
+                        repair == REPAIR_REWIND ? "" : clone);
 }
 
 /* May this member be rewound or cloned from the remote? The standby leader may. Without a leader,
@@ -82,10 +60,11 @@ static bool decide_repair(const struct view *view, struct decision *decision)
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
     if (view->pg.down.rewinding || divergence_to_repair(view) == HISTORY_DIVERGED)
-        return repair_divergence(view, decision);
+        return decide_automatic_repair(view, decision, REPAIR_FOR_DIVERGENCE);
     if (admission_of(view) == ADMISSION_DOUBTFUL)
-        return repair_doubt(view, decision);
-    return remote_lacks_needed_wal(view) && repair_missing_wal(view, decision);
+        return decide_automatic_repair(view, decision, REPAIR_FOR_DOUBT);
+    return remote_lacks_needed_wal(view) &&
+           decide_automatic_repair(view, decision, REPAIR_FOR_MISSING_WAL);
 }
 
 static bool no_member_has_data(const struct view *view)
