@@ -34,7 +34,6 @@ enum {
     RACE_POLL_MS = 500,
     VOTE_POLL_MS = 50, /* shorter, because a peer's vote is ready only after it has reloaded */
     CLOCK_JUMP_MS = 1000,
-    REWIND_ERRORS_MAX = 3,
 };
 
 void machine_init(struct machine *machine, struct view *view, struct mono now,
@@ -74,12 +73,11 @@ static void update_memory(struct machine *machine)
     if (view->dcs.leader_create_revision != machine->leader_seen) {
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
+        repair_forget_leader(&view->memory);
     }
     mono_track_since(&view->memory.disputes_since, machine->decision.disputes, view->now);
-    repair_update_memory(view);
     replay_update_stall(view);
-    if (standby_streams_steadily(view) && !replay_is_broken(view))
-        view->memory.rewinds = 0;
+    repair_update_memory(view);
     cascade_update_memory(view);
     sync_note_failures(view);
     pause_update_memory(view);
@@ -93,9 +91,6 @@ static void update_memory(struct machine *machine)
     upgrade_update_memory(view, run_current_action(&machine->run));
     if (view->guard.tree_alive)
         view->memory.may_resume = FACT_UNKNOWN;
-    /* A standby cluster can diverge from its remote primary again under the same leader. */
-    if (view->pg.standby.streaming && cluster_kind(view)->data_is_copy)
-        view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
 static void update_requests(struct machine *machine, struct effects *effects)
@@ -202,35 +197,12 @@ static void record_plan_success(struct view *view, enum action action)
         view->requests.reload = false;
     if (action == ACT_CLONE || action == ACT_RECLONE) /* also one made during the final start */
         view->requests.reinit = false;
-    if (action == ACT_CLONE || action == ACT_RECLONE) {
-        view->memory.clones++;
-        view->memory.clone_unproven = true;
-        view->memory.rewind_failed = false;
-    }
-    if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND) {
+    if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND)
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
-        view->memory.rewind_errors = 0;
-        view->memory.rewinds = action == ACT_REWIND ? view->memory.rewinds + 1 : 0;
-    }
     if (action == ACT_ACQUIRE || action == ACT_PROMOTE)
         view->memory.promoted_at = view->now;
     if (action == ACT_STOPPED)
         view->memory.handed_over = true;
-}
-
-/* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
- * unreachable or the volume is full, and a few times after another error. If pg_rewind had already
- * begun to change the data, a marker file records that (pg.rewinding). */
-static void record_rewind_result(struct view *view, const struct ended *end)
-{
-    bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;
-    if (end->plan == OUTCOME_FAILED && end->kind == STEP_RECOVER && end->failure.code == ERR_SYSTEM)
-        view->memory.rewinds++;
-    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && end->failure.code == ERR_SYSTEM)
-        retried = ++view->memory.rewind_errors < REWIND_ERRORS_MAX;
-    view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
-    view->memory.rewind_failed =
-        end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
 }
 
 static void record_resumption_result(struct view *view, const struct ended *end)
@@ -253,8 +225,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan == OUTCOME_FAILED)
         schedule_plan_retry(&machine->retry, end->action, view->now);
     restart_note_plan_end(view, end);
-    if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
-        record_rewind_result(view, end);
+    repair_note_plan_end(view, end);
     record_resumption_result(view, end);
     upgrade_note_plan_end(view, end);
     if (end->action == ACT_READ_WAL)

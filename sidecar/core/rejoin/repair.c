@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -10,7 +11,7 @@
 /* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
  * number. */
 enum { REWINDS_MAX = 2 };
-enum { CLONES_MAX = 2, SEARCH_AGAIN_MS = 30000 };
+enum { REWIND_ERRORS_MAX = 3, CLONES_MAX = 2, SEARCH_AGAIN_MS = 30000 };
 
 static const char rewind_is_off[] = "use_pg_rewind is off";
 
@@ -62,6 +63,47 @@ const char *repair_no_space_text(const struct view *view)
     return view->pg.no_space ? ", and there is no space to keep the old data" : "";
 }
 
+/* ---- the attempts so far ---- */
+
+void repair_forget_leader(struct memory *memory)
+{
+    memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
+    memory->rewinds = memory->rewind_errors = memory->clones = 0;
+}
+
+/* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
+ * unreachable or the volume is full, and a few times after another error. If pg_rewind had already
+ * begun to change the data, a marker file records that (pg.rewinding). */
+static void record_rewind_result(struct view *view, const struct ended *end)
+{
+    bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_RECOVER && end->failure.code == ERR_SYSTEM)
+        view->memory.rewinds++;
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && end->failure.code == ERR_SYSTEM)
+        retried = ++view->memory.rewind_errors < REWIND_ERRORS_MAX;
+    view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
+    view->memory.rewind_failed =
+        end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
+}
+
+void repair_note_plan_end(struct view *view, const struct ended *end)
+{
+    struct memory *memory = &view->memory;
+    if (end->action == ACT_REWIND && end->plan != OUTCOME_INTERRUPTED)
+        record_rewind_result(view, end);
+    if (end->plan != OUTCOME_COMPLETED)
+        return;
+    if (end->action == ACT_REWIND) {
+        memory->rewinds++;
+        memory->rewind_errors = 0;
+    } else if (end->action == ACT_CLONE || end->action == ACT_RECLONE) {
+        memory->clones++;
+        memory->clone_unproven = true;
+        memory->rewind_failed = false;
+        memory->rewinds = memory->rewind_errors = 0;
+    }
+}
+
 /* A WAL receiver also counts as streaming while it waits for WAL that does not exist, and a remote's
  * history is not known meanwhile. Only replay shows that a clone fits the stream. */
 void repair_update_memory(struct view *view)
@@ -78,6 +120,11 @@ void repair_update_memory(struct view *view)
         memory->clones = 0;
     if (memory->clone_unproven && !history_has_diverged(view, HISTORY_OF_LEADER))
         memory->clone_unproven = false;
+    if (standby_streams_steadily(view) && !replay_is_broken(view))
+        memory->rewinds = 0;
+    /* A standby cluster can diverge from its remote primary again under the same leader. */
+    if (cluster_kind(view)->data_is_copy)
+        memory->rewind_failed = memory->rewind_checked = false;
 }
 
 bool repair_clones_are_futile(const struct view *view)

@@ -2,6 +2,7 @@
 /* Chooses the repair of a member that cannot follow the leader: a rewind, a clone, or an alarm. It
  * also limits how often those are tried (docs/internals/design/rejoin.md). */
 #include "sidecar/core/decide.h"
+#include "sidecar/core/effects.h"
 #include "sidecar/core/rejoin/history.h"
 
 enum repair_cause {
@@ -25,8 +26,11 @@ bool repair_decide(const struct view *view, struct decision *decision,
  * configuration allows a clone. Otherwise returns false. */
 bool repair_decide_wal_missing(const struct view *view, struct decision *decision);
 
-/* Once per cycle. Notes that a clone has streamed. */
+/* These three alone count the rewinds and clones in struct memory. The first runs once per cycle, after
+ * replay_update_stall. */
 void repair_update_memory(struct view *view);
+void repair_note_plan_end(struct view *view, const struct ended *end);
+void repair_forget_leader(struct memory *memory);
 /* Two clones in a row have not streamed, as when a replica method restores a diverged backup. */
 bool repair_clones_are_futile(const struct view *view);
 

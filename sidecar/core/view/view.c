@@ -9,9 +9,7 @@ enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
 
 void memory_forget_leader(struct memory *memory)
 {
-    memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_backoffs = memory->n_failed = 0;
-    memory->rewinds = memory->rewind_errors = memory->clones = 0;
     /* Keep a known replay stall, but time a new one from now. */
     memory->replay.since = (struct mono){ 0 };
 }

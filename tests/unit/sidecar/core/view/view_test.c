@@ -4,6 +4,7 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "sidecar/core/rejoin/repair.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -205,6 +206,7 @@ START_TEST(forgets_a_former_leader)
                              .handed_over = true,
                              .n_backoffs = 1 };
     memory_forget_leader(&memory);
+    repair_forget_leader(&memory);
     ck_assert(!memory.rewind_failed && !memory.rewind_checked && !memory.clone_unproven);
     ck_assert_uint_eq(memory.n_backoffs, 0);
     ck_assert(memory.handed_over);
