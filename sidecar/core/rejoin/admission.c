@@ -52,23 +52,38 @@ lsn_t admission_fork_lsn(const struct view *view)
     return history != NULL ? timeline_divergence(history, &view->pg.timeline) : LSN_NONE;
 }
 
-/* Only for a view with a fork. */
-static bool is_searched(const struct view *view)
+enum search_result fork_search_result(const struct view *view)
 {
     const struct pg_down_view *down = &view->pg.down;
-    lsn_t searched = down->continues_at != LSN_NONE ? down->continues_at : down->ends_by;
-    return down->fork_checked && (searched == LSN_NONE || searched == admission_fork_lsn(view)) &&
-           (down->searched_for == 0 || down->searched_for == admission_history(view)->tli);
+    if (down->continues_at != LSN_NONE)
+        return FORK_SEARCH_RECORD;
+    if (down->ends_by != LSN_NONE)
+        return FORK_SEARCH_NO_RECORD;
+    return down->fork_checked ? FORK_SEARCH_FAILED : FORK_SEARCH_NOT_RUN;
+}
+
+/* A search for another fork or history does not count. Only for a view with a fork. */
+static enum search_result search_at_fork(const struct view *view)
+{
+    const struct pg_down_view *down = &view->pg.down;
+    enum search_result result = fork_search_result(view);
+    lsn_t searched = result == FORK_SEARCH_RECORD ? down->continues_at : down->ends_by;
+    bool same_fork = result == FORK_SEARCH_FAILED || searched == admission_fork_lsn(view);
+    bool same_history =
+        down->searched_for == 0 || down->searched_for == admission_history(view)->tli;
+    return down->fork_checked && same_fork && same_history ? result : FORK_SEARCH_NOT_RUN;
 }
 
 /* ---- a standby that is not held yet ---- */
 
-/* A base backup has to replay whatever makes it consistent. */
+/* A stopped standby whose next start could move to a later timeline, past records that its files
+ * already contain. A base backup is exempt, because it must replay until it is consistent. */
 static bool is_stopped_before_later_timeline(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (view->guard.tree_alive || pg->dir != DATA_DIR_VALID || pg->held || pg->down.was_primary ||
-        pg->in_backup || pg->down.rewinding || pg->down.restoring)
+    bool at_rest = !view->guard.tree_alive && pg->dir == DATA_DIR_VALID;
+    bool unfinished = pg->in_backup || pg->down.rewinding || pg->down.restoring;
+    if (!at_rest || unfinished || pg->held || pg->down.was_primary)
         return false;
     return admission_fork_lsn(view) != LSN_NONE && admission_history(view)->tli > pg->timeline.tli;
 }
@@ -78,30 +93,33 @@ static bool is_stopped_before_later_timeline(const struct view *view)
 bool admission_holds(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    const struct pg_down_view *down = &pg->down;
     if (!is_stopped_before_later_timeline(view))
         return pg->held;
     if (!timeline_contains(admission_history(view), &pg->timeline, view_position_to_contain(view)))
         return true;
-    bool exposed =
-        down->ends_by == LSN_NONE && down->later_history.tli != 0 && !down->on_later_history;
-    return is_searched(view) && (down->continues_at != LSN_NONE || exposed);
+    enum search_result search = search_at_fork(view);
+    bool has_only_history = pg->down.later_history.tli != 0 && !pg->down.on_later_history;
+    return search == FORK_SEARCH_RECORD || (search == FORK_SEARCH_FAILED && has_only_history);
 }
 
 bool admission_needs_search(const struct view *view)
 {
-    return is_stopped_before_later_timeline(view) && !is_searched(view) && !admission_holds(view);
+    return is_stopped_before_later_timeline(view) && search_at_fork(view) == FORK_SEARCH_NOT_RUN &&
+           !admission_holds(view);
 }
 
+/* The archive is safe for a server that stays on its timeline, and once the WAL is known to end by the
+ * fork of the cluster's history. A history that only pg_wal has may not be the archive's newest. */
 bool admission_defers_archive(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct source_server source = find_source(view);
-    if (admission_holds(view) || pg->down.was_primary ||
-        (source.primary && source.tli == pg->timeline.tli))
+    bool stays = admission_holds(view) || (source.primary && source.tli == pg->timeline.tli);
+    if (stays || pg->down.was_primary)
         return false;
-    return !is_stopped_before_later_timeline(view) || !is_searched(view) ||
-           pg->down.ends_by == LSN_NONE || admission_history(view) == &pg->down.later_history;
+    bool ends_by_fork =
+        is_stopped_before_later_timeline(view) && search_at_fork(view) == FORK_SEARCH_NO_RECORD;
+    return !ends_by_fork || admission_history(view) == &pg->down.later_history;
 }
 
 /* ---- a held server ---- */
@@ -129,12 +147,16 @@ static enum admission judge_files(const struct view *view, lsn_t fork)
 {
     const struct pg_view *pg = &view->pg;
     const struct pg_down_view *down = &pg->down;
-    if (!is_searched(view))
+    switch (search_at_fork(view)) { /* coverage: there is no other result */
+    case FORK_SEARCH_NOT_RUN:
         return ADMISSION_UNCHECKED;
-    if (down->continues_at != LSN_NONE)
+    case FORK_SEARCH_RECORD:
         return down->delayed && pg->position < fork ? ADMISSION_DELAYED : ADMISSION_DIVERGED;
-    if (down->ends_by == LSN_NONE) /* a standby's replay shows where its WAL ends */
+    case FORK_SEARCH_FAILED: /* a standby's replay shows where its WAL ends */
         return !pg->held && pg->position < fork ? ADMISSION_BEHIND : ADMISSION_DOUBTFUL;
+    case FORK_SEARCH_NO_RECORD:
+        break;
+    }
     if (down->ends_early && pg->position < fork)
         return ADMISSION_BEHIND;
     if (!down->files_match)
@@ -184,7 +206,7 @@ void admission_update_memory(struct view *view)
         return;
     view->memory.admission = admission_of(view);
     view->memory.admission_fork = admission_fork_lsn(view);
-    view->memory.record_past_fork = view->pg.down.continues_at != LSN_NONE;
+    view->memory.record_past_fork = fork_search_result(view) == FORK_SEARCH_RECORD;
 }
 
 bool admission_withholds_archive(const struct view *view)

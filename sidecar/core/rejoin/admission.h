@@ -4,6 +4,16 @@
  * and be promoted there, so nothing depends on when these rules act. */
 #include "sidecar/core/decide.h"
 
+/* What pg_waldump has shown about a stopped server's WAL at the fork. */
+enum search_result {
+    FORK_SEARCH_NOT_RUN,
+    FORK_SEARCH_FAILED,
+    FORK_SEARCH_NO_RECORD,
+    FORK_SEARCH_RECORD,
+};
+/* The result of the last search, for whichever fork it was. */
+enum search_result fork_search_result(const struct view *view);
+
 /* A stopped standby's WAL has yet to be searched for a record past the fork. */
 bool admission_needs_search(const struct view *view);
 /* The server is held, or is a stopped standby with such a record, whose next start holds it. */

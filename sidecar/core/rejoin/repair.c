@@ -26,8 +26,8 @@ static bool can_search_wal(const struct view *view)
 static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;
-    return view->pg.down.fork_checked && last.ms != 0 &&
-           mono_diff(view->now, last) >= SEARCH_AGAIN_MS && can_search_wal(view);
+    return fork_search_result(view) != FORK_SEARCH_NOT_RUN &&
+           mono_true_for(last, view->now, SEARCH_AGAIN_MS) && can_search_wal(view);
 }
 
 /* A diverged standby's replies count as confirmations (S10), and PostgreSQL would log an error at
@@ -241,7 +241,8 @@ static bool disputes_standby_leader(const struct view *view, enum history_verdic
     if (view_peer(view, view->dcs.leader)->member.role != MEMBER_ROLE_STANDBY_LEADER ||
         down->rewinding)
         return false;
-    bool ends_by_fork = verdict == HISTORY_UNKNOWN && down->ends_by != LSN_NONE;
+    bool ends_by_fork =
+        verdict == HISTORY_UNKNOWN && fork_search_result(view) == FORK_SEARCH_NO_RECORD;
     return standby_leader_has_earlier_timeline(view) ||
            !(down->was_primary || ends_by_fork || verdict == HISTORY_NEEDS_SEARCH);
 }
