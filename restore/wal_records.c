@@ -7,6 +7,7 @@ struct reading {
     void *arg;
     enum err_code code;
     struct err *err;
+    struct waldump_lines lines;
 };
 
 static int on_line(void *arg, const char *line)
@@ -15,7 +16,7 @@ static int on_line(void *arg, const char *line)
     struct wal_record record;
     if (reading->code != ERR_OK)
         return 0;
-    if (!wal_record_parse(line, &record))
+    if (!wal_record_parse(&reading->lines, line, &record))
         reading->code =
             err_set(reading->err, ERR_PROTOCOL, "unexpected output of pg_waldump: %.200s", line);
     else if (record.kind != WAL_MESSAGE)

@@ -1,10 +1,12 @@
 #pragma once
 /* Parses the output of pg_waldump, of PostgreSQL 15 to 18 and in the C locale. postgres/waldump.h has
  * its command line. */
+#include <stddef.h>
+
 #include "cluster/lsn.h"
 
 enum wal_record_kind {
-    WAL_MESSAGE, /* of pg_waldump itself, and no record */
+    WAL_MESSAGE, /* no record: of pg_waldump itself, or the rest of a name */
     WAL_OTHER,
     WAL_COMMIT,
     WAL_ABORT,
@@ -34,9 +36,16 @@ struct wal_record {
     } row;
 };
 
+/* The name of a prepared transaction or a restore point is printed with its line breaks. Zeroed for
+ * the first line of a run. */
+struct waldump_lines {
+    size_t name_left; /* how many more bytes can belong to the last record's name */
+    bool name_open;   /* the text that follows that name has not been seen */
+};
+
 /* Needs only the first kilobyte of a line. Returns false if the line is not understood; the caller must
  * then treat that WAL as unread. */
-bool wal_record_parse(const char *line, struct wal_record *ret_record)
+bool wal_record_parse(struct waldump_lines *lines, const char *line, struct wal_record *ret_record)
     __attribute__((warn_unused_result));
 
 /* Whether a run that exited with 1 found no record from its start on, or stopped after the last. */

@@ -141,10 +141,51 @@ static bool is_message(const char *line)
            text_starts_with(line, "first record is after ");
 }
 
-bool wal_record_parse(const char *line, struct wal_record *ret_record)
+/* The name of a prepared transaction is followed by a colon and the time. */
+static bool shows_end_of_name(const char *at)
+{
+    static const char pattern[] = "0000-00-00 00:00:00.000000";
+    while ((at = find(at, ": ")) != NULL) {
+        size_t i = 0;
+        while (pattern[i] != '\0' &&
+               (pattern[i] == '0' ? at[i] >= '0' && at[i] <= '9' : at[i] == pattern[i]))
+            i++;
+        if (pattern[i] == '\0')
+            return true;
+    }
+    return false;
+}
+
+static void read_name(struct waldump_lines *lines, const char *part)
+{
+    size_t len = strlen(part) + 1;
+    lines->name_left -= len < lines->name_left ? len : lines->name_left;
+    lines->name_open &= !shows_end_of_name(part);
+}
+
+static void begin_name(struct waldump_lines *lines, const char *manager, const char *type)
+{
+    enum { GIDSIZE = 200, MAXFNAMELEN = 64 }; /* as in PostgreSQL, with the terminator */
+    const char *gid = expect(manager, "Transaction ") != NULL ? expect(type, "PREPARE gid ") : NULL;
+    const char *point = expect(manager, "XLOG ") != NULL ? expect(type, "RESTORE_POINT ") : NULL;
+    *lines = (struct waldump_lines){ .name_left = 0 };
+    if (gid == NULL && point == NULL)
+        return;
+    *lines = (struct waldump_lines){ gid != NULL ? GIDSIZE : MAXFNAMELEN, gid != NULL };
+    read_name(lines, gid != NULL ? gid : point);
+}
+
+/* Once a name may have ended, a line with a header is a record, so that no name can hide one. */
+bool wal_record_parse(struct waldump_lines *lines, const char *line, struct wal_record *ret_record)
 {
     struct wal_record record = { .kind = WAL_MESSAGE };
     const char *manager = expect(line, "rmgr: "), *type = read_header(manager, &record);
+    if (lines->name_left > 0 && (lines->name_open || type == NULL)) {
+        read_name(lines, line);
+        *ret_record = (struct wal_record){ .kind = WAL_MESSAGE };
+        return lines->name_left > 0 || !lines->name_open;
+    }
+    begin_name(lines, manager, type);
     bool understood = is_message(line);
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
         if (expect(manager, types[i].manager) != NULL && expect(type, types[i].type) != NULL) {

@@ -16,6 +16,7 @@ struct waldump_run {
     op_record_fn *record;
     op_tool_fn *after;
     struct err unreadable;
+    struct waldump_lines lines;
 };
 
 static void on_line(struct pg_op *op, const char *line)
@@ -24,7 +25,7 @@ static void on_line(struct pg_op *op, const char *line)
     struct wal_record record;
     if (run->unreadable.code != ERR_OK)
         return;
-    if (!wal_record_parse(line, &record))
+    if (!wal_record_parse(&run->lines, line, &record))
         (void)err_set(&run->unreadable, ERR_PROTOCOL, "unexpected output: %.200s", line);
     else if (record.kind != WAL_MESSAGE)
         run->record(op, &record);

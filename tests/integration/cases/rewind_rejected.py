@@ -34,7 +34,7 @@ def check_rejoined(node, leader, objection, dbname="postgres"):
         assert not old_directories(node) and evidence.message("pg_rewind is rejected") not in node.logs()
 
 
-def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0, **options):
+def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0, prepared=None, **options):
     """A reader on the third member sees a DELETE whose commit the failover discards."""
     old, new, third = up_with_third(context, **options)
     old.sql(f"{TABLE}; create table junk ()")
@@ -52,6 +52,8 @@ def standby_ahead(context, spans_checkpoint, killed=False, subtransactions=0, **
     catch_up(old, new)
     new.cut_wal(old, third)
     session.commit()
+    if prepared:
+        old.sql(f"begin; create table named (); prepare transaction '{prepared}'", options=LOCAL)
     old.sql("drop table junk", options=LOCAL)  # its replay advances the minimum recovery point
     catch_up(old, third)
     assert third.sql("select count(*) from t") == [(0,)]
@@ -86,6 +88,13 @@ def long_commit_record(context):
 @case("rewind-standby-short-commit")
 def short_commit(context):
     standby_ahead(context, spans_checkpoint=False)
+
+
+@case("rewind-standby-line-break")
+def line_break(context):
+    """pg_waldump prints a prepared transaction's name with its line breaks. That costs no clone."""
+    standby_ahead(context, spans_checkpoint=False, prepared="two\nrmgr: more\rlines\n",
+                  dcs={"postgresql": {"parameters": {"max_prepared_transactions": 5}}})
 
 
 @case("rewind-standby-short-commit-archiving")

@@ -18,11 +18,13 @@ static const struct {
     { "tests/golden/waldump/18.txt", 753, 0x1786BC0, 0x10020F0 },
 };
 
+static struct waldump_lines state;
+
 static struct wal_record next_record(char **lines, enum wal_record_kind kind)
 {
     struct wal_record record;
     const char *line = strsep(lines, "\n");
-    ck_assert_msg(wal_record_parse(line, &record) && record.kind == kind, "%s", line);
+    ck_assert_msg(wal_record_parse(&state, line, &record) && record.kind == kind, "%s", line);
     return record;
 }
 
@@ -83,8 +85,8 @@ static const char *const unknown[] = {
 START_TEST(unknown_text_is_rejected)
 {
     struct wal_record record;
-    ck_assert(wal_record_parse(LINE("Transaction", "tx: 7", "COMMIT " TIME), &record));
-    ck_assert(!wal_record_parse(unknown[_i], &record));
+    ck_assert(wal_record_parse(&state, LINE("Transaction", "tx: 7", "COMMIT " TIME), &record));
+    ck_assert(!wal_record_parse(&state, unknown[_i], &record));
 }
 END_TEST
 
@@ -98,6 +100,40 @@ START_TEST(a_name_is_not_taken_for_a_record)
 }
 END_TEST
 
+#define PREPARE(name) LINE("Transaction", "tx: 7", "PREPARE gid " name ": " TIME)
+#define FIFTY "01234567890123456789012345678901234567890123456789"
+
+static const char *const broken_names[] = {
+    PREPARE("a\nb"),
+    PREPARE("\n\nrmgr: x\npg_waldump: y\n"),
+    PREPARE("a: " TIME "\nb"),
+    PREPARE(FIFTY FIFTY FIFTY "012345678901234567890123456789012345678901234567\n"),
+    PREPARE("\n" LINE("Transaction", "tx: 0", "COMMIT_PREPARED 5")),
+    LINE("XLOG", "tx: 0", "RESTORE_POINT a\nb\nc"),
+};
+
+START_TEST(a_name_can_have_line_breaks)
+{
+    auto_text struct text text = text_newf(LIMIT_FILE, "%s", broken_names[_i]);
+    char *lines = text.data;
+    struct wal_record record;
+    next_record(&lines, WAL_OTHER);
+    while (lines != NULL)
+        next_record(&lines, WAL_MESSAGE);
+    ck_assert(wal_record_parse(&state, LINE("Transaction", "tx: 8", "COMMIT " TIME), &record));
+    ck_assert(record.kind == WAL_COMMIT && record.xid == 8);
+    ck_assert(!wal_record_parse(&state, "b", &record));
+}
+END_TEST
+
+START_TEST(a_name_ends_with_its_limit)
+{
+    struct wal_record record;
+    ck_assert(wal_record_parse(&state, LINE("Transaction", "tx: 7", "PREPARE gid a"), &record));
+    ck_assert(!wal_record_parse(&state, FIFTY FIFTY FIFTY FIFTY, &record));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster/wal_record");
@@ -106,6 +142,9 @@ int main(void)
                         sizeof(versions) / sizeof(versions[0]));
     tcase_add_loop_test(tests, unknown_text_is_rejected, 0, sizeof(unknown) / sizeof(unknown[0]));
     tcase_add_test(tests, a_name_is_not_taken_for_a_record);
+    tcase_add_loop_test(tests, a_name_can_have_line_breaks, 0,
+                        sizeof(broken_names) / sizeof(broken_names[0]));
+    tcase_add_test(tests, a_name_ends_with_its_limit);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
