@@ -10,6 +10,7 @@
 #include "backup/uncounted.h"
 #include "base/clean.h"
 #include "base/log.h"
+#include "pgbackrest/command.h"
 #include "pgbackrest/messages.h"
 #include "json/json.h"
 
@@ -182,6 +183,7 @@ enum err_code expiry_apply_retention(struct agent *agent, const json_t *catalog,
     enum err_code code = read_help(agent, NULL, &of_backup, &of_expire, err);
     if (code != ERR_OK || !retention_is_automatic(text_str(&of_backup)))
         return code;
+    pgbackrest_allow_invalid_pages(text_str(&of_expire), &expire);
     if (!retention_is_same(text_str(&of_backup), text_str(&of_expire)) &&
         (code = add_retention(agent, repo, &expire, err)) != ERR_OK)
         return code;

@@ -134,7 +134,12 @@ enum err_code repository_restore(const struct repository *repository, const char
                                  const struct destination *destination, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
+    auto_text struct text help = text_new(LIMIT_FILE);
+    enum err_code code = repository_query(repository, "help", "restore", &help, err);
+    if (code != ERR_OK)
+        return code;
     pgbackrest_begin_command(repository, "restore", &command);
+    pgbackrest_allow_invalid_pages(text_str(&help), &command);
     add_destination(destination, &command);
     command_add(&command, "--set=%s", label);
     /* With this type, pgBackRest does not compare the backup with the newest timeline, which need

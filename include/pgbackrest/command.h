@@ -17,5 +17,8 @@ void pgbackrest_begin_command(const struct repository *repository, const char *s
 /* The same with timestamps, for output that goes to a log and is not parsed. */
 void pgbackrest_begin_logged_command(const struct repository *repository, const char *subcommand,
                                      struct command_line *command);
+/* Since 2.60, restore and expire refuse a backup with an invalid page. pgvigil warns of one instead,
+ * and keeps a sound one. `help` is that of the subcommand; earlier releases reject the option. */
+void pgbackrest_allow_invalid_pages(const char *help, struct command_line *command);
 /* Sends the log to standard output or, if a result goes there, only errors to standard error. */
 void pgbackrest_add_logging(bool has_result, struct command_line *command);

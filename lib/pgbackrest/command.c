@@ -1,5 +1,7 @@
 #include "pgbackrest/command.h"
 
+#include <string.h>
+
 void pgbackrest_begin_logged_command(const struct repository *repository, const char *subcommand,
                                      struct command_line *command)
 {
@@ -17,6 +19,12 @@ void pgbackrest_begin_command(const struct repository *repository, const char *s
 {
     pgbackrest_begin_logged_command(repository, subcommand, command);
     command_add(command, "--no-log-timestamp");
+}
+
+void pgbackrest_allow_invalid_pages(const char *help, struct command_line *command)
+{
+    if (strstr(help, "\n  --checksum-page-error ") != NULL)
+        command_add(command, "--no-checksum-page-error");
 }
 
 void pgbackrest_add_logging(bool has_result, struct command_line *command)

@@ -60,6 +60,24 @@ def two_repositories(context):
     context.settle()
 
 
+@case("backup-invalid-page")
+def invalid_page(context):
+    """A backup with an invalid page is restored, and holds no expiry as the oldest one. pgBackRest 2.60 refuses both."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "2"})
+    backup.wait_backups(primary, ["full"])
+    damage_index_page(primary)
+    primary.ctl("backup", "--type", "full", ok=False)
+    damaged = backup.wait_backups(primary, ["full", "full"])["last"]["label"]
+    assert f"warning: backup {damaged}" in cluster.witness.exec(
+        "sh", "-c", f"pgvigil-restore restore --datadir=/tmp/restored --stanza=demo --latest "
+        f"--config-path={backup.CONFIG_PATH} 2>&1", timeout=180)
+    primary.sql("drop table t", timeout=60)
+    backup.take(cluster, "full")
+    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == damaged
+    context.settle()
+
+
 @case("backup-second-repository")
 def second_repository(context):
     """The user's own backups to a second repository neither harm the encrypted first one, nor expire with it."""
