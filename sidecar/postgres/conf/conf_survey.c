@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "sidecar/postgres/conf/conf_log.h"
+#include "sidecar/postgres/storage/data_sync.h"
 #include "json/json.h"
 
 #define CHECKSUM "# checksum: "
@@ -234,18 +235,23 @@ static bool is_edited(const struct text *disk)
     return expected.len != disk->len || memcmp(expected.data, disk->data, disk->len) != 0;
 }
 
+/* A default precedes the base file, so that every value of the user's overrides it. */
 static char *render_final_conf(struct conf_survey *survey, const struct conf_files *files,
                                const char *copy_path)
 {
     struct text conf = text_new(CONF_FILE_MAX);
     const char *generated = files->conf;
-    const char *include = survey->copy != NULL ? strstr(generated, "\ninclude '") : NULL;
+    const char *include = strstr(generated, "\ninclude '");
     if (include != NULL) {
         text_add_bytes(&conf, generated, (size_t)(include - generated) + 1);
+        generated = include + 1;
+    }
+    if (include != NULL && survey->syncfs_by_default)
+        conf_add_setting(&conf, DATA_SYNC_PARAMETER, "syncfs");
+    if (include != NULL && survey->copy != NULL) {
         text_add(&conf, "# The base file has errors; see the alarm setting-ignored.\n");
         conf_add_setting(&conf, "include_if_exists", copy_path);
         text_add(&conf, "#");
-        generated = include + 1;
     }
     text_add(&conf, generated);
     add_log_overrides(survey, &files->evidence, false, &conf);
@@ -284,6 +290,7 @@ struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct c
     check_auto_conf(survey, paths, &files->evidence);
     survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->auto_scan);
 
+    survey->syncfs_by_default = data_sync_is_reliable_at(paths->data);
     survey->conf = render_final_conf(survey, files, copy_path);
     bool same = has_content(path, survey->conf, &survey->edited);
     if (same || !is_edited(&survey->edited))
@@ -326,4 +333,10 @@ const char *conf_survey_configured_value(const struct conf_survey *survey, const
     if (entry == NULL)
         entry = conf_scan_find(&survey->base, name);
     return entry != NULL ? entry->value : NULL;
+}
+
+bool conf_survey_uses_syncfs(const struct conf_survey *survey)
+{
+    const char *method = conf_survey_configured_value(survey, DATA_SYNC_PARAMETER);
+    return method != NULL ? strcasecmp(method, "syncfs") == 0 : survey->syncfs_by_default;
 }

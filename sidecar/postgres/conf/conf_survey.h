@@ -30,6 +30,7 @@ struct conf_survey {
     char *copy; /* content of CONF_BASE_COPY; NULL: the base file is included */
     struct text auto_conf;
     bool auto_differs;
+    bool syncfs_by_default;
     bool log_unreadable;  /* with these files, the log may not show why a start fails */
     struct text edited;   /* postgresql.conf on disk, if it was edited outside pgvigil */
     bool differs;         /* `conf`, `copy` or `auto_conf` differs from the file on disk */
@@ -46,6 +47,8 @@ struct conf_survey *conf_survey_free(struct conf_survey *survey);
 const char *conf_survey_effective_value(const struct conf_survey *survey, const char *name);
 /* Returns the value of the last file that sets the parameter, including the base file, or NULL. */
 const char *conf_survey_configured_value(const struct conf_survey *survey, const char *name);
+/* True if PostgreSQL will sync whole file systems after a crash, and not each file. */
+bool conf_survey_uses_syncfs(const struct conf_survey *survey);
 /* Returns "name=value", the key of a setting in conf_evidence.rejected. The caller frees it. */
 char *conf_setting_key(const char *name, const char *value);
 bool conf_is_recovery_setting(const char *name);

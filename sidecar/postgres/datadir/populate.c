@@ -11,6 +11,7 @@
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/staging.h"
+#include "sidecar/postgres/storage/data_sync.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static bool has_marker(const struct pg_paths *paths)
@@ -145,22 +146,6 @@ const char *populate_result_path(const struct pg_paths *paths)
     return complete && has_marker(paths) ? paths->data : NULL;
 }
 
-/* Syncs the file systems of the new data, its WAL and tablespaces; a user's command may not
- * have. */
-static enum err_code sync_new_data(const char *data, struct err *err)
-{
-    char path[LIMIT_PATH], link[LIMIT_PATH];
-    enum err_code code = dir_sync_filesystem(data, err);
-    if (code == ERR_OK && path_is_link(path_join(link, data, "pg_wal")))
-        code = dir_sync_filesystem(link, err);
-    auto_dir struct dir dir = { 0 };
-    if (code == ERR_OK)
-        code = dir_list_if_exists(path_join(path, data, "pg_tblspc"), &dir, err);
-    for (const char *name; code == ERR_OK && (name = dir_next(&dir)) != NULL;)
-        code = dir_sync_filesystem(path_join(link, path, name), err);
-    return code;
-}
-
 /* Moves the staged entries into a data directory that cannot be renamed. The source's lost+found is
  * not part of the database and is skipped. */
 static enum err_code move_staged_entries(const struct pg_paths *paths, struct err *err)
@@ -199,7 +184,7 @@ static enum err_code persist_new_data(const struct pg_paths *paths, struct err *
     if (result == NULL)
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
                        paths->data);
-    enum err_code code = by_command ? sync_new_data(result, err) : ERR_OK;
+    enum err_code code = by_command ? data_sync(result, err) : ERR_OK; /* it may not have synced */
     if (code != ERR_OK)
         return code;
     if (!is_staged(paths))

@@ -17,6 +17,7 @@
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/step_rewind_check.h"
+#include "sidecar/postgres/storage/data_sync.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/spool.h"
@@ -29,6 +30,7 @@ struct rewind {
     bool connected;      /* pg_rewind has reported its connection to the source */
     bool as_superuser;   /* the source has refused the rewind role */
     bool spare_database; /* it has refused postgresql.database to the current role */
+    bool no_sync;        /* the sync of the cleanup replaces pg_rewind's own */
     struct err refusal;  /* of the configured login, which is the one to repair */
     struct rewound_wal wal;
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
@@ -126,7 +128,7 @@ static enum err_code remove_marker(const struct pg_paths *paths, struct err *err
     return file_remove(paths->rewinding, err);
 }
 
-/* Restores the files that were set aside for pg_rewind, and syncs the file system. Rewound data counts
+/* Restores the files that were set aside for pg_rewind, and syncs the file systems. Rewound data counts
  * as interrupted until it has been checked (W4). */
 static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
@@ -149,7 +151,7 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
     if (file_exists(path_join(label, paths->data, "backup_label")))
         (void)standby_signal_ensure(paths->data, NULL);
     if (code == ERR_OK)
-        code = dir_sync_filesystem(paths->data, err);
+        code = data_sync(paths->data, err);
     return code == ERR_OK && !job->rewound ? remove_marker(paths, err) : code;
 }
 
@@ -298,6 +300,8 @@ static void run_rewind(struct pg_op *op)
     arguments_add(&arguments, "--no-ensure-shutdown"); /* only STEP_RECOVER may write WAL */
     if (conf_writes_restore_command(op->conf))
         arguments_add(&arguments, "--restore-target-wal");
+    if (op_state(op, struct rewind)->no_sync)
+        arguments_add(&arguments, "--no-sync");
     arguments_add(&arguments, "--progress");
     op_set_transfer(op, (struct transfer){ "pg_rewind", TRANSFER_PATIENCE_MS });
     op_run_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_rewind_line,
@@ -311,6 +315,7 @@ struct recovery_job {
     bool no_server;
     struct conf_survey *survey; /* result */
     char moved_log[LIMIT_PATH]; /* result */
+    bool no_sync;               /* result */
 };
 
 static void drop_recovery_job(void *arg)
@@ -366,6 +371,7 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *arg, str
         code = check_space(paths, job->wal_to_copy, err);
     if (code != ERR_OK)
         return code;
+    job->no_sync = conf_survey_uses_syncfs(job->survey) && data_sync_is_reliable(paths->data);
     const char *log = conf_survey_configured_value(job->survey, "log_directory");
     rewind_obstacles_keep_log(paths, log != NULL ? log : "log", job->moved_log);
     code = rewind_obstacles_remove(paths, err);
@@ -391,6 +397,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     struct recovery_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
     memcpy(op_state(op, struct rewind)->moved_log, job->moved_log, LIMIT_PATH);
+    op_state(op, struct rewind)->no_sync = job->no_sync;
     if (code == ERR_OK)
         run_rewind(op);
     else
