@@ -27,6 +27,7 @@ struct agent {
     struct loop *loop;
     const char *path;
     struct pooler_config *config;
+    struct pgbouncer_build build;
     int lock_fd;
     enum phase phase;
     struct follow follow;
@@ -65,6 +66,16 @@ static void log_hold_transition(struct agent *agent, enum intent before)
         log_info("hold: resuming on %s after %lld ms", follow->target.member, (long long)ms);
 }
 
+static struct pooler_risks current_risks(const struct agent *agent)
+{
+    return (struct pooler_risks){
+        .auth_query = pooler_config_setting(agent->config, "auth_query") != NULL,
+        .search_path =
+            !agent->build.exact_parameters &&
+            files_track_search_path(agent->config, &agent->follow.target, agent->build.version),
+    };
+}
+
 static void follow_primary(struct agent *agent)
 {
     struct follow *follow = &agent->follow;
@@ -77,6 +88,7 @@ static void follow_primary(struct agent *agent)
                       follow->intent == INTENT_SERVE && !follow->timed_out &&
                           change != TARGET_REPLACED && agent->phase == PHASE_RUNNING);
     members_report_failure(agent->members, test_login_failure(agent->test_login));
+    members_report_risks(agent->members, current_risks(agent));
     if (change != TARGET_SAME)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,
                  follow->target.port);
@@ -214,7 +226,7 @@ static int on_status_request(void *arg, const char *path, struct text *to)
     return status_handle_request(&status, path, to);
 }
 
-static enum err_code start_components(struct agent *agent, int version, struct err *err)
+static enum err_code start_components(struct agent *agent, struct err *err)
 {
     const struct listen_at *at = &agent->config->status;
     const struct status_server_spec server = { agent->loop, at->host, at->port, on_status_request,
@@ -233,8 +245,9 @@ static enum err_code start_components(struct agent *agent, int version, struct e
         return code;
     const struct target former = files_read_target(agent->config);
     agent->follow = follow_initial_state(&former, loop_now(agent->loop));
-    agent->bouncer = bouncer_new(&(struct bouncer_spec){
-        agent->loop, &agent->config, &agent->follow, version, on_state_change, agent });
+    agent->bouncer =
+        bouncer_new(&(struct bouncer_spec){ agent->loop, &agent->config, &agent->follow,
+                                            agent->build.version, on_state_change, agent });
     agent->test_login = test_login_new(agent->loop);
     agent->stop_delay = loop_timer(agent->loop, on_stop_delay, agent);
     agent->tick = loop_timer(agent->loop, on_tick, agent);
@@ -243,11 +256,13 @@ static enum err_code start_components(struct agent *agent, int version, struct e
 }
 
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
-                        int version, struct agent **ret_agent, struct err *err)
+                        struct pgbouncer_build build, struct agent **ret_agent, struct err *err)
 {
     struct agent *agent = mem_struct(struct agent);
-    *agent = (struct agent){ .loop = loop, .path = path, .config = config, .lock_fd = -1 };
-    enum err_code code = start_components(agent, version, err);
+    *agent = (struct agent){
+        .loop = loop, .path = path, .config = config, .build = build, .lock_fd = -1
+    };
+    enum err_code code = start_components(agent, err);
     if (code == ERR_OK)
         *ret_agent = agent;
     else

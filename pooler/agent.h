@@ -6,10 +6,15 @@
 
 struct agent;
 
-/* Creates and starts the agent. Takes ownership of `config`, even on failure. `path` is borrowed.
- * `version` is PgBouncer's version (pooler/files.h). */
+/* What "pgbouncer --version" shows. */
+struct pgbouncer_build {
+    int version;           /* as in pooler/files.h */
+    bool exact_parameters; /* it has deploy/pgbouncer/exact-parameters.patch */
+};
+
+/* Creates and starts the agent. Takes ownership of `config`, even on failure. `path` is borrowed. */
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
-                        int version, struct agent **ret_agent, struct err *err);
+                        struct pgbouncer_build build, struct agent **ret_agent, struct err *err);
 void agent_free(struct agent *agent);
 
 /* Applies changed files now. This also happens every few seconds. */

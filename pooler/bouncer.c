@@ -140,7 +140,9 @@ static void on_row(void *arg, const PGresult *row)
 {
     struct bouncer *bouncer = arg;
     const char *database = console_value(row, "database");
-    if (text_equal(database, "pgbouncer") || text_equal(database, FILES_TEST_DATABASE))
+    bool is_test_login = text_equal(database, FILES_TEST_DATABASE) &&
+                         text_equal(console_value(row, "user"), POOLER_ROLE);
+    if (text_equal(database, "pgbouncer") || is_test_login)
         return;
     if (bouncer->task == TASK_POOLS) {
         add_pool_counts(&bouncer->counting, row);

@@ -20,12 +20,32 @@ enum { SERVER_LIFETIME_S = 3600, SERVER_IDLE_S = 600 }; /* PgBouncer's defaults 
 
 enum { AFTER_HOLD_S = 30 }; /* for the queue of held clients to drain */
 
+/* The owner of the database can choose the search_path of the look-up's session. */
+#define EQUALS " OPERATOR(pg_catalog.=) "
+
+/* The function of an earlier release returns NULL or no row, and that of a non-superuser anything.
+ * Our PgBouncer puts the client's database in place of the commented NULL if its pool is open, and
+ * PostgreSQL would therefore not be asked (deploy/pgbouncer/open-pools.patch). */
+static const char auth_query[] =
+    "SELECT coalesce(c.username, '" POOLER_REFUSED_ROLE "'),"
+    " coalesce(c.verifier, '" POOLER_FALSE_VERIFIER "')"
+    " FROM (SELECT) one LEFT JOIN " POOLER_LOOKUP "($1::pg_catalog.text) c"
+    " ON EXISTS (SELECT FROM pg_catalog.pg_proc p, pg_catalog.pg_roles r"
+    " WHERE p.oid" EQUALS "'" POOLER_LOOKUP
+    "(pg_catalog.text)'::pg_catalog.regprocedure::pg_catalog.oid"
+    " AND r.oid" EQUALS "p.proowner AND r.rolsuper)"
+    " AND NOT EXISTS (SELECT FROM pg_catalog.pg_database d, pg_catalog.pg_roles r"
+    " WHERE d.datname" EQUALS "NULL/*database*/::pg_catalog.name"
+    " AND r.rolname" EQUALS "c.username::pg_catalog.name"
+    " AND (d.datconnlimit" EQUALS "0 OR NOT d.datallowconn"
+    " OR NOT pg_catalog.has_database_privilege(r.oid, d.oid, 'CONNECT')))";
+
 /* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {
     const char *name, *value;
     int since, before; /* range of PgBouncer versions; 0: no limit */
 } defaults[] = {
-    { "auth_query", "SELECT username, verifier FROM " POOLER_LOOKUP "($1)" },
+    { "auth_query", auth_query },
     { "max_client_conn", FILES_MAX_CLIENT_CONN },
     { "max_prepared_statements", "200", .since = 121 },
     { "ignore_startup_parameters", "extra_float_digits" },
@@ -78,9 +98,9 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
-static bool is_ignored_at_login(const struct pooler_config *config, const char *parameter)
+static bool is_listed(const char *list, const char *parameter)
 {
-    const char *at = pooler_config_setting(config, "ignore_startup_parameters");
+    const char *at = list;
     while (at != NULL && *at != '\0') {
         size_t len = strcspn(at, ", \t");
         if (len == strlen(parameter) && strncasecmp(at, parameter, len) == 0)
@@ -106,11 +126,22 @@ static void add_tracked_parameters(const struct pooler_config *config, const str
     if (!target->track_parameters || version < 120 ||
         pooler_config_setting(config, "track_extra_parameters") != NULL)
         return;
+    const char *ignored = pooler_config_setting(config, "ignore_startup_parameters");
     text_add(to, "track_extra_parameters = IntervalStyle"); /* PgBouncer's default */
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (rows[i].trackable && !is_ignored_at_login(config, rows[i].name))
+        if (rows[i].trackable && !is_listed(ignored, rows[i].name))
             text_addf(to, ", %s", rows[i].name);
     text_add(to, "\n");
+}
+
+bool files_track_search_path(const struct pooler_config *config, const struct target *target,
+                             int version)
+{
+    auto_text struct text ours = text_new(LIMIT_LOG_LINE);
+    add_tracked_parameters(config, target, version, &ours);
+    return target->major >= 18 &&
+           (version >= PGBOUNCER_TRACKS_ALL || strstr(text_str(&ours), "search_path") != NULL ||
+            is_listed(pooler_config_setting(config, "track_extra_parameters"), "search_path"));
 }
 
 /* The short lifetime makes each test log in to the server again. */

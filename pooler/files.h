@@ -12,6 +12,7 @@
 /* PgBouncer versions are encoded as major * 100 + minor. This is the oldest version with every
  * feature that the agent uses. */
 enum { PGBOUNCER_SUPPORTED = 124 };
+enum { PGBOUNCER_TRACKS_ALL = 126 }; /* tracks search_path whatever its settings say */
 
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
@@ -20,6 +21,10 @@ enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd
 enum { FILES_ADAPTED = 5 };
 void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
                                size_t index, const char *quote, struct text *to);
+
+/* True if a PgBouncer that starts with these files restores each client's search_path. */
+bool files_track_search_path(const struct pooler_config *config, const struct target *target,
+                             int version);
 
 void files_render_ini(const struct pooler_config *config, const struct target *target,
                       const struct adapted *adapted, int version, struct text *to);

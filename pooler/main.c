@@ -33,7 +33,7 @@ static void print_help(void)
 
 struct version_query {
     struct loop *loop;
-    int version;
+    struct pgbouncer_build build;
 };
 
 static void on_version(void *arg, const struct process_result *result)
@@ -43,12 +43,14 @@ static void on_version(void *arg, const struct process_result *result)
     char *end;
     if (at != NULL) {
         long major = strtol(at + strlen("PgBouncer "), &end, 10);
-        query->version = *end == '.' ? (int)(major * 100 + strtol(end + 1, NULL, 10)) : 0;
+        query->build.version = *end == '.' ? (int)(major * 100 + strtol(end + 1, NULL, 10)) : 0;
     }
+    query->build.exact_parameters = strstr(result->output, "exact parameters: yes") != NULL;
     loop_stop(query->loop);
 }
 
-static enum err_code query_pgbouncer_version(const char *bin, int *ret_version, struct err *err)
+static enum err_code query_pgbouncer_build(const char *bin, struct pgbouncer_build *ret_build,
+                                           struct err *err)
 {
     struct version_query query = { .loop = loop_new() };
     const char *const argv[] = { bin, "--version", NULL };
@@ -62,11 +64,11 @@ static enum err_code query_pgbouncer_version(const char *bin, int *ret_version, 
         loop_run(query.loop);
     process_free(process);
     loop_free(query.loop);
-    if (code == ERR_OK && query.version == 0)
+    if (code == ERR_OK && query.build.version == 0)
         code = err_set(err, ERR_INVALID, "%s did not report a PgBouncer version", bin);
     if (code != ERR_OK)
         return err_wrap(err, "install the package pgbouncer or set pgbouncer.bin");
-    *ret_version = query.version;
+    *ret_build = query.build;
     return ERR_OK;
 }
 
@@ -79,17 +81,17 @@ static void on_signal(void *arg, int signum)
 }
 
 /* Takes ownership of `config`. */
-static int run_agent(const char *path, struct pooler_config *config, int version)
+static int run_agent(const char *path, struct pooler_config *config, struct pgbouncer_build build)
 {
     struct agent *agent;
     struct err err;
     log_info("start: pgvigil-pooler " PGVIGIL_VERSION " for cluster %s", config->scope);
-    if (version < PGBOUNCER_SUPPORTED)
+    if (build.version < PGBOUNCER_SUPPORTED)
         log_warn("start: PgBouncer %d.%d is older than 1.24, so some features are missing; see "
                  "docs/configure/pooler.md",
-                 version / 100, version % 100);
+                 build.version / 100, build.version % 100);
     struct loop *loop = loop_new();
-    if (agent_new(loop, path, config, version, &agent, &err) != ERR_OK) {
+    if (agent_new(loop, path, config, build, &agent, &err) != ERR_OK) {
         log_error("start: %s; exiting", err.text);
         loop_free(loop);
         return EXIT_FAILURE;
@@ -121,10 +123,10 @@ static int load_config_and_run(const char *path, bool only_check)
 {
     struct pooler_config *config = NULL;
     struct err err;
-    int version = 0;
+    struct pgbouncer_build build = { 0 };
     enum err_code code = pooler_config_load(path, &config, &err);
     if (code == ERR_OK)
-        code = query_pgbouncer_version(config->bin, &version, &err);
+        code = query_pgbouncer_build(config->bin, &build, &err);
     if (code == ERR_OK && !only_check && getuid() == 0)
         code = err_set(&err, ERR_REFUSED, "PgBouncer does not run as root; use another user");
     if (code != ERR_OK)
@@ -135,7 +137,7 @@ static int load_config_and_run(const char *path, bool only_check)
     }
     auto_free char *name = mem_strdup(config->name);
     log_open(name, config->log_level, config->log_type == 1);
-    return run_agent(path, config, version);
+    return run_agent(path, config, build);
 }
 
 int main(int argc, char **argv)

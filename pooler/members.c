@@ -45,6 +45,7 @@ struct members {
     bool login_ready;
     bool leaving;
     char failure[LIMIT_REASON];
+    struct pooler_risks risks;
     char bracketed[LIMIT_NAME + 2];
     struct link links[MEMBERS_MAX];
     struct member_report sightings[MEMBERS_MAX];
@@ -79,6 +80,8 @@ static void send_poll(void *arg)
     text_addf(&url, "%s?name=%s&tag=%s&paused=%" PRId64 "%s", link->url, config->name, link->tag,
               link->paused, members->leaving ? "&leaving=1" : "");
     text_addf(&url, "&port=%d&reconnected=%" PRId64, config->clients.port, link->reconnected);
+    text_addf(&url, "%s%s", members->risks.auth_query ? "&own_auth_query=1" : "",
+              members->risks.search_path ? "&unsafe_search_path=1" : "");
     if (members->failure[0] != '\0')
         text_add(&url, "&failure=");
     url_add_encoded(&url, members->failure);
@@ -409,6 +412,11 @@ void members_acknowledge_reconnect(struct members *members, const char *member, 
 void members_report_failure(struct members *members, const char *failure)
 {
     (void)text_copy(members->failure, sizeof(members->failure), failure);
+}
+
+void members_report_risks(struct members *members, struct pooler_risks risks)
+{
+    members->risks = risks;
 }
 
 void members_deregister(struct members *members)

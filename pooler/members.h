@@ -44,5 +44,6 @@ void members_acknowledge_pause(struct members *members, const char *member, int6
 void members_acknowledge_reconnect(struct members *members, const char *member, int64_t reconnect);
 /* Tells the members in later polls why clients cannot log in. "": they can. */
 void members_report_failure(struct members *members, const char *failure);
+void members_report_risks(struct members *members, struct pooler_risks risks);
 /* Deregisters and stops polling; `responding` falls to 0 within a second. */
 void members_deregister(struct members *members);

@@ -47,8 +47,9 @@ static void on_event(void *arg, enum console_event event, const char *error)
     if (event == CONSOLE_CONNECTED)
         console_send(test->console,
                      "SELECT pg_catalog.pg_is_in_recovery() AS standby FROM pg_catalog.pg_roles"
-                     " WHERE rolname = current_user AND (EXISTS (SELECT FROM " POOLER_LOOKUP
-                     "('" POOLER_ROLE "'))"
+                     " WHERE rolname OPERATOR(pg_catalog.=) current_user"
+                     " AND (EXISTS (SELECT FROM " POOLER_LOOKUP "('" POOLER_ROLE "')"
+                     " WHERE username OPERATOR(pg_catalog.=) rolname)"
                      " OR rolsuper OR rolreplication)"); /* the function hides such a role */
     else
         finish_test(test, event == CONSOLE_DONE ? test->finding : error);

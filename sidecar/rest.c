@@ -162,6 +162,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .longest_cycle_ms = &sidecar->longest_cycle_ms,
         .rule_counts = sidecar->decisions.rule_counts,
         .operations = { list_operations, sidecar },
+        .poolers = sidecar->options.witness ? NULL : pooler_polls_roster(sidecar->pooler_polls),
         .views = sidecar->views,
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,

@@ -168,6 +168,7 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
                     watchdog_link_error(sidecar->watchdog));
     sidecar_tls_add_alarms(sidecar, alarms);
     pooler_polls_add_alarm(sidecar->pooler_polls, alarms);
+    pooler_role_add_alarm(sidecar->pooler_role, alarms);
     limit_alarm_add(sidecar->cluster, sidecar->pooler_polls, alarms);
     name_conflict_raise_alarm(&sidecar->names, &sidecar->view, self->api_url,
                               sidecar->options.former_name, alarms);

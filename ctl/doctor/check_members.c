@@ -210,6 +210,35 @@ static bool may_fail_over_to(const json_t *member)
            !(json_is_integer(priority) && json_integer_value(priority) <= 0);
 }
 
+static void check_poolers(struct check *check, const char *name)
+{
+    const json_t *poolers = json_at_path(check->primary, "status.details.poolers");
+    if (poolers != NULL && json_integer_value(poolers) == 0)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "no-pooler", name,
+                "Start the poolers, or read their logs. If you use none, remove pooler.password (Helm: pooler.enabled)." },
+            "no pooler is registered with the primary %s", name);
+    const json_t *risks = json_at_path(check->primary, "status.details.pooler_risks");
+    if (json_string_at(risks, "auth_query") != NULL)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "pooler-auth-query", name,
+                "Remove auth_query from pgbouncer.settings (Helm: pooler.parameters)." },
+            "pooler %s has an auth_query of your own, which can admit a locked role without its password",
+            json_string_at(risks, "auth_query"));
+    if (json_string_at(risks, "search_path") != NULL)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "pooler-search-path", name,
+                "Use pgvigil's image, or build its PgBouncer with deploy/pgbouncer/build.sh and set pgbouncer.bin." },
+            "the PgBouncer of pooler %s is not pgvigil's build, so a value that a client gives search_path can run as SQL",
+            json_string_at(risks, "search_path"));
+}
+
 static void check_primary(struct check *check)
 {
     const char *name = name_of(check->primary);
@@ -230,14 +259,7 @@ static void check_primary(struct check *check)
             (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
                               "Add a standby, or remove the nofailover tag from one." },
             "no standby is eligible for failover");
-    const json_t *poolers = json_at_path(check->primary, "status.details.poolers");
-    if (poolers != NULL && json_integer_value(poolers) == 0)
-        check_add_finding(
-            check,
-            (struct finding){
-                LEVEL_WARNING, "no-pooler", name,
-                "Start the poolers, or read their logs. If you use none, remove pooler.password (Helm: pooler.enabled)." },
-            "no pooler is registered with the primary %s", name);
+    check_poolers(check, name);
     text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
               is_standby_leader(check->primary) ? "standby leader" : "primary");
 }

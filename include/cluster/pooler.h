@@ -10,6 +10,17 @@
 #define POOLER_ROLE "pgvigil_pooler" /* runs PgBouncer's auth_query */
 #define POOLER_LOOKUP POOLER_ROLE ".credentials"
 
+/* A look-up must return a row, and a verifier. PgBouncer takes NULL for the password "md5", and
+ * without a row it accepts the empty password for a role that has logged in before. So a role without
+ * a valid password gets this verifier, which no password matches. */
+#define POOLER_FALSE_KEY "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
+#define POOLER_FALSE_VERIFIER                                                                      \
+    "SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$" POOLER_FALSE_KEY ":" POOLER_FALSE_KEY
+/* An unknown, locked or hidden role also gets this name, under which PgBouncer continues the login.
+ * The prefix is reserved, so PostgreSQL refuses it even after a method that needs no password. With
+ * a single name, made-up ones take no memory. An error would cost the look-up's connection. */
+#define POOLER_REFUSED_ROLE "pg_refused"
+
 enum {
     POOLER_POLL_MS = 3000, /* a long poll returns after this time even without a change */
     /* A pooler's registration and a member's report are valid for this long. */
@@ -30,6 +41,12 @@ struct pooler_report {
     int64_t reconnect;       /* identifies a request to renew the server connections; 0: none */
     int64_t share;           /* server connections that each pooler may use; 0: not known */
     int64_t restore;         /* rises when the primary has stopped for a restore in place */
+};
+
+/* What a pooler reports about itself, for doctor. */
+struct pooler_risks {
+    bool auth_query;  /* the user has replaced ours */
+    bool search_path; /* its PgBouncer restores a tracked search_path as SQL */
 };
 
 #define POOLER_NAME_RULE "1 to 255 letters, digits, dots, colons, hyphens or underscores"

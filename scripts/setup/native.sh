@@ -36,7 +36,7 @@ demo:* | deb:* | check:* | check-long:* | results:*) all_tools= ;;
 esac
 if [ -n "$all_tools" ]; then
 	packages="$packages clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev
-		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd"
+		gdb shellcheck mypy python3-pip systemd haproxy patroni python3-etcd python3-pg8000"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "cluster/pooler.h"
 #include "sidecar/core/operations/journal.h"
 
 #define API_CONTROL_REQUESTS(X)                                                                    \
@@ -52,6 +53,7 @@ struct api_pooler_poll {
     const char *address; /* from which the poll came */
     int64_t port;        /* for clients; 0 from the agents of earlier releases */
     int64_t paused, reconnected;
+    struct pooler_risks risks;
     bool leaving;
 };
 

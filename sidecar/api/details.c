@@ -127,6 +127,19 @@ static void add_storage_details(json_t *details, const struct details_input *inp
 }
 
 /* Adds the details that are known only after the cluster's keys have been read from etcd. */
+static json_t *pooler_risks_json(const struct pooler_roster *poolers)
+{
+    json_t *risks = json_object();
+    for (size_t i = 0; poolers != NULL && i < poolers->n; i++) {
+        const struct pooler_entry *pooler = &poolers->entries[i];
+        if (pooler->risks.auth_query)
+            json_object_set_new(risks, "auth_query", json_string(pooler->name));
+        if (pooler->risks.search_path)
+            json_object_set_new(risks, "search_path", json_string(pooler->name));
+    }
+    return risks;
+}
+
 static void add_cluster_details(json_t *details, const struct details_input *input)
 {
     const struct view *view = input->state->view;
@@ -143,8 +156,10 @@ static void add_cluster_details(json_t *details, const struct details_input *inp
                                   (json_int_t)policy->max_lag_on_failover));
     if (!input->state->witness)
         json_object_set_new(details, "use_pg_rewind", json_boolean(policy->use_rewind));
-    if (input->config->pooler_password != NULL && view_is_primary(view))
+    if (input->config->pooler_password != NULL && view_is_primary(view)) {
         json_object_set_new(details, "poolers", json_integer(view->poolers.registered));
+        json_object_set_new(details, "pooler_risks", pooler_risks_json(input->state->poolers));
+    }
     if (policy->sync_quorum)
         json_object_set_new(json_object_get(details, "settings"), "quorum_commit", json_true());
 }

@@ -31,8 +31,7 @@ struct pooler_polls {
     struct {
         char name[LIMIT_URL], cause[LIMIT_REASON];
         struct mono until;
-        bool trusted; /* the report had the poolers' credential */
-    } failing;        /* one of the poolers that cannot log clients in */
+    } failing; /* one of the poolers that cannot log clients in */
     struct {
         struct api_pending *pending; /* NULL: no request is under way */
         int64_t id;
@@ -226,9 +225,21 @@ static bool register_pooler(struct pooler_polls *polls, const struct api_pooler_
     (void)text_copy(entry->address, sizeof(entry->address),
                     poll->address + (text_starts_with(poll->address, mapped) ? strlen(mapped) : 0));
     entry->port = poll->port;
+    entry->risks = poll->risks;
     if (poll->reconnected == polls->reconnect.id)
         entry->reconnected = poll->reconnected;
     return true;
+}
+
+static void note_failure(struct pooler_polls *polls, const struct api_pooler_poll *poll)
+{
+    struct mono now = loop_now(polls->spec.loop);
+    if (poll->failure == NULL ||
+        (mono_before(now, polls->failing.until) && !text_equal(poll->name, polls->failing.name)))
+        return;
+    (void)text_copy(polls->failing.name, sizeof(polls->failing.name), poll->name);
+    (void)text_copy(polls->failing.cause, sizeof(polls->failing.cause), poll->failure);
+    polls->failing.until = mono_add(now, POOLER_VALID_MS);
 }
 
 /* Authenticates the pooler and registers or removes it. Returns the HTTP status. */
@@ -240,6 +251,7 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
         return 200;
     if (!is_authorized(*polls->spec.config, poll->authorization))
         return 401;
+    note_failure(polls, poll);
     if (poll->leaving)
         poolers_remove(&polls->roster, poll->name);
     else if (!register_pooler(polls, poll))
@@ -249,26 +261,6 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
     if (run->running && run_current_step(run)->kind == STEP_PAUSE_POOLERS)
         polls->spec.changed(polls->spec.arg);
     return 200;
-}
-
-/* A wrong password is a likely cause, so a refused poll counts too, but its text is not used. */
-static void note_failure(struct pooler_polls *polls, const struct api_pooler_poll *poll, int status)
-{
-    struct mono now = loop_now(polls->spec.loop);
-    if (poll->name == NULL || poll->failure == NULL ||
-        (*polls->spec.config)->pooler_password == NULL)
-        return;
-    bool trusted = status != 401;
-    bool replaces =
-        trusted == polls->failing.trusted ? text_equal(poll->name, polls->failing.name) : trusted;
-    if (mono_before(now, polls->failing.until) && !replaces)
-        return;
-    polls->failing.trusted = trusted;
-    (void)text_copy(polls->failing.name, sizeof(polls->failing.name), poll->name);
-    (void)text_copy(polls->failing.cause, sizeof(polls->failing.cause),
-                    status == 401 ? "its password is not this member's pooler.password"
-                                  : poll->failure);
-    polls->failing.until = mono_add(now, POOLER_VALID_MS);
 }
 
 void pooler_polls_add_alarm(const struct pooler_polls *polls, struct alarms *alarms)
@@ -291,7 +283,6 @@ static void on_poll(void *arg, const struct api_control_request *request,
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
     int status = admit_pooler(polls, poll);
-    note_failure(polls, poll, status);
     answer_reconnect(polls, false);
     format_poll_answer(polls, &body, tag);
     bool waits =

@@ -16,6 +16,7 @@
 #include "cluster/member.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/health/space.h"
+#include "sidecar/core/plan/poolers.h"
 #include "sidecar/core/view/view.h"
 
 /* The Patroni version reported in the member key and the REST API. Clients require dotted integers
@@ -108,6 +109,7 @@ struct api_state {
     struct api_dcs dcs;
     struct api_etcd etcd;
     struct api_operations operations;
+    const struct pooler_roster *poolers; /* may be NULL */
     struct storage_usage storage;
     json_t *certificates; /* path to expiry, in seconds since 1970; may be NULL */
     json_t *backup;       /* the body of GET /pgvigil/backup; NULL: backups are not enabled */

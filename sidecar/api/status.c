@@ -328,6 +328,8 @@ static struct reply parse_pooler_poll(const struct request *request)
         .paused = number_arg(request, "paused"),
         .reconnected = number_arg(request, "reconnected"),
         .port = number_arg(request, "port"),
+        .risks = { .auth_query = request_arg(request, "own_auth_query") != NULL,
+                   .search_path = request_arg(request, "unsafe_search_path") != NULL },
         .leaving = request_arg(request, "leaving") != NULL,
     };
     if (reply.control.pooler.name != NULL && !pooler_name_is_valid(reply.control.pooler.name))

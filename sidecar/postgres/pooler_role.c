@@ -4,75 +4,20 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/pooler.h"
+#include "sidecar/postgres/pooler_sql.h"
 #include "sidecar/postgres/routine.h"
 #include "sidecar/postgres/upkeep.h"
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000, RECHECK_MS = 10000, CONFIRM_MS = 2000 };
-
-#define LOOKUP POOLER_LOOKUP "(text)"
-
-/* Creates the pooler's role and its password lookup function, in one transaction. The function
- * hides the verifiers of roles that can read the server's files or take over the cluster:
- * superusers, replication roles, the role for pg_rewind, and their members. */
-static const char setup_sql[] =
-    "DO $$ BEGIN"
-    " IF to_regrole('" POOLER_ROLE "') IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
-    /* The user's limits stay, unless they refuse every login. */
-    " IF (SELECT rolconnlimit = 0 FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
-    " ALTER ROLE " POOLER_ROLE " CONNECTION LIMIT -1; END IF;"
-    " IF (SELECT rolvaliduntil < now() FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
-    " ALTER ROLE " POOLER_ROLE " VALID UNTIL 'infinity'; END IF;"
-    " EXECUTE format('GRANT CONNECT ON DATABASE %I TO " POOLER_ROLE "', current_database());"
-    " IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN"
-    " SET LOCAL client_min_messages = warning;"
-    " GRANT pg_use_reserved_connections TO " POOLER_ROLE "; END IF;"
-    /* Only if it cannot be replaced, because a look-up that is under way would fail. */
-    " IF (SELECT pg_get_function_arguments(f) || ' ' || pg_get_function_result(f) FROM to_regprocedure('" LOOKUP
-    "') f)"
-    " <> 'login text TABLE(username text, verifier text)' THEN DROP FUNCTION " LOOKUP "; END IF;"
-    " END $$;"
-    "CREATE SCHEMA IF NOT EXISTS " POOLER_ROLE ";"
-    "ALTER SCHEMA " POOLER_ROLE " OWNER TO CURRENT_USER;"
-    "CREATE OR REPLACE FUNCTION " POOLER_LOOKUP "(login text)"
-    " RETURNS TABLE (username text, verifier text)"
-    " LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$"
-    " SELECT a.rolname::text,"
-    " CASE WHEN a.rolvaliduntil < now() THEN NULL ELSE a.rolpassword END"
-    " FROM pg_authid a WHERE a.rolname = login::name AND a.rolcanlogin AND NOT EXISTS ("
-    " SELECT FROM pg_authid p WHERE (p.rolsuper OR p.rolreplication"
-    " OR p.rolname IN ('pg_read_server_files', 'pg_write_server_files',"
-    " 'pg_execute_server_program')"
-    " OR has_function_privilege(p.oid, 'pg_read_binary_file(text)', 'EXECUTE'))"
-    " AND pg_has_role(a.oid, p.oid, 'MEMBER')) $$;"
-    "ALTER FUNCTION " LOOKUP " OWNER TO CURRENT_USER;"
-    "REVOKE ALL ON FUNCTION " LOOKUP " FROM PUBLIC;"
-    "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
-    "GRANT EXECUTE ON FUNCTION " LOOKUP " TO " POOLER_ROLE ";"
-    "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
-
-/* A digest of all that setup_sql establishes, but not of the user's own grants and attributes; no
- * row if the role or the function is missing. */
-static const char digest_sql[] =
-    "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit = 0,"
-    " (a.rolvaliduntil < now()) IS TRUE, has_database_privilege(a.oid, current_database(), 'CONNECT'),"
-    " pg_has_role(a.oid, to_regrole('pg_use_reserved_connections'), 'USAGE'), n.nspowner,"
-    " has_schema_privilege(a.oid, n.oid, 'USAGE'), has_function_privilege(a.oid, p.oid, 'EXECUTE'),"
-    " has_function_privilege('public', p.oid, 'EXECUTE'),"
-    " p.proowner, p.prosecdef, p.proconfig, p.prosrc)::text)), 'base64')"
-    " FROM pg_authid a, pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace"
-    " WHERE a.rolname = '" POOLER_ROLE "' AND p.oid = to_regprocedure('" LOOKUP "')";
-
-static const char connections_sql[] =
-    "SELECT current_setting('max_connections')::int - sum(setting::int) FROM pg_settings"
-    " WHERE name IN ('reserved_connections', 'superuser_reserved_connections')";
 
 struct pooler_role {
     struct upkeep upkeep;
     char *password;       /* the pooler role's password; NULL: this member need not set it */
     unsigned recreations; /* of the database, which then lacks the lookup function */
     int64_t connections;
-    char digest[LIMIT_NAME]; /* after the last setup */
-    bool suspect;            /* the next difference is repaired */
+    char digest[LIMIT_NAME];      /* after the last setup */
+    char refusal[LIMIT_LOG_LINE]; /* why the existing objects are not used; "": they are */
+    bool suspect;                 /* the next difference is repaired */
     bool ready;
     bool warned;
 };
@@ -105,11 +50,23 @@ static void on_setup_done(void *arg, const struct session_answer *answer)
     finish_setup(role, answer->code == ERR_OK ? NULL : answer->err->text);
 }
 
+static void on_locked_out(void *arg, const struct session_answer *answer)
+{
+    struct pooler_role *role = arg;
+    finish_setup(role, answer->code == ERR_OK ? role->refusal : answer->err->text);
+}
+
 static void on_connected(void *arg, const struct session_answer *answer)
 {
     struct pooler_role *role = arg;
     if (answer->code != ERR_OK) {
         finish_setup(role, answer->err->text);
+        return;
+    }
+    (void)text_copy(role->refusal, sizeof(role->refusal), PQgetvalue(answer->result, 0, 1));
+    text_make_printable(role->refusal);
+    if (role->refusal[0] != '\0') {
+        session_run(role->upkeep.session, pooler_lock_out_sql, QUERY_MS, on_locked_out, role);
         return;
     }
     char connections[LIMIT_NAME];
@@ -122,8 +79,8 @@ static void on_connected(void *arg, const struct session_answer *answer)
         return;
     }
     auto_free char *literal = session_quote_literal(verifier);
-    auto_text struct text sql =
-        text_newf(LIMIT_FILE, "%s%s;" SESSION_UNAUDITED "%s", setup_sql, literal, digest_sql);
+    auto_text struct text sql = text_newf(LIMIT_FILE, "%s%s;" SESSION_UNAUDITED "%s",
+                                          pooler_setup_sql, literal, pooler_digest_sql);
     session_run(role->upkeep.session, text_str(&sql), QUERY_MS, on_setup_done, role);
 }
 
@@ -136,7 +93,7 @@ static void on_rechecked(void *arg, const struct session_answer *answer)
     bool differs = !text_equal(digest_in(answer), role->digest);
     if (differs && role->suspect) {
         log_warn("pooler: the role " POOLER_ROLE " or its function was changed; restoring it");
-        session_run(role->upkeep.session, connections_sql, QUERY_MS, on_connected, role);
+        session_run(role->upkeep.session, pooler_inspect_sql, QUERY_MS, on_connected, role);
     } else if (differs) {
         upkeep_schedule_in(&role->upkeep, CONFIRM_MS);
     }
@@ -165,11 +122,20 @@ void pooler_role_update(struct pooler_role *role, const struct view *view)
     if (wanted == NULL || view_just_promoted(view) || !upkeep_is_due(upkeep, view->now))
         return;
     if (!role->ready) {
-        session_run(upkeep->session, connections_sql, QUERY_MS, on_connected, role);
+        session_run(upkeep->session, pooler_inspect_sql, QUERY_MS, on_connected, role);
     } else if (routine_is_free(upkeep->server) && !upkeep->server->database.unavailable) {
         upkeep_schedule_in(upkeep, RECHECK_MS);
-        routine_run(upkeep->server, digest_sql, on_rechecked, role);
+        routine_run(upkeep->server, pooler_digest_sql, on_rechecked, role);
     }
+}
+
+void pooler_role_add_alarm(const struct pooler_role *role, struct alarms *alarms)
+{
+    if (role != NULL && role->refusal[0] != '\0')
+        alarm_raise(alarms, ALARM_POOLER_FAILING,
+                    "clients cannot log in through a pooler, because the role " POOLER_ROLE
+                    " is refused: %s",
+                    role->refusal);
 }
 
 int64_t pooler_role_connections(const struct pooler_role *role)

@@ -4,6 +4,7 @@
  * happens. */
 #include <stdbool.h>
 
+#include "cluster/alarm.h"
 #include "sidecar/postgres/server.h"
 
 struct pooler_role;
@@ -15,5 +16,7 @@ void pooler_role_free(struct pooler_role *role);
 void pooler_role_update(struct pooler_role *role, const struct view *view);
 /* Makes the next cycle compare them with what was set up. */
 void pooler_role_reload(struct pooler_role *role);
+/* Raises pooler-failing while a non-superuser controls the role, its schema or its function. */
+void pooler_role_add_alarm(const struct pooler_role *role, struct alarms *alarms);
 /* Returns how many connections ordinary roles can open, or 0 until the role is set up. */
 int64_t pooler_role_connections(const struct pooler_role *role);

@@ -53,6 +53,7 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
     state->longest_cycle_ms = spec->longest_cycle_ms;
     state->rule_counts = spec->rule_counts;
     state->operations = spec->operations;
+    state->poolers = spec->poolers;
     state->views = spec->views;
     state->lease = lease_keeper_lease(spec->keeper);
     while (decide_rule_name(state->n_rules) != NULL)

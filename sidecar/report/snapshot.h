@@ -21,6 +21,7 @@ struct snapshot_spec {
     const char *name;
     struct config *const *config;
     struct api_operations operations;
+    const struct pooler_roster *poolers; /* NULL on a witness */
     const struct machine *machine;
     const struct cluster *cluster;
     const struct lease_keeper *keeper;

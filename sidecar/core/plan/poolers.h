@@ -16,6 +16,7 @@ struct pooler_entry {
     int64_t reconnected; /* likewise, for a request to reconnect */
     char address[LIMIT_NAME];
     int64_t port; /* for clients; 0: not known */
+    struct pooler_risks risks;
 };
 
 struct pooler_roster {

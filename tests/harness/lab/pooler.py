@@ -10,6 +10,7 @@
 
 `pooler.start_bare()` runs a PgBouncer without an agent, with the same settings, for comparisons."""
 import contextlib
+import fcntl
 import itertools
 import os
 import re
@@ -26,6 +27,7 @@ import psycopg2
 from .cluster import BIN, Node, wait_for
 from .docker import docker, run
 from .processes import ProcessCluster, ProcessNode
+from .released import REPOSITORY
 
 PASSWORD = "demo-pooler"
 APP, APP_PASSWORD = "app", "demo-app"
@@ -75,10 +77,16 @@ class Pooler(Node):
         connection.autocommit = True
         return connection
 
+    def show(self, what: str) -> list[list[str]]:
+        """The rows of a SHOW command on PgBouncer's console."""
+        return [row.split("|") for row in self.console(f"SHOW {what}").splitlines()]
+
+    def console(self, command: str) -> str:
+        return str(self.exec("psql", "-h", self.run_dir, "-p", str(self.pg_port), "-U", "pgbouncer", "-Atc", command))
+
     def paused(self) -> bool:
         """As PgBouncer itself reports it."""
-        return "paused|yes" in self.exec("psql", "-h", self.run_dir, "-p", str(self.pg_port), "-U", "pgbouncer",
-                                         "-Atc", "SHOW STATE")
+        return ["paused", "yes"] in self.show("STATE")
 
     def agent_private_kb(self) -> int:
         rollup = Path(f"/proc/{self.pids(AGENT)[0]}/smaps_rollup").read_text()
@@ -116,10 +124,23 @@ def new_pooler(cluster: Any, number: int = 1) -> Pooler:
     return ProcessPooler(cluster, number) if isinstance(cluster, ProcessCluster) else Pooler(cluster, number)
 
 
-def start_pooler(cluster: Any, number: int = 1, **config: Any) -> Pooler:
+def install_shipped_pgbouncer(pooler: Pooler) -> None:
+    """Replaces Debian's PgBouncer, which the nodes have, with that of the chart's image."""
+    with open(f"{tempfile.gettempdir()}/pgvigil-pgbouncer.lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        run(str(REPOSITORY / "scripts/setup/images.sh"), "pgbouncer", timeout=900)
+    source = docker("create", f"--label=pgvigil={pooler.cluster.name}", "pgvigil/pgbouncer", "true")
+    with tempfile.TemporaryDirectory() as directory:
+        docker("cp", f"{source}:/unpacked/usr/sbin/pgbouncer", directory)
+        docker("cp", f"{directory}/pgbouncer", f"{pooler.container}:/usr/sbin/")
+
+
+def start_pooler(cluster: Any, number: int = 1, shipped: bool = False, **config: Any) -> Pooler:
     """A pooler that is ready. `config` replaces keys of its configuration. It is destroyed with the cluster."""
     pooler = new_pooler(cluster, number)
     pooler.create()
+    if shipped:
+        install_shipped_pgbouncer(pooler)
     if config:
         pooler.configure({**pooler.default_config(), **config})
     pooler.start()

@@ -19,6 +19,14 @@ def set_up(context: Context, poolers: int = 1, config: Config | None = None, **o
     return cluster, *started
 
 
+def trust(primary: Node, *poolers: Pooler) -> None:
+    """PostgreSQL must ask these for no password if their clients do not use SCRAM."""
+    config = primary.cluster.config_of(primary)
+    config["postgresql"]["pg_hba"][:0] = [f"host all all {pooler.ip}/32 trust" for pooler in poolers]
+    primary.configure(config)
+    assert primary.rest("/reload", "POST", {})[0] == 202
+
+
 def request_switchover(cluster: Cluster) -> Node:
     """Returns the old primary at once."""
     old = cluster.wait_leader()

@@ -95,7 +95,7 @@ def roles_rechecked(context):
 
 @case("pooler-login-failing")
 def login_failing(context):
-    """pg_hba.conf, or a wrong password, locks a pooler out. Doctor and its metric say so, but not of the other one."""
+    """pg_hba.conf, or a wrong password, locks a pooler out. Its metric says so, and doctor if it can trust the report."""
     cluster, pooler = set_up(context)
     sound = start_pooler(cluster, 2, pgbouncer={"hba": [f"host all {APP} 0.0.0.0/0 scram-sha-256"]})
     context.others.append(sound)
@@ -109,10 +109,14 @@ def login_failing(context):
     reload(primary)
     wait_no_alarms(primary)
     pooler.configure({**pooler.default_config(), "password": "mistyped"})
-    wait_alarm(primary, "pooler-failing", "pooler.password")
+    wait_for("its own report", lambda: pooler.metric("pgvigil_pooler_login_failing") == 1, 60, 0.5)
+    assert pooler.metric("pgvigil_pooler_registered") == 0
+    assert primary.rest("/pgvigil/pooler?name=stranger&failure=x")[0] == 401
+    wait_for("the registration's end", lambda: primary.metric("pgvigil_poolers") == 1, 20, 0.3)
+    assert "pooler-failing" not in findings(primary)
     pooler.configure(pooler.default_config())
+    wait_for("a test login", lambda: pooler.metric("pgvigil_pooler_login_failing") == 0, 30, 0.5)
     wait_no_alarms(primary)
-    assert pooler.metric("pgvigil_pooler_login_failing") == 0
     assert ["a test login fails" in each.logs() for each in (pooler, sound)] == [True, False]
     assert evidence.message(RESTORED) not in primary.logs()
     assert "no-pooler" not in findings(primary)

@@ -258,8 +258,8 @@ def pooler_access(context):
     refused(pooler, dbname="pgbouncer")
     for user, password in {**PASSWORDS, "expired": "x", "deputy": "x", "nobody": "x"}.items():
         refused(pooler, user=user, password=password)
-    assert primary.sql("select username from pg_roles, pgvigil_pooler.credentials(rolname) order by 1") == [
-        (APP,), ("expired",), ("pgvigil_pooler",)]
+    assert primary.sql("select distinct username from pg_roles, pgvigil_pooler.credentials(rolname) order by 1") == [
+        (APP,), ("expired",), ("pg_refused",), ("pgvigil_pooler",)]
     with pytest.raises(psycopg2.errors.InsufficientPrivilege):
         pooler.connect().cursor().execute("select pgvigil_pooler.credentials('app')")
 

@@ -2,12 +2,10 @@
 
 import os
 import signal
-import tempfile
 from pathlib import Path
 
 from lab.cluster import wait_for
-from lab.docker import docker, run
-from lab.pooler import AGENT, Clients, new_pooler, start_pooler
+from lab.pooler import AGENT, Clients, install_shipped_pgbouncer, new_pooler, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios import evidence
 from scenarios.certificates import Authority
@@ -18,14 +16,6 @@ from . import case
 
 CHANGES = 500
 LOG = "/tmp/pgbouncer.log"
-
-
-def install_shipped_pgbouncer(pooler):
-    run(str(Path(__file__).parents[3] / "scripts/setup/images.sh"), "pgbouncer", timeout=900)
-    source = docker("create", f"--label=pgvigil={pooler.cluster.name}", "pgvigil/pgbouncer", "true")
-    with tempfile.TemporaryDirectory() as directory:
-        docker("cp", f"{source}:/unpacked/usr/sbin/pgbouncer", directory)
-        docker("cp", f"{directory}/pgbouncer", f"{pooler.container}:/usr/sbin/")
 
 
 @case("pooler-reloads")
