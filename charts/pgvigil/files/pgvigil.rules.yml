@@ -203,8 +203,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.name }} ({{ $labels.scope }}) lacks the cluster's major version of PostgreSQL"
-          description: "Restore the previous image or packages. Until then, do not delete the primary's pod."
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) lacks the cluster's version of PostgreSQL or etcd"
+          description: "Restore the previous image or packages. Until then, restart no other member, and do not delete the primary's pod."
           runbook_url: "docs/runbook.md#version-mismatch"
       - alert: PgvigilStartFailed
         expr: pgvigil_alarm_active{code="start-failed"} == 1
