@@ -38,9 +38,10 @@ CCACHE  := $(shell command -v ccache)
 PORTABLE := deb manifests
 INNER     = $(PORTABLE) images
 # These compile nothing.
-OUTER    := help clean push release helm docs
+OUTER    := help clean push release helm docs pgbouncer-source
 # The variables that are passed on to the container.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
+HANDED_ON += PGBOUNCER_SHA256 PGBOUNCER_SKIP
 
 # SNAPSHOT=1 accepts an expired package index. The name is common, so it counts only on the command line.
 ifeq ($(origin SNAPSHOT),command line)
@@ -240,7 +241,7 @@ help:
 # ---- packages and images ----------------------------------------------------------
 
 ## deb: build the Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
-## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing)
+## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing, PGBOUNCER_SOURCE, PGBOUNCER_SHA256)
 ## push: build them on fresh base layers, and push them to REGISTRY=host/folder
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
 ## manifests: regenerate deploy/kubernetes/pgvigil.yaml from the chart
@@ -248,6 +249,11 @@ help:
 # These use this machine's registry login.
 push release:
 	+@BUILD=$(BUILD) VERSION=$(VERSION) scripts/release/release.sh $@
+
+# The archive may be anywhere on this machine, so it is copied before a container starts.
+images push release: $(if $(PGBOUNCER_SOURCE)$(PGBOUNCER_SHA256),pgbouncer-source)
+pgbouncer-source:
+	@deploy/pgbouncer/source.sh --keep
 
 helm:
 	@tests/kube/build helm

@@ -1,11 +1,25 @@
 #!/bin/sh
-# build.sh FILE: compiles Debian's PgBouncer with tls-reload.patch into FILE. Run it as root; it installs a compiler.
+# build.sh FILE: compiles PgBouncer with the patches in "series" into FILE. Run it as root; it installs a compiler.
+#
+#   PGBOUNCER_SOURCE, PGBOUNCER_SHA256   the makers' archive and its checksum, in place of Debian's source
+#   PGBOUNCER_SKIP="a b"                 patches to leave out
 set -eu
 here=$(cd -- "$(dirname -- "$0")" && pwd)
 output=$(realpath -m "${1:?usage: build.sh FILE}")
+archive=
+[ -z "${PGBOUNCER_SOURCE:-}${PGBOUNCER_SHA256:-}" ] || archive=$("$here/source.sh")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
+
+fail() {
+	echo "$*" >&2
+	exit 1
+}
+
+for name in ${PGBOUNCER_SKIP:-}; do
+	grep -qxF -- "$name" "$here/series" || fail "PGBOUNCER_SKIP names $name, which is not in deploy/pgbouncer/series"
+done
 
 apt-get update
 apt-get install -y --no-install-recommends dpkg-dev gcc make pkg-config libc6-dev \
@@ -19,14 +33,46 @@ done
 set -- -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/sources" -o "Dir::State::Lists=$work/lists"
 apt-get "$@" update
 apt-get "$@" source pgbouncer
-
 cd pgbouncer-*/
-if patch -p1 --reverse --force --dry-run <"$here/tls-reload.patch" >/dev/null; then
-	echo "this source already has tls-reload.patch"
-elif ! patch -p1 --forward --batch <"$here/tls-reload.patch"; then
-	echo "tls-reload.patch does not fit ${PWD##*/}; update it, or empty the file if that source has another fix" >&2
-	exit 1
+debian=$PWD
+version=${debian##*/pgbouncer-}
+
+if [ -n "$archive" ]; then
+	mkdir "$work/archive"
+	cd "$work/archive"
+	tar -xf "$archive" --strip-components=1 --no-same-owner
+	version=$(sed -n "s/^PACKAGE_VERSION='\(.*\)'$/\1/p" configure) && [ -n "$version" ] ||
+		fail "the archive is not a release of PgBouncer with a configure script; use pgbouncer-VERSION.tar.gz from its download page"
+	! dpkg --compare-versions "$version" lt "${debian##*/pgbouncer-}" ||
+		fail "PgBouncer $version is older than Debian's ${debian##*/}, and lacks its security fixes; use a later release"
+	if [ "$version" = "${debian##*/pgbouncer-}" ]; then
+		echo "Debian has this version, so its security patches are applied"
+		sed '/^#/d; /^$/d' "$debian/debian/patches/series" | while read -r name _; do
+			patch -p1 --forward --batch <"$debian/debian/patches/$name"
+		done
+	fi
 fi
+
+while read -r name; do
+	patch=$here/$name.patch
+	fixed=$(sed -n 's/^Fixed in: //p' "$patch")
+	case " ${PGBOUNCER_SKIP:-} " in *" $name "*)
+		echo "$name is left out on request"
+		continue
+		;;
+	esac
+	if [ -n "$fixed" ] && dpkg --compare-versions "$version" ge "$fixed"; then
+		echo "PgBouncer $version does not need $name"
+	elif [ -n "$fixed" ] && [ "$version" = "${debian##*/pgbouncer-}" ] &&
+		! sed '/^--- /,$d' "$patch" | grep -o 'CVE-[0-9-]*' | grep -qvxF "$(grep -o 'CVE-[0-9-]*[0-9]' "$debian/debian/changelog")"; then
+		echo "Debian has its own fix in place of $name"
+	elif patch -p1 --reverse --force --dry-run <"$patch" >/dev/null; then
+		echo "this source already has $name"
+	elif ! patch -p1 --forward --batch <"$patch"; then
+		fail "deploy/pgbouncer/$name.patch does not fit PgBouncer $version. Adapt it, or read there what it fixes, and add $name to PGBOUNCER_SKIP."
+	fi
+done <"$here/series"
+
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_STRIP=-g dpkg-buildflags --export=sh)"
 ./configure --disable-debug --with-cares --with-pam --with-systemd
 make -j"$(nproc)" pgbouncer
