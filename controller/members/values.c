@@ -12,7 +12,9 @@
 #include "cluster/keys.h"
 #include "cluster/rest.h"
 #include "controller/core/recovery.h"
+#include "controller/core/site_role.h"
 #include "controller/kube/watch.h"
+#include "controller/members/origin.h"
 #include "etcd/table.h"
 #include "settings/settings.h"
 #include "settings/yaml.h"
@@ -25,8 +27,9 @@ enum {
         5000, /* time for the members to apply new settings and report pending restarts */
 };
 
-/* A key in pgvigil/values. Its value is null, so that no release copies it into a patch. */
-#define PROMOTING "pgvigil_promoting"
+/* SITE_RECORD_PROMOTING in pgvigil/values. Its value is null, so that no release copies it into a
+ * patch. */
+#define PROMOTING_MARK "pgvigil_promoting"
 
 struct values {
     struct values_spec spec;
@@ -43,12 +46,7 @@ struct values {
     struct wall modified;
     json_t *owner;
     enum tls_mode tls_mode;
-    json_t *restore; /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
-    json_t *target;  /* the annotation pgvigil/restore-target, or NULL */
-    bool sourceless; /* the values name no restore, import or standby cluster */
-    bool unmarked;   /* see remove_source_mark() */
-    struct mono unmark_at;
-    struct http_call *unmark;
+    struct origin *origin;
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, source_reported, omission_reported, promotion_reported;
     unsigned failures; /* consecutive failed patches */
@@ -100,20 +98,19 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
         json_object_set_new(patch, "slots", slots);
 }
 
-bool values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
-                                             const json_t *config)
+enum site_wish values_site_wish(const json_t *now, bool promotes)
 {
-    bool promoted = standby_cluster_is_set(applied) && !standby_cluster_is_set(config) &&
-                    json_object_get(applied, PROMOTING) == NULL;
-    if (promoted)
-        (void)json_object_del(patch, "standby_cluster");
-    return promoted;
+    if (standby_cluster_is_set(now))
+        return SITE_WISH_STANDBY;
+    return promotes || json_is_null(json_object_get(now, "standby_cluster")) ? SITE_WISH_PRIMARY
+                                                                             : SITE_WISH_NONE;
 }
 
-bool values_omit_standby_cluster(const json_t *before, const json_t *now)
+enum site_record values_site_record(const json_t *applied)
 {
-    return standby_cluster_is_set(before) && !standby_cluster_is_set(now) &&
-           !json_is_null(json_object_get(now, "standby_cluster"));
+    if (json_object_get(applied, PROMOTING_MARK) != NULL)
+        return SITE_RECORD_PROMOTING;
+    return standby_cluster_is_set(applied) ? SITE_RECORD_STANDBY : SITE_RECORD_PRIMARY;
 }
 
 static json_t *parameters_of(const json_t *settings)
@@ -191,6 +188,7 @@ static void on_config_map(void *arg, const json_t *object)
     values->owner = json_pack("{s:s,s:s,s:O,s:O,s:b}", "apiVersion", "v1", "kind", "ConfigMap",
                               "name", json_at_path(object, "metadata.name"), "uid",
                               json_at_path(object, "metadata.uid"), "controller", 1);
+    origin_set_installation(values->origin, json_string_at(values->owner, "uid"));
     if (object == NULL) { /* an uninstall removes nothing from /config */
         json_decref(take(values->now));
         return;
@@ -216,12 +214,7 @@ static void on_config_map(void *arg, const json_t *object)
     (void)text_copy(values->revision, sizeof(values->revision),
                     json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
     values->tls_mode = tls_mode_of(object);
-    json_decref(values->restore);
-    values->restore = json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore"));
-    json_decref(values->target);
-    values->target =
-        json_incref(json_at_path(object, "metadata.annotations.pgvigil/restore-target"));
-    values->sourceless = json_at_path(object, "metadata.annotations.pgvigil/no-source") != NULL;
+    origin_read_values(values->origin, object);
     values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
     values->modified = modification_time(object);
     json_decref(values->now);
@@ -293,151 +286,40 @@ static json_t *merge_objects(const json_t *first, const json_t *second)
     return all;
 }
 
-static bool asks_for_restore(const struct values *values)
-{
-    return values->restore != NULL && !text_equal(json_string_value(values->restore), "none");
-}
-
-static bool is_same_installation(const struct values *values, const json_t *origin)
-{
-    return text_equal(json_string_at(origin, "installation"), json_string_at(values->owner, "uid"));
-}
-
-static bool is_same_restore(const struct values *values, const json_t *origin)
-{
-    return json_equal(json_object_get(origin, "restore"), values->restore) ||
-           json_equal(json_object_get(origin, "moved"), values->restore);
-}
-
-/* A repository can move, so a running release asks for other data only with another target. */
-static bool only_source_changed(const struct values *values, const json_t *origin)
-{
-    return !is_same_restore(values, origin) && is_same_installation(values, origin) &&
-           json_equal(json_object_get(origin, "target"), values->target);
-}
-
 const char *values_restore_wait_reason(const struct values *values)
 {
-    if (values == NULL || values->dcs == NULL || !asks_for_restore(values))
+    if (values == NULL || values->dcs == NULL)
         return NULL;
-    auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    if (origin == NULL)
-        return "the restore has not been recorded yet";
-    if (is_same_restore(values, origin) || only_source_changed(values, origin))
-        return NULL;
-    return "the restore was not run, because the volumes already had other data. To keep this "
-           "data, as when you reinstall on purpose, set restore.enabled=false. To restore, install "
-           "under another name, or on new volumes";
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
+    return origin_wait_reason(values->origin, stored);
 }
 
 bool values_restore_was_skipped(const struct values *values)
 {
-    if (values == NULL || values->dcs == NULL || !asks_for_restore(values))
+    if (values == NULL || values->dcs == NULL)
         return false;
-    auto_json json_t *origin = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    return json_true_at(origin, "reinstalled") && is_same_restore(values, origin);
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
+    return origin_restore_was_skipped(values->origin, stored);
 }
 
-static void on_source_mark_removed(void *arg, const struct http_result *result)
-{
-    struct values *values = arg;
-    struct err err;
-    enum err_code code = kube_response_to_err_code(values->spec.kube, result, &err);
-    values->unmarked = code == ERR_OK || code == ERR_NOT_FOUND;
-    values->unmark_at =
-        mono_add(loop_now(values->spec.loop),
-                 kube_retry_ms(result, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS));
-    if (!values->unmarked)
-        log_warn("settings: could not empty the Secret %s-source-named: %s; will retry",
-                 values->spec.release, err.text);
-    values->unmark = http_call_free(values->unmark);
-}
-
-/* Members that see this mark begin without a source only with an administrator's consent, which then
- * holds for later installations too. A cluster that arrives in a new etcd with its data looks the
- * same, and also loses the mark. */
-static void remove_source_mark(struct values *values, const json_t *origin)
-{
-    bool due = values->sourceless && json_true_at(origin, "unmark");
-    values->unmarked &= due;
-    if (!due || values->unmarked || values->unmark != NULL ||
-        mono_before(loop_now(values->spec.loop), values->unmark_at))
-        return;
-    auto_text struct text path =
-        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets/%s-source-named", values->spec.ns,
-                  values->spec.release);
-    auto_json json_t *patch = json_pack("{s:{s:n}}", "data", "source-named");
-    const struct kube_request request = { "PATCH", text_str(&path), patch, .timeout_ms = PATCH_MS };
-    values->unmark = kube_send(values->spec.kube, &request, on_source_mark_removed, values);
-}
-
-/* Returns what pgvigil/origin should be (new reference). */
-static json_t *updated_origin(const struct values *values, const json_t *stored)
-{
-    json_t *origin = json_deep_copy(stored);
-    if (values->unmarked || !values->sourceless)
-        (void)json_object_del(origin, "unmark");
-    if (only_source_changed(values, stored)) {
-        json_object_set(origin, "moved", values->restore);
-    } else if (is_same_restore(values, stored) && !is_same_installation(values, stored)) {
-        json_object_set(origin, "installation", json_object_get(values->owner, "uid"));
-        json_object_set_new(origin, "reinstalled", json_true());
-    }
-    return origin;
-}
-
-/* A restore runs only on empty volumes, so the values of a new cluster are those that made it. A
- * new installation that asks for the same data takes the record over. */
 static void record_origin(struct values *values)
 {
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    bool recorded = dcs_get(values->dcs, KEY_ORIGIN) != NULL;
-    auto_json json_t *origin =
-        recorded ? updated_origin(values, stored)
-                 : json_pack("{s:O,s:O*,s:s*}", "restore", values->restore, "target",
-                             values->target, "installation", json_string_at(values->owner, "uid"));
-    if (!recorded && values->sourceless)
-        json_object_set_new(origin, "unmark", json_true());
-    remove_source_mark(values, origin);
+    bool exists = dcs_get(values->dcs, KEY_ORIGIN) != NULL;
+    auto_json json_t *record = origin_build_record(values->origin, stored, exists);
+    origin_remove_source_mark(values->origin, record);
     warn_once(values, &values->restore_reported, "RestoreIgnored",
-              recorded ? values_restore_wait_reason(values) : NULL);
+              exists ? origin_wait_reason(values->origin, stored) : NULL);
     warn_once(values, &values->source_reported, "RestoreIgnored",
-              only_source_changed(values, stored)
-                  ? "restore.source has changed, which has no effect on a release that has data. "
-                    "To restore from there, install under another name; otherwise set "
-                    "restore.enabled=false"
-                  : NULL);
-    if (origin != NULL && !json_equal(stored, origin))
-        values->write = dcs_put(values->dcs, KEY_ORIGIN, origin, on_applied_values_written, values);
+              origin_source_warning(values->origin, stored));
+    if (record != NULL && !json_equal(stored, record))
+        values->write = dcs_put(values->dcs, KEY_ORIGIN, record, on_applied_values_written, values);
 }
 
-/* An omission is never a request. The section stays recorded, so that a later false removes it,
- * but not beyond a promotion by hand, after which a later true must demote the cluster. */
-static void keep_omitted_standby_cluster(struct values *values, const json_t *before,
-                                         const json_t *config, json_t *patch, json_t *recorded)
+static void report_site_verdict(struct values *values, enum site_verdict verdict)
 {
-    bool omitted = !values->promotes && values_omit_standby_cluster(before, values->now);
-    warn_once(
-        values, &values->omission_reported, "PromotionNotRequested",
-        omitted && standby_cluster_is_set(config)
-            ? "the values no longer describe a standby cluster. It stays one, but may lack the "
-              "remote's login. Put "
-              "them back or, to promote it, set standbyCluster.enabled=false"
-            : NULL);
-    if (!omitted)
-        return;
-    (void)json_object_del(patch, "standby_cluster");
-    if (standby_cluster_is_set(config))
-        json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
-}
-
-/* A request that a member carries out after it has timed out looks like one by hand too. */
-static void keep_promotion_by_hand(struct values *values, const json_t *stored,
-                                   const json_t *config, json_t *patch)
-{
-    bool promoted = values_drop_standby_cluster_if_promoted(patch, stored, config);
     warn_once(values, &values->promotion_reported, "PromotedOutsideValues",
-              promoted && standby_cluster_is_set(values->now)
+              verdict == SITE_PROMOTED_OUTSIDE_VALUES
                   ? "the values describe a standby cluster, but /config no longer does, so both "
                     "sites may accept writes. If so, keep clients away from one, save its new "
                     "rows, and run pgvigilctl demote-cluster there, with --host and --port "
@@ -445,6 +327,12 @@ static void keep_promotion_by_hand(struct values *values, const json_t *stored,
                     "archive). The site that leads needs standbyCluster.enabled=false and no "
                     "settings.standby_cluster. Set enabled=true for the other only once it has a "
                     "standby leader"
+                  : NULL);
+    warn_once(values, &values->omission_reported, "PromotionNotRequested",
+              verdict == SITE_PROMOTION_NOT_REQUESTED
+                  ? "the values no longer describe a standby cluster. It stays one, but may lack "
+                    "the remote's login. Put them back or, to promote it, set "
+                    "standbyCluster.enabled=false"
                   : NULL);
 }
 
@@ -461,20 +349,17 @@ static void on_promotion_mark_written(void *arg, const struct etcd_write_result 
         source_disarm(values->timer);
 }
 
-/* The mark precedes the patch, so that no controller takes a promotion that the values ask for as
- * one by hand, which a rollback would not undo. It ends with that request, or with the next record
- * of the applied values. Returns true if the patch that gives `result` must wait for it. */
-static bool update_promotion_mark(struct values *values, json_t *stored, const json_t *config,
-                                  const json_t *result)
+/* Returns true if the patch that gives `result` must wait for a change of the site's record. */
+static bool update_site_record(struct values *values, json_t *stored, const struct site_facts *site,
+                               const json_t *result)
 {
-    bool marked = json_object_get(stored, PROMOTING) != NULL;
-    if (marked && standby_cluster_is_set(config) && standby_cluster_is_set(result))
-        (void)json_object_del(stored, PROMOTING);
-    else if (!marked && standby_cluster_is_set(stored) && !standby_cluster_is_set(values->now) &&
-             !standby_cluster_is_set(result))
-        json_object_set_new(stored, PROMOTING, json_null());
-    else
+    enum site_record record = site_role_record_before_patch(site, standby_cluster_is_set(result));
+    if (record == site->record)
         return false;
+    if (record == SITE_RECORD_PROMOTING)
+        json_object_set_new(stored, PROMOTING_MARK, json_null());
+    else
+        (void)json_object_del(stored, PROMOTING_MARK);
     if (values->write == NULL)
         values->write = dcs_put(values->dcs, KEY_VALUES, stored, on_promotion_mark_written, values);
     return true;
@@ -495,9 +380,17 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         return;
     auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
-    keep_promotion_by_hand(values, stored, config, patch);
     auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
-    keep_omitted_standby_cluster(values, before, config, patch, recorded);
+    const struct site_facts site = { .wish = values_site_wish(values->now, values->promotes),
+                                     .record = values_site_record(stored),
+                                     .was_wished_standby = standby_cluster_is_set(before),
+                                     .is_standby = standby_cluster_is_set(config) };
+    enum site_verdict verdict = site_role_judge(&site);
+    report_site_verdict(values, verdict);
+    if (verdict != SITE_FOLLOWS_VALUES)
+        (void)json_object_del(patch, "standby_cluster");
+    if (verdict == SITE_PROMOTION_NOT_REQUESTED)
+        json_object_set(recorded, "standby_cluster", json_object_get(before, "standby_cluster"));
     record_origin(values);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
@@ -509,7 +402,7 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
                                           .timeout_ms = PATCH_MS };
     if (changed) {
         values->since = (struct mono){ 0 };
-        if (update_promotion_mark(values, stored, config, result))
+        if (update_site_record(values, stored, &site, result))
             return;
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
@@ -560,6 +453,7 @@ struct values *values_new(const struct values_spec *spec)
 {
     struct values *values = mem_struct(struct values);
     values->spec = *spec;
+    values->origin = origin_new(spec->loop, spec->kube, spec->ns, spec->release);
     values->timer = loop_timer(spec->loop, spec->changed, spec->arg);
     values->map = (struct kube_object){ .fn = on_config_map, .arg = values };
     kube_config_map_watch(&values->map, spec->loop, spec->kube, spec->ns, spec->release,
@@ -579,14 +473,12 @@ struct values *values_free(struct values *values)
         return NULL;
     kube_watch_free(values->map.watch);
     http_call_free(values->call);
-    http_call_free(values->unmark);
+    origin_free(values->origin);
     etcd_call_free(values->write);
     source_free(values->timer);
     json_decref(values->now);
     json_decref(values->sent);
     json_decref(values->owner);
-    json_decref(values->restore);
-    json_decref(values->target);
     free(values);
     return NULL;
 }

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "base/instant.h"
+#include "controller/core/site_role.h"
 #include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
 #include "controller/dcs/dcs.h"
@@ -60,13 +61,10 @@ json_t *values_build_merge_patch(const json_t *before, const json_t *now);
 /* Adjusts a merge patch for /config so that a slot that left the values is removed as a whole. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
-/* Removes standby_cluster from the patch if an administrator has promoted the standby cluster that
- * the `applied` values created. Demoting it again would discard its commits. Returns true if so. */
-bool values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
-                                             const json_t *config);
-
-/* True if `now` merely lacks the standby_cluster of the values `before`. */
-bool values_omit_standby_cluster(const json_t *before, const json_t *now);
+/* What the settings `now` say of the site's role. `promotes`: standbyCluster.enabled is false. */
+enum site_wish values_site_wish(const json_t *now, bool promotes);
+/* What `applied`, the value of pgvigil/values, says of it. */
+enum site_record values_site_record(const json_t *applied);
 
 /* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each
  * PostgreSQL parameter that the values removed and that has not been set again. New reference. */

@@ -51,10 +51,11 @@ START_TEST(only_an_absent_section_is_an_omission)
     auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "remote");
     auto_json json_t *removed = json_pack("{s:n}", "standby_cluster");
     auto_json json_t *plain = json_object();
-    ck_assert(values_omit_standby_cluster(standby, plain));
-    ck_assert(!values_omit_standby_cluster(standby, removed));
-    ck_assert(!values_omit_standby_cluster(standby, standby));
-    ck_assert(!values_omit_standby_cluster(plain, plain));
+    ck_assert_int_eq(values_site_wish(plain, false), SITE_WISH_NONE);
+    ck_assert_int_eq(values_site_wish(plain, true), SITE_WISH_PRIMARY);
+    ck_assert_int_eq(values_site_wish(removed, false), SITE_WISH_PRIMARY);
+    ck_assert_int_eq(values_site_wish(standby, false), SITE_WISH_STANDBY);
+    ck_assert_int_eq(values_site_wish(standby, true), SITE_WISH_STANDBY);
 }
 END_TEST
 
@@ -116,27 +117,15 @@ START_TEST(slots_are_removed_as_a_whole)
 }
 END_TEST
 
-START_TEST(a_promotion_is_not_undone)
+START_TEST(the_mark_is_read_but_never_sent)
 {
     auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "a");
-    auto_json json_t *primary = json_object();
-    auto_json json_t *patch = json_deep_copy(standby);
-    values_drop_standby_cluster_if_promoted(patch, primary, primary); /* the values demote it */
-    values_drop_standby_cluster_if_promoted(patch, standby, standby);
-    ck_assert(json_equal(patch, standby));
-    values_drop_standby_cluster_if_promoted(patch, standby, primary);
-    ck_assert(json_equal(patch, primary));
-}
-END_TEST
-
-START_TEST(the_controllers_own_promotion_is_undone)
-{
-    auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "a");
-    auto_json json_t *primary = json_object();
     auto_json json_t *marked = json_deep_copy(standby);
     json_object_set_new(marked, "pgvigil_promoting", json_null());
+    ck_assert_int_eq(values_site_record(NULL), SITE_RECORD_PRIMARY);
+    ck_assert_int_eq(values_site_record(standby), SITE_RECORD_STANDBY);
+    ck_assert_int_eq(values_site_record(marked), SITE_RECORD_PROMOTING);
     auto_json json_t *patch = values_build_merge_patch(marked, standby);
-    values_drop_standby_cluster_if_promoted(patch, marked, primary);
     ck_assert(json_equal(patch, standby));
 }
 END_TEST
@@ -150,8 +139,7 @@ int main(void)
     tcase_add_test(tcase, slots_are_removed_as_a_whole);
     tcase_add_test(tcase, what_is_remembered);
     tcase_add_test(tcase, whose_restart_it_is);
-    tcase_add_test(tcase, a_promotion_is_not_undone);
-    tcase_add_test(tcase, the_controllers_own_promotion_is_undone);
+    tcase_add_test(tcase, the_mark_is_read_but_never_sent);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
