@@ -152,6 +152,8 @@ static void on_reconcile(void *arg)
         slices_discard_cached_state(controller->slices);
     if (!holds_lease)
         values_forget_sent(controller->values);
+    else if (controller->values != NULL && cluster->known)
+        values_revoke_patch(controller->values);
     controller->holds_lease = holds_lease;
     const struct tls_gate tls = controller_evaluate_tls_mode(controller, holds_lease);
     /* What may be published depends on the pods that are running. */

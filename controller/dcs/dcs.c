@@ -235,6 +235,12 @@ const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, con
     return feed != NULL ? etcd_table_next(etcd_feed_table(feed), prefix, after) : NULL;
 }
 
+int64_t dcs_revision(const struct dcs *dcs, const char *name)
+{
+    const struct etcd_entry *entry = dcs_get(dcs, name);
+    return entry != NULL ? entry->mod_revision : 0;
+}
+
 struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t *value,
                           etcd_write_fn *done, void *arg)
 {
@@ -245,6 +251,23 @@ struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t 
                                   .value_len = text.len };
     const struct etcd_options options = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
     return etcd_put(dcs->spec.etcd, &put, options, done, arg);
+}
+
+struct etcd_call *dcs_replace(const struct dcs *dcs, const char *name, const json_t *value,
+                              etcd_txn_fn *done, void *arg)
+{
+    auto_text struct text text = json_to_text(value, LIMIT_API_BODY);
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s%s", dcs->spec.prefix, name);
+    const struct etcd_put put = { .key = text_str(&key),
+                                  .value = text_str(&text),
+                                  .value_len = text.len };
+    const struct etcd_options options = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
+    struct etcd_txn *txn = etcd_txn_new();
+    etcd_txn_compare(txn, put.key, ETCD_MOD_REVISION, ETCD_EQUAL, dcs_revision(dcs, name));
+    etcd_txn_put(txn, ETCD_THEN, &put);
+    struct etcd_call *call = etcd_txn_send(dcs->spec.etcd, txn, options, done, arg);
+    etcd_txn_free(txn);
+    return call;
 }
 
 /* ---- setup and teardown ---------------------------------------------------------------------- */

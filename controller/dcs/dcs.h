@@ -40,6 +40,12 @@ const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, con
 /* Parses the key `prefix` + `name`. Returns a new reference, or NULL if absent or not JSON. */
 json_t *dcs_get_json(const struct dcs *dcs, const char *prefix, const char *name);
 
+/* Returns the key's mod revision, or 0 if it is absent. */
+int64_t dcs_revision(const struct dcs *dcs, const char *name);
+
 /* Writes a key unconditionally. The caller must free the call before the etcd client is freed. */
 struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t *value,
                           etcd_write_fn *done, void *arg);
+/* Like dcs_put, but only if the key is still as dcs_get returns it. */
+struct etcd_call *dcs_replace(const struct dcs *dcs, const char *name, const json_t *value,
+                              etcd_txn_fn *done, void *arg);

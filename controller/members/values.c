@@ -1,5 +1,6 @@
 #include "controller/members/values.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -40,6 +41,8 @@ struct values {
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
+    bool must_revoke; /* a member may still hold a patch that nobody waits for */
+    struct mono revoke_at; /* the earliest next attempt */
     struct mono written_at;     /* when `call` or `write` last ended */
     char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
     struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
@@ -181,6 +184,12 @@ const json_t *values_owner_reference(const struct values *values)
     return values->owner;
 }
 
+static void give_up_patch(struct values *values)
+{
+    values->must_revoke |= values->call != NULL;
+    values->call = http_call_free(values->call);
+}
+
 static void on_config_map(void *arg, const json_t *object)
 {
     struct values *values = arg;
@@ -191,6 +200,7 @@ static void on_config_map(void *arg, const json_t *object)
     origin_set_installation(values->origin, json_string_at(values->owner, "uid"));
     if (object == NULL) { /* an uninstall removes nothing from /config */
         json_decref(take(values->now));
+        give_up_patch(values);
         return;
     }
     /* Settings that need TLS use a separate key, because older controllers would apply them before
@@ -207,6 +217,9 @@ static void on_config_map(void *arg, const json_t *object)
         json_decref(tree);
         return;
     }
+    bool promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
+    if (!json_equal(values->now, tree) || promotes != values->promotes)
+        give_up_patch(values);
     if (!json_equal(values->now, tree)) {
         source_disarm(values->timer);
         values->since = (struct mono){ 0 };
@@ -215,7 +228,7 @@ static void on_config_map(void *arg, const json_t *object)
                     json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
     values->tls_mode = tls_mode_of(object);
     origin_read_values(values->origin, object);
-    values->promotes = json_at_path(object, "metadata.annotations.pgvigil/promote") != NULL;
+    values->promotes = promotes;
     values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
@@ -250,6 +263,10 @@ static void on_config_patched(void *arg, const struct http_result *result)
     values->written_at = clock_mono();
     enum err_code code = rest_response_to_err_code(result, &err);
     values->failures = code == ERR_OK ? 0 : values->failures + 1;
+    if (code != ERR_OK && (result->code != ERR_OK || result->status >= 500)) {
+        values->must_revoke = true;
+        values->spec.changed(values->spec.arg);
+    }
     if (result->status == 409)
         code = ERR_CONFLICT; /* a concurrent write, not a verdict on the settings */
     if (code == ERR_OK)
@@ -267,14 +284,52 @@ static void on_config_patched(void *arg, const struct http_result *result)
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
 }
 
-static void on_applied_values_written(void *arg, const struct etcd_write_result *result)
+static void end_write(struct values *values)
 {
-    struct values *values = arg;
     values->write = etcd_call_free(values->write);
     values->written_at = clock_mono();
+}
+
+static void on_origin_written(void *arg, const struct etcd_write_result *result)
+{
+    struct values *values = arg;
     if (result->outcome.code != ERR_OK)
         log_debug("settings: %s", result->outcome.error);
+    end_write(values);
     source_arm_in(values->timer, RETRY_MS);
+}
+
+static void on_applied_values_written(void *arg, const struct etcd_txn_result *result)
+{
+    struct values *values = arg;
+    if (result->outcome.code != ERR_OK)
+        log_debug("settings: %s", result->outcome.error);
+    end_write(values);
+    source_arm_in(values->timer, RETRY_MS);
+}
+
+static void on_patch_revoked(void *arg, const struct etcd_txn_result *result)
+{
+    struct values *values = arg;
+    if (result->outcome.code != ERR_OK) {
+        log_warn("settings: could not revoke earlier requests in etcd: %s; will retry",
+                 result->outcome.error);
+        values->revoke_at = mono_add(clock_mono(), RETRY_MS);
+    }
+    values->must_revoke = result->outcome.code != ERR_OK || !result->succeeded;
+    end_write(values);
+}
+
+/* The record stays as it is, because the patch may have been committed just before. */
+void values_revoke_patch(struct values *values)
+{
+    if (!values->must_revoke || values->write != NULL || dcs_get(values->dcs, KEY_CONFIG) == NULL ||
+        mono_before(clock_mono(), values->revoke_at))
+        return;
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_VALUES);
+    if (stored == NULL)
+        stored = json_object();
+    values->write = dcs_replace(values->dcs, KEY_VALUES, stored, on_patch_revoked, values);
 }
 
 /* Merges two objects recursively into a new one. Either may be NULL. */
@@ -313,7 +368,7 @@ static void record_origin(struct values *values)
     warn_once(values, &values->source_reported, "RestoreIgnored",
               origin_source_warning(values->origin, stored));
     if (record != NULL && !json_equal(stored, record))
-        values->write = dcs_put(values->dcs, KEY_ORIGIN, record, on_applied_values_written, values);
+        values->write = dcs_put(values->dcs, KEY_ORIGIN, record, on_origin_written, values);
 }
 
 static void report_site_verdict(struct values *values, enum site_verdict verdict)
@@ -336,17 +391,16 @@ static void report_site_verdict(struct values *values, enum site_verdict verdict
                   : NULL);
 }
 
-static void on_promotion_mark_written(void *arg, const struct etcd_write_result *result)
+static void on_site_record_written(void *arg, const struct etcd_txn_result *result)
 {
     struct values *values = arg;
-    bool written = result->outcome.code == ERR_OK;
-    if (!written)
+    if (result->outcome.code != ERR_OK) {
         log_warn("settings: could not record the change of standbyCluster.enabled in etcd: %s; "
                  "will retry",
                  result->outcome.error);
-    on_applied_values_written(values, result);
-    if (written)
-        source_disarm(values->timer);
+        source_arm_in(values->timer, RETRY_MS);
+    }
+    end_write(values);
 }
 
 /* Returns true if the patch that gives `result` must wait for a change of the site's record. */
@@ -361,15 +415,30 @@ static bool update_site_record(struct values *values, json_t *stored, const stru
     else
         (void)json_object_del(stored, PROMOTING_MARK);
     if (values->write == NULL)
-        values->write = dcs_put(values->dcs, KEY_VALUES, stored, on_promotion_mark_written, values);
+        values->write = dcs_replace(values->dcs, KEY_VALUES, stored, on_site_record_written, values);
     return true;
+}
+
+/* The patch was made for this /config. On another, it could undo a promotion by hand. */
+static void send_patch(struct values *values, const struct member *target, const json_t *patch)
+{
+    auto_text struct text path = text_newf(
+        LIMIT_PATH, REST_CONFIG "?" ARG_VALUES_REVISION "=%" PRId64 "&" ARG_CONFIG_REVISION "=%" PRId64,
+        dcs_revision(values->dcs, KEY_VALUES), dcs_revision(values->dcs, KEY_CONFIG));
+    const struct rest_request request = { .api_url = target->api_url,
+                                          .member = target->name,
+                                          .method = "PATCH",
+                                          .path = text_str(&path),
+                                          .body = patch,
+                                          .timeout_ms = PATCH_MS };
+    values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
 }
 
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
 {
     const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
-        source_armed(values->timer) || target == NULL ||
+        values->must_revoke || source_armed(values->timer) || target == NULL ||
         !dcs_has_changes_until(values->dcs, values->written_at))
         return;
     auto_json json_t *config = dcs_get_json(values->dcs, "", KEY_CONFIG);
@@ -394,19 +463,13 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
     record_origin(values);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
-    const struct rest_request request = { .api_url = target->api_url,
-                                          .member = target->name,
-                                          .method = "PATCH",
-                                          .path = REST_CONFIG,
-                                          .body = patch,
-                                          .timeout_ms = PATCH_MS };
     if (changed) {
         values->since = (struct mono){ 0 };
         if (update_site_record(values, stored, &site, result))
             return;
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
-        values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
+        send_patch(values, target, patch);
         return;
     }
     if (values->since.ms == 0)
@@ -415,13 +478,17 @@ void values_apply_to_config(struct values *values, const struct cluster_view *cl
         json_decref(take(values->sent));
     else if (values->write == NULL)
         values->write =
-            dcs_put(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
+            dcs_replace(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
 }
 
 void values_forget_sent(struct values *values)
 {
-    if (values != NULL)
-        json_decref(take(values->sent));
+    if (values == NULL)
+        return;
+    json_decref(take(values->sent));
+    values->call = http_call_free(values->call);
+    values->write = etcd_call_free(values->write);
+    values->must_revoke = true;
 }
 
 /* ---- restarts -------------------------------------------------------------------------------- */
@@ -453,6 +520,7 @@ struct values *values_new(const struct values_spec *spec)
 {
     struct values *values = mem_struct(struct values);
     values->spec = *spec;
+    values->must_revoke = true;
     values->origin = origin_new(spec->loop, spec->kube, spec->ns, spec->release);
     values->timer = loop_timer(spec->loop, spec->changed, spec->arg);
     values->map = (struct kube_object){ .fn = on_config_map, .arg = values };

@@ -1,7 +1,11 @@
 #pragma once
 /* Applies the settings from the chart's values (ConfigMap `<release>-settings`) to the cluster's
  * /config. A key that disappears from the values is removed, and a key that only `edit-config` set
- * is kept. The etcd key pgvigil/values records what was last applied. */
+ * is kept. The etcd key pgvigil/values records what was last applied.
+ *
+ * A member can hang after it has accepted a patch, and commit it much later. Each patch is therefore
+ * conditional on the revision of pgvigil/values, and the controller revokes it by writing that key
+ * again. Members before 1.1.0 ignore the condition. */
 #include <jansson.h>
 
 #include "base/instant.h"
@@ -30,6 +34,9 @@ struct values *values_free(struct values *values);
 /* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
  * through the previous one. */
 void values_set_dcs(struct values *values, const struct dcs *dcs);
+/* Revokes a patch that has no reply and is no longer awaited, or that another controller may have
+ * sent. The holder of the Lease calls this in each cycle, also while the settings are held back. */
+void values_revoke_patch(struct values *values);
 /* Patches /config or updates pgvigil/values, if needed. The active controller calls this in each
  * cycle. */
 void values_apply_to_config(struct values *values, const struct cluster_view *cluster);

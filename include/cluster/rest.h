@@ -36,6 +36,10 @@
 #define REST_VIEWS REST_PGVIGIL "/views"
 #define REST_WAL REST_PGVIGIL "/wal"
 
+/* Query arguments of PATCH /config: the mod revisions that pgvigil/values and /config must have. */
+#define ARG_VALUES_REVISION "values_revision"
+#define ARG_CONFIG_REVISION "config_revision"
+
 /* After the path of a request that begins an operation: reply at once, with 202 and its record. */
 #define QUERY_ASYNC "?async=1"
 /* Otherwise, this header of the reply has the operation's ID. */

@@ -1,6 +1,7 @@
 /* Validates state-changing requests, with Patroni's messages and order of checks. A request that
  * cannot be answered from memory becomes a control request (control.h). */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster/backup.h"
@@ -43,6 +44,27 @@ static bool field_is_true(const json_t *body, const char *key)
     bool truth;
     const char *text = json_string_at(body, key);
     return text != NULL && option_parse_bool(text, &truth) ? truth : field_is_truthy(body, key);
+}
+
+static bool read_revision(const struct request *request, const char *name, int64_t *ret_revision)
+{
+    enum { DIGITS_MAX = 18 };
+    const char *text = request_arg(request, name);
+    if (text != NULL && (strlen(text) > DIGITS_MAX || text[strspn(text, "0123456789")] != '\0'))
+        return false;
+    *ret_revision = text != NULL ? strtoll(text, NULL, 10) : ANY_REVISION;
+    return true;
+}
+
+struct reply api_patch_config(const struct api_state *state, const struct request *request)
+{
+    (void)state;
+    struct reply reply = reply_with_control_request(API_CONFIG_PATCH);
+    if (!read_revision(request, ARG_VALUES_REVISION, &reply.control.values_revision) ||
+        !read_revision(request, ARG_CONFIG_REVISION, &reply.control.config_revision))
+        return reply_text(400, ARG_VALUES_REVISION " and " ARG_CONFIG_REVISION
+                                                   " must be etcd revisions, such as 42");
+    return reply;
 }
 
 static bool is_one_of(const char *key, const char *const *known)

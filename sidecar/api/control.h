@@ -57,6 +57,8 @@ struct api_pooler_poll {
     bool leaving;
 };
 
+enum { ANY_REVISION = -1 };
+
 struct api_control_request {
     enum api_control_kind kind;
     const json_t *body;      /* the parsed body, borrowed during the call; NULL: none */
@@ -69,6 +71,8 @@ struct api_control_request {
     bool async;       /* reply with the record, and do not wait for the outcome */
     bool force;       /* REINITIALIZE: cancel the running action */
     bool from_leader; /* REINITIALIZE */
+    /* CONFIG_PATCH: the mod revisions that these keys must have, 0 if absent; or ANY_REVISION */
+    int64_t values_revision, config_revision;
     struct api_pooler_poll pooler;
 };
 

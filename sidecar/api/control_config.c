@@ -1,6 +1,9 @@
 /* PATCH and PUT of /config. PATCH reads, merges, validates, and writes with compare-and-swap.
  * Unlike Patroni, both refuse invalid settings with status 400, instead of storing values that
- * every member would ignore. */
+ * every member would ignore.
+ *
+ * The controller makes its PATCH conditional on the revision of pgvigil/values, which it raises to
+ * revoke a request. etcd checks that condition, so it holds however long this process is delayed. */
 
 #include "base/clean.h"
 #include "cluster/keys.h"
@@ -10,6 +13,8 @@
 #include "settings/settings.h"
 #include "settings/slots.h"
 #include "json/json.h"
+
+#define CONFLICT "the configuration was modified concurrently; retry the request"
 
 /* How long a PATCH waits for the leader to create /config. */
 enum { FIRST_CONFIG_WAIT_MS = 3000 };
@@ -40,7 +45,7 @@ static void on_config_written(struct dcs_op *op, const struct etcd_outcome *outc
     if (applied)
         reply_with_config(op);
     else if (outcome->code == ERR_OK)
-        dcs_op_end(op, 409, "the configuration was modified concurrently; retry the request");
+        dcs_op_end(op, 409, CONFLICT);
     else if (outcome->code == ERR_TIMEOUT)
         dcs_op_endf(op, status, "the write may have happened: %s", outcome->error);
     else
@@ -85,6 +90,10 @@ static void on_config_read(void *arg, const struct etcd_range_result *result)
         return;
     }
     const struct etcd_kv *kv = &result->kvs[0];
+    if (op->config_revision != ANY_REVISION && op->config_revision != kv->mod_revision) {
+        dcs_op_end(op, 409, CONFLICT);
+        return;
+    }
     auto_json json_t *base = NULL;
     if (settings_parse(kv->value, kv->value_len, &base, &err) != ERR_OK || !json_is_object(base)) {
         dcs_op_endf(op, 503, "%s; replace it with PUT /config",
@@ -112,6 +121,8 @@ void control_config_patch(void *arg, const struct api_control_request *request,
                           struct api_pending *pending)
 {
     struct dcs_op *op = dcs_op_new(arg, request, pending);
+    op->values_revision = request->values_revision;
+    op->config_revision = request->config_revision;
     op->until = mono_add(loop_now(op->dcs->spec.loop), FIRST_CONFIG_WAIT_MS);
     op->timer = loop_timer(op->dcs->spec.loop, read_config, op);
     read_config(op);

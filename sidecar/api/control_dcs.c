@@ -22,7 +22,7 @@ struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_
     op->body = request->body != NULL ? json_deep_copy(request->body) : NULL;
     op->failover = request->failover;
     op->async = request->async;
-    op->leader_revision = ANY_REVISION;
+    op->leader_revision = op->values_revision = ANY_REVISION;
     op->objections = text_new(LIMIT_LOG_LINE);
     text_copy(op->candidate, sizeof(op->candidate), request->member);
     text_copy(op->leader, sizeof(op->leader), request->leader);
@@ -96,6 +96,7 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
     auto_free char *key = cluster_full_key(op->dcs->spec.cluster, name);
     auto_free char *leader = cluster_full_key(op->dcs->spec.cluster, KEY_LEADER);
     auto_free char *holder = cluster_full_key(op->dcs->spec.cluster, KEY_RELEASE);
+    auto_free char *values = cluster_full_key(op->dcs->spec.cluster, KEY_VALUES);
     const struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_call *former = op->call;
     op->write_name = name;
@@ -108,6 +109,8 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
         etcd_txn_compare(txn, leader, ETCD_CREATE_REVISION, ETCD_EQUAL, op->leader_revision);
     if (op->leader_revision == 0) /* a leader may have come and gone */
         etcd_txn_compare(txn, holder, ETCD_MOD_REVISION, ETCD_EQUAL, op->holder_revision);
+    if (op->values_revision != ANY_REVISION)
+        etcd_txn_compare(txn, values, ETCD_MOD_REVISION, ETCD_EQUAL, op->values_revision);
     etcd_txn_put(txn, ETCD_THEN, &put);
     op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_txn, op);
     etcd_txn_free(txn);

@@ -25,12 +25,14 @@ struct dcs_op {
     char *write_value;
     int64_t leader_revision; /* the create revision of the leader key that a write requires */
     int64_t holder_revision; /* if that is 0, also this mod revision of the holder record */
+    int64_t values_revision; /* the mod revision of pgvigil/values that a write requires */
     dcs_op_written_fn *written;
     struct source *timer;
     struct mono until;
 
     json_t *body;  /* PATCH, PUT: the request body */
     json_t *value; /* PATCH, PUT: the value to write */
+    int64_t config_revision; /* PATCH: that of the /config for which the body was made */
 
     int64_t upgrade_revision, survey_revision; /* of an upgrade's keys */
 
@@ -72,7 +74,6 @@ void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Writes a key if it is at `mod_revision`. A successful write enters the cached cluster state and
  * requests a cycle. `name` is static and has no prefix. */
-enum { ANY_REVISION = -1 };
 void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_t mod_revision,
                   dcs_op_written_fn *written);
 void control_dcs_notify_changed(struct control_dcs *control);

@@ -21,7 +21,7 @@ static const struct {
     { METHOD(GET) | METHOD(HEAD), REST_METRICS, { .handler = api_metrics } },
     { METHOD(GET) | METHOD(HEAD), REST_LIVENESS, { .handler = api_liveness } },
     { METHOD(GET) | METHOD(HEAD), REST_READINESS, { .handler = api_readiness } },
-    { METHOD(PATCH), REST_CONFIG, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_CONFIG_PATCH } },
+    { METHOD(PATCH), REST_CONFIG, { ROUTE_CHECKED, BODY_REQUIRED, .handler = api_patch_config } },
     { METHOD(PUT), REST_CONFIG, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_CONFIG_PUT } },
     { METHOD(POST), REST_RELOAD, { ROUTE_CHECKED, .control = API_RELOAD } },
     { METHOD(POST), REST_RESTART, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_restart } },

@@ -144,6 +144,7 @@ void page_add_headers(struct text *to);
 api_handler_fn api_metrics;
 
 /* control.c: these handlers only validate; control.h describes how the requests are executed. */
+api_handler_fn api_patch_config;
 api_handler_fn api_post_restart;
 api_handler_fn api_delete_restart;
 api_handler_fn api_post_reinitialize;

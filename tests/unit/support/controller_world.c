@@ -168,6 +168,7 @@ void world_teardown(struct controller_world *world)
 /* A key that was asked for. */
 struct answer {
     char value[1000];
+    int64_t revision;
     bool done;
 };
 
@@ -177,6 +178,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     ck_assert_int_eq(result->outcome.code, ERR_OK);
     (void)snprintf(answer->value, sizeof(answer->value), "%s",
                    result->n_kvs > 0 ? result->kvs[0].value : "");
+    answer->revision = result->n_kvs > 0 ? result->kvs[0].mod_revision : 0;
     answer->done = true;
 }
 
@@ -189,6 +191,13 @@ static void read_key(struct controller_world *world, const char *name, struct an
     struct etcd_call *call = etcd_range(world->etcd, &range, how, on_read, ret_answer);
     run_until(world->loop, &ret_answer->done, 10000);
     etcd_call_free(call);
+}
+
+int64_t world_revision(struct controller_world *world, const char *name)
+{
+    struct answer answer = { 0 };
+    read_key(world, name, &answer);
+    return answer.revision;
 }
 
 void world_expect_key(struct controller_world *world, const char *name, const char *part)

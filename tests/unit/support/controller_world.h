@@ -31,6 +31,7 @@ void world_end(struct controller_world *world, int index);
 /* Below "/service/db/"; NULL: deleted. */
 void world_key(struct controller_world *world, const char *name, const char *value);
 void world_expect_key(struct controller_world *world, const char *name, const char *part);
+int64_t world_revision(struct controller_world *world, const char *name); /* 0: no such key */
 /* Runs, and streams; `more`: further fields, ",\"x\":1". */
 void world_member(struct controller_world *world, const char *name, const char *role,
                   const char *more);

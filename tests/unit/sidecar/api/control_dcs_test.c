@@ -3,6 +3,7 @@
 #include "sidecar/api/control_dcs.h"
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +17,9 @@
 #include "base/mem.h"
 #include "etcd/kv.h"
 #include "loop/process.h"
+#include "sidecar/api/control_dcs_internal.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 struct world {
@@ -244,6 +247,55 @@ START_TEST(patch_waits_for_the_bootstrap)
     rest_wait(&world->rest);
     http_call_free(call);
     ck_assert_int_eq(world->rest.status, 200);
+    world_free(world);
+}
+END_TEST
+
+static int64_t revision_of(struct world *world, const char *name, const char *value)
+{
+    struct cluster_key key;
+    put(world, name, value);
+    key_is(world, name, value);
+    ck_assert(cluster_get(world->node.cluster, name, &key));
+    return key.mod_revision;
+}
+
+enum delayed_patch { STILL_WANTED, REVOKED, DELAYED_PATCHES };
+
+/* The member has accepted the request, and waits for /config, when the controller revokes it. */
+START_TEST(a_delayed_patch_needs_the_same_values)
+{
+    static const char standby[] = "{\"standby_cluster\":{\"host\":\"a\"}}";
+    struct world *world = world_new();
+    char request[100];
+    snprintf(request, sizeof(request), "PATCH /config?values_revision=%" PRId64,
+             revision_of(world, "pgvigil/values", standby));
+    put(world, "config", NULL);
+    struct http_call *call = rest_start(&world->rest, request, "{\"standby_cluster\":null}");
+    WAIT_UNTIL(world->loop, world->dcs->ops != NULL);
+    if (_i == REVOKED)
+        put(world, "pgvigil/values", standby);
+    put(world, "config", standby);
+    rest_wait(&world->rest);
+    http_call_free(call);
+    ck_assert_int_eq(world->rest.status, _i == REVOKED ? 409 : 200);
+    (void)revision_of(world, "later", "1");
+    key_is(world, "config", _i == REVOKED ? standby : "{}");
+    world_free(world);
+}
+END_TEST
+
+START_TEST(a_patch_for_another_config_is_refused)
+{
+    struct world *world = world_new();
+    char request[100];
+    snprintf(request, sizeof(request), "PATCH /config?values_revision=0&config_revision=%" PRId64,
+             revision_of(world, "config", "{\"ttl\":10}"));
+    rest_expect(&world->rest, request, "{\"ttl\":20}", 200, NULL);
+    rest_expect(&world->rest, request, "{\"ttl\":30}", 409, NULL);
+    rest_expect(&world->rest, "PATCH /config?values_revision=-1", "{\"ttl\":30}", 400, NULL);
+    rest_expect(&world->rest, "PATCH /config?config_revision=x", "{\"ttl\":30}", 400, NULL);
+    key_is(world, "config", "{\"ttl\":20}");
     world_free(world);
 }
 END_TEST
@@ -504,6 +556,8 @@ int main(void)
     tcase_set_timeout(tcase, 120);
     tcase_add_test(tcase, settings);
     tcase_add_test(tcase, patch_waits_for_the_bootstrap);
+    tcase_add_loop_test(tcase, a_delayed_patch_needs_the_same_values, 0, DELAYED_PATCHES);
+    tcase_add_test(tcase, a_patch_for_another_config_is_refused);
     tcase_add_test(tcase, switchover);
     tcase_add_test(tcase, switchover_that_fails);
     tcase_add_loop_test(tcase, only_a_known_loss_is_accepted, 0, 3);
