@@ -15,7 +15,7 @@
 #include "controller/core/recovery.h"
 #include "controller/core/site_role.h"
 #include "controller/kube/watch.h"
-#include "controller/members/origin.h"
+#include "controller/members/restore_origin.h"
 #include "etcd/table.h"
 #include "settings/settings.h"
 #include "settings/yaml.h"
@@ -41,15 +41,15 @@ struct values {
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
-    bool must_revoke; /* a member may still hold a patch that nobody waits for */
-    struct mono revoke_at; /* the earliest next attempt */
+    bool must_revoke;           /* a member may still hold a patch that nobody waits for */
+    struct mono revoke_at;      /* the earliest next attempt */
     struct mono written_at;     /* when `call` or `write` last ended */
     char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
     struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
     struct wall modified;
     json_t *owner;
     enum tls_mode tls_mode;
-    struct origin *origin;
+    struct restore_origin *origin;
     bool promotes; /* standbyCluster.enabled is false, and not merely absent */
     bool restore_reported, source_reported, omission_reported, promotion_reported;
     unsigned failures; /* consecutive failed patches */
@@ -197,7 +197,7 @@ static void on_config_map(void *arg, const json_t *object)
     values->owner = json_pack("{s:s,s:s,s:O,s:O,s:b}", "apiVersion", "v1", "kind", "ConfigMap",
                               "name", json_at_path(object, "metadata.name"), "uid",
                               json_at_path(object, "metadata.uid"), "controller", 1);
-    origin_set_installation(values->origin, json_string_at(values->owner, "uid"));
+    restore_origin_set_installation(values->origin, json_string_at(values->owner, "uid"));
     if (object == NULL) { /* an uninstall removes nothing from /config */
         json_decref(take(values->now));
         give_up_patch(values);
@@ -227,7 +227,7 @@ static void on_config_map(void *arg, const json_t *object)
     (void)text_copy(values->revision, sizeof(values->revision),
                     json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
     values->tls_mode = tls_mode_of(object);
-    origin_read_values(values->origin, object);
+    restore_origin_read_values(values->origin, object);
     values->promotes = promotes;
     values->modified = modification_time(object);
     json_decref(values->now);
@@ -346,7 +346,7 @@ const char *values_restore_wait_reason(const struct values *values)
     if (values == NULL || values->dcs == NULL)
         return NULL;
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    return origin_wait_reason(values->origin, stored);
+    return restore_origin_wait_reason(values->origin, stored);
 }
 
 bool values_restore_was_skipped(const struct values *values)
@@ -354,19 +354,19 @@ bool values_restore_was_skipped(const struct values *values)
     if (values == NULL || values->dcs == NULL)
         return false;
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
-    return origin_restore_was_skipped(values->origin, stored);
+    return restore_origin_was_skipped(values->origin, stored);
 }
 
 static void record_origin(struct values *values)
 {
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_ORIGIN);
     bool exists = dcs_get(values->dcs, KEY_ORIGIN) != NULL;
-    auto_json json_t *record = origin_build_record(values->origin, stored, exists);
-    origin_remove_source_mark(values->origin, record);
+    auto_json json_t *record = restore_origin_build_record(values->origin, stored, exists);
+    restore_origin_remove_source_mark(values->origin, record);
     warn_once(values, &values->restore_reported, "RestoreIgnored",
-              exists ? origin_wait_reason(values->origin, stored) : NULL);
+              exists ? restore_origin_wait_reason(values->origin, stored) : NULL);
     warn_once(values, &values->source_reported, "RestoreIgnored",
-              origin_source_warning(values->origin, stored));
+              restore_origin_source_warning(values->origin, stored));
     if (record != NULL && !json_equal(stored, record))
         values->write = dcs_put(values->dcs, KEY_ORIGIN, record, on_origin_written, values);
 }
@@ -415,7 +415,8 @@ static bool update_site_record(struct values *values, json_t *stored, const stru
     else
         (void)json_object_del(stored, PROMOTING_MARK);
     if (values->write == NULL)
-        values->write = dcs_replace(values->dcs, KEY_VALUES, stored, on_site_record_written, values);
+        values->write =
+            dcs_replace(values->dcs, KEY_VALUES, stored, on_site_record_written, values);
     return true;
 }
 
@@ -423,7 +424,8 @@ static bool update_site_record(struct values *values, json_t *stored, const stru
 static void send_patch(struct values *values, const struct member *target, const json_t *patch)
 {
     auto_text struct text path = text_newf(
-        LIMIT_PATH, REST_CONFIG "?" ARG_VALUES_REVISION "=%" PRId64 "&" ARG_CONFIG_REVISION "=%" PRId64,
+        LIMIT_PATH,
+        REST_CONFIG "?" ARG_VALUES_REVISION "=%" PRId64 "&" ARG_CONFIG_REVISION "=%" PRId64,
         dcs_revision(values->dcs, KEY_VALUES), dcs_revision(values->dcs, KEY_CONFIG));
     const struct rest_request request = { .api_url = target->api_url,
                                           .member = target->name,
@@ -521,7 +523,7 @@ struct values *values_new(const struct values_spec *spec)
     struct values *values = mem_struct(struct values);
     values->spec = *spec;
     values->must_revoke = true;
-    values->origin = origin_new(spec->loop, spec->kube, spec->ns, spec->release);
+    values->origin = restore_origin_new(spec->loop, spec->kube, spec->ns, spec->release);
     values->timer = loop_timer(spec->loop, spec->changed, spec->arg);
     values->map = (struct kube_object){ .fn = on_config_map, .arg = values };
     kube_config_map_watch(&values->map, spec->loop, spec->kube, spec->ns, spec->release,
@@ -541,7 +543,7 @@ struct values *values_free(struct values *values)
         return NULL;
     kube_watch_free(values->map.watch);
     http_call_free(values->call);
-    origin_free(values->origin);
+    restore_origin_free(values->origin);
     etcd_call_free(values->write);
     source_free(values->timer);
     json_decref(values->now);

@@ -30,8 +30,8 @@ struct dcs_op {
     struct source *timer;
     struct mono until;
 
-    json_t *body;  /* PATCH, PUT: the request body */
-    json_t *value; /* PATCH, PUT: the value to write */
+    json_t *body;            /* PATCH, PUT: the request body */
+    json_t *value;           /* PATCH, PUT: the value to write */
     int64_t config_revision; /* PATCH: that of the /config for which the body was made */
 
     int64_t upgrade_revision, survey_revision; /* of an upgrade's keys */

@@ -1,4 +1,4 @@
-#include "controller/members/origin.h"
+#include "controller/members/restore_origin.h"
 
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 
 enum { RETRY_MS = 3000, REFUSED_MS = 60000, PATCH_MS = 10000 };
 
-struct origin {
+struct restore_origin {
     struct loop *loop;
     struct kube *kube;
     const char *ns, *release;
@@ -19,12 +19,12 @@ struct origin {
     json_t *restore;      /* the annotation pgvigil/restore: "none", or a digest; NULL: absent */
     json_t *target;       /* the annotation pgvigil/restore-target, or NULL */
     bool sourceless;      /* the values name no restore, import or standby cluster */
-    bool unmarked;        /* see origin_remove_source_mark() */
+    bool unmarked;        /* see restore_origin_remove_source_mark() */
     struct mono unmark_at;
     struct http_call *unmark;
 };
 
-void origin_read_values(struct origin *origin, const json_t *config_map)
+void restore_origin_read_values(struct restore_origin *origin, const json_t *config_map)
 {
     const json_t *annotations = json_at_path(config_map, "metadata.annotations");
     json_decref(origin->restore);
@@ -34,37 +34,37 @@ void origin_read_values(struct origin *origin, const json_t *config_map)
     origin->sourceless = json_object_get(annotations, "pgvigil/no-source") != NULL;
 }
 
-void origin_set_installation(struct origin *origin, const char *uid)
+void restore_origin_set_installation(struct restore_origin *origin, const char *uid)
 {
     json_decref(origin->installation);
     origin->installation = json_string(uid);
 }
 
-static bool asks_for_restore(const struct origin *origin)
+static bool asks_for_restore(const struct restore_origin *origin)
 {
     return origin->restore != NULL && !text_equal(json_string_value(origin->restore), "none");
 }
 
-static bool is_same_installation(const struct origin *origin, const json_t *stored)
+static bool is_same_installation(const struct restore_origin *origin, const json_t *stored)
 {
     return text_equal(json_string_at(stored, "installation"),
                       json_string_value(origin->installation));
 }
 
-static bool is_same_restore(const struct origin *origin, const json_t *stored)
+static bool is_same_restore(const struct restore_origin *origin, const json_t *stored)
 {
     return json_equal(json_object_get(stored, "restore"), origin->restore) ||
            json_equal(json_object_get(stored, "moved"), origin->restore);
 }
 
 /* A repository can move, so a running release asks for other data only with another target. */
-static bool only_source_changed(const struct origin *origin, const json_t *stored)
+static bool only_source_changed(const struct restore_origin *origin, const json_t *stored)
 {
     return !is_same_restore(origin, stored) && is_same_installation(origin, stored) &&
            json_equal(json_object_get(stored, "target"), origin->target);
 }
 
-const char *origin_wait_reason(const struct origin *origin, const json_t *stored)
+const char *restore_origin_wait_reason(const struct restore_origin *origin, const json_t *stored)
 {
     if (!asks_for_restore(origin))
         return NULL;
@@ -77,7 +77,7 @@ const char *origin_wait_reason(const struct origin *origin, const json_t *stored
            "under another name, or on new volumes";
 }
 
-const char *origin_source_warning(const struct origin *origin, const json_t *stored)
+const char *restore_origin_source_warning(const struct restore_origin *origin, const json_t *stored)
 {
     if (!only_source_changed(origin, stored))
         return NULL;
@@ -85,7 +85,7 @@ const char *origin_source_warning(const struct origin *origin, const json_t *sto
            "from there, install under another name; otherwise set restore.enabled=false";
 }
 
-bool origin_restore_was_skipped(const struct origin *origin, const json_t *stored)
+bool restore_origin_was_skipped(const struct restore_origin *origin, const json_t *stored)
 {
     return asks_for_restore(origin) && json_true_at(stored, "reinstalled") &&
            is_same_restore(origin, stored);
@@ -93,7 +93,7 @@ bool origin_restore_was_skipped(const struct origin *origin, const json_t *store
 
 static void on_source_mark_removed(void *arg, const struct http_result *result)
 {
-    struct origin *origin = arg;
+    struct restore_origin *origin = arg;
     struct err err;
     enum err_code code = kube_response_to_err_code(origin->kube, result, &err);
     origin->unmarked = code == ERR_OK || code == ERR_NOT_FOUND;
@@ -108,7 +108,7 @@ static void on_source_mark_removed(void *arg, const struct http_result *result)
 /* Members that see this mark begin without a source only with an administrator's consent, which then
  * holds for later installations too. A cluster that arrives in a new etcd with its data looks the
  * same, and also loses the mark. */
-void origin_remove_source_mark(struct origin *origin, const json_t *record)
+void restore_origin_remove_source_mark(struct restore_origin *origin, const json_t *record)
 {
     bool due = origin->sourceless && json_true_at(record, "unmark");
     origin->unmarked &= due;
@@ -122,7 +122,7 @@ void origin_remove_source_mark(struct origin *origin, const json_t *record)
     origin->unmark = kube_send(origin->kube, &request, on_source_mark_removed, origin);
 }
 
-static json_t *first_record(const struct origin *origin)
+static json_t *first_record(const struct restore_origin *origin)
 {
     json_t *record = json_pack("{s:O,s:O*,s:O*}", "restore", origin->restore, "target",
                                origin->target, "installation", origin->installation);
@@ -131,7 +131,8 @@ static json_t *first_record(const struct origin *origin)
     return record;
 }
 
-json_t *origin_build_record(const struct origin *origin, const json_t *stored, bool exists)
+json_t *restore_origin_build_record(const struct restore_origin *origin, const json_t *stored,
+                                    bool exists)
 {
     if (!exists)
         return first_record(origin);
@@ -147,14 +148,15 @@ json_t *origin_build_record(const struct origin *origin, const json_t *stored, b
     return record;
 }
 
-struct origin *origin_new(struct loop *loop, struct kube *kube, const char *ns, const char *release)
+struct restore_origin *restore_origin_new(struct loop *loop, struct kube *kube, const char *ns,
+                                          const char *release)
 {
-    struct origin *origin = mem_struct(struct origin);
-    *origin = (struct origin){ .loop = loop, .kube = kube, .ns = ns, .release = release };
+    struct restore_origin *origin = mem_struct(struct restore_origin);
+    *origin = (struct restore_origin){ .loop = loop, .kube = kube, .ns = ns, .release = release };
     return origin;
 }
 
-struct origin *origin_free(struct origin *origin)
+struct restore_origin *restore_origin_free(struct restore_origin *origin)
 {
     if (origin == NULL)
         return NULL;
