@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "settings/parameters.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/upkeep/archive_progress.h"
 #include "sidecar/postgres/storage/archive_conflict.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
@@ -55,27 +56,18 @@ struct archiver {
 
     uint64_t system_id;      /* of the cluster whose WAL the fields below describe */
     int64_t restore;         /* the last restore in place that they follow */
-    uint64_t began;          /* for the first ledger after that restore; 0: none is due */
     bool restore_unfinished; /* an undo can make WAL past the fork part of the history again */
-    bool report_withdrawn;   /* etcd may have a report about its predecessor */
     struct archive_keys keys;
     bool keys_known;
     /* This member leads a standby cluster, so the remote primary archives its WAL. */
     bool leads_standby_cluster;
     bool received_marked;  /* received WAL was marked .done since this standby began to stream */
     uint32_t inherited_on; /* the timeline for which this leader has done the same */
-    int64_t leader_key;    /* create_revision of the leader key while we own `ledger`; 0: none */
-    struct archive_ledger ledger; /* the cluster's archiving progress; the leader writes it */
-    /* The first segment that this member had not completed when it last was the primary. */
-    struct wal_file written_to;
-    bool backlog_saved; /* no file before it is only in pg_wal */
-    struct archive_report report;
+    struct leader_progress leader;
+    struct former_progress former;
 
     bool pushing, from_spool;
     char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
-    struct wal_file inherited;
-    bool queued;        /* PostgreSQL's archiver has that file, and the ledger still lists it */
-    uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
     bool spool_fails, spooled_done;
     uint64_t held_in_turn; /* spooled files that were kept for an undo since the last attempt */
     enum push_result inherited_failure;
@@ -114,21 +106,21 @@ static struct wal_file ignore_before_file(const struct archiver *archiver)
 
 static uint32_t next_skipped(const struct archiver *archiver)
 {
-    return ledger_next_skipped(&archiver->ledger, &last_probe(archiver)->view.timeline);
+    return ledger_next_skipped(&archiver->leader.ledger, &last_probe(archiver)->view.timeline);
 }
 
 static uint64_t count_inherited(const struct archiver *archiver)
 {
     if (!acts_as_leader(archiver))
         return 0;
-    return ledger_count_pending(&archiver->ledger) + (next_skipped(archiver) != 0 ? 1 : 0);
+    return progress_count_inherited(&archiver->leader, &last_probe(archiver)->view.timeline);
 }
 
 /* ---- alarms ---- */
 
 static const char *gap_remedy(const struct archiver *archiver)
 {
-    if (archiver->ledger.n == 0) /* only skipped timelines are left */
+    if (archiver->leader.ledger.n == 0) /* only skipped timelines are left */
         return "Make sure that archiving works and that restore_command reads the same archive";
     return archiver->inherited_failure == PUSH_MISSING
                ? "This member does not have them. Start the former primary"
@@ -137,7 +129,7 @@ static const char *gap_remedy(const struct archiver *archiver)
 
 static void update_gap_alarm(struct archiver *archiver)
 {
-    const struct archive_ledger *ledger = &archiver->ledger;
+    const struct archive_ledger *ledger = &archiver->leader.ledger;
     char first[WAL_NAME_MAX];
     if (count_inherited(archiver) == 0)
         archiver->inherited_failure = PUSH_DONE;
@@ -215,44 +207,22 @@ static bool spooled_file_is_unneeded(const struct archiver *archiver)
     wal_file_name(ignore_before_file(archiver), archiver->segment_size, limit);
     return strcmp(archiver->spooled, limit) < 0 || strstr(archiver->spooled, ".partial") != NULL ||
            (wal_file_parse(archiver->spooled, archiver->segment_size, &file) &&
-            ledger_is_archived(&archiver->ledger, &last_probe(archiver)->view.timeline,
+            ledger_is_archived(&archiver->leader.ledger, &last_probe(archiver)->view.timeline,
                                archiver->segment_size, file));
 }
 
-/* True if this server's history leaves the file's timeline before it, or skips that timeline. A
- * rewind or clone has discarded that WAL. */
-static bool is_past_switch_point(const struct archiver *archiver, const char *name)
+static bool is_past_fork(const struct archiver *archiver, const char *name)
 {
-    const struct timeline *timeline = &last_probe(archiver)->view.timeline;
     struct wal_file file;
-    if (!wal_file_parse(name, archiver->segment_size, &file))
-        return false;
-    if (timeline_was_skipped(timeline, file.tli))
-        return true;
-    for (uint32_t i = 0; i < timeline->n; i++)
-        if (timeline->entries[i].tli == file.tli)
-            return file.segment * archiver->segment_size >= timeline->entries[i].switch_at;
-    return false;
-}
-
-static struct wal_file inherited_file(const struct archiver *archiver)
-{
-    return archiver->reserving != 0 ? (struct wal_file){ archiver->reserving, WAL_HISTORY }
-                                    : archiver->inherited;
-}
-
-static void remove_inherited(struct archiver *archiver)
-{
-    struct wal_file file = archiver->inherited;
-    ledger_remove(&archiver->ledger,
-                  (struct wal_range){ file.tli, file.segment, file.segment + 1 });
-    archiver->queued = false;
+    return wal_file_parse(name, archiver->segment_size, &file) &&
+           wal_file_is_past_fork(file, &last_probe(archiver)->view.timeline,
+                                 archiver->segment_size);
 }
 
 static void on_archive_result(void *arg, enum push_result result)
 {
     struct archiver *archiver = arg;
-    struct wal_file file = inherited_file(archiver);
+    struct wal_file file = progress_chosen(&archiver->leader);
     char name[WAL_NAME_MAX];
     archiver->pushing = false;
     if (result == PUSH_DONE)
@@ -263,12 +233,10 @@ static void on_archive_result(void *arg, enum push_result result)
         archiver->spooled_done =
             result == PUSH_DONE || (result == PUSH_FAILED && spooled_file_is_unneeded(archiver));
         archiver->spool_fails |= result == PUSH_FAILED && !archiver->spooled_done;
-    } else if (result == PUSH_DONE && archiver->reserving != 0) {
-        archiver->ledger.histories = file.tli;
     } else if (result == PUSH_DONE) {
-        remove_inherited(archiver);
+        progress_note_archived(&archiver->leader);
     } else if (result == PUSH_QUEUED) {
-        archiver->queued = true;
+        archiver->leader.queued = true;
     } else if (result != PUSH_INTERRUPTED && archiver->inherited_failure != PUSH_MISSING) {
         archiver->inherited_failure = result;
     }
@@ -291,7 +259,7 @@ static bool former_primary_is_archiving(const struct archiver *archiver)
 /* True if the next spooled file is not to be archived. It is dropped once no undo can need it. */
 static bool skip_file_past_fork(struct archiver *archiver)
 {
-    if (!is_past_switch_point(archiver, archiver->scan.next_spooled))
+    if (!is_past_fork(archiver, archiver->scan.next_spooled))
         return false;
     memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
     if (archiver->restore_unfinished) {
@@ -310,7 +278,7 @@ static bool skip_file_past_fork(struct archiver *archiver)
 static void archive_next_file(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
-    bool inherits = count_inherited(archiver) > 0 && !archiver->queued &&
+    bool inherits = count_inherited(archiver) > 0 && !archiver->leader.queued &&
                     !former_primary_is_archiving(archiver);
     if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
         mono_before(archiver_now(archiver), archiver->retry_at))
@@ -326,15 +294,14 @@ static void archive_next_file(struct archiver *archiver)
         archive_push(archiver->push, archiver->spooled, PUSH_FROM_SPOOL, archiver->segment_size);
         return;
     }
-    bool reserves = archiver->ledger.n == 0 || archiver->reserving == 0; /* they take turns */
-    archiver->reserving = reserves ? next_skipped(archiver) : 0;
-    if (archiver->reserving == 0)
-        archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
-    enum push_source skipped =
-        archiver->reserving == archiver->ledger.reported ? PUSH_REPORTED : PUSH_RESERVATION;
+    progress_choose_inherited(&archiver->leader, &last_probe(archiver)->view.timeline);
+    enum push_source skipped = archiver->leader.reserving == archiver->leader.ledger.reported
+                                   ? PUSH_REPORTED
+                                   : PUSH_RESERVATION;
     archive_push(archiver->push,
-                 wal_file_name(inherited_file(archiver), archiver->segment_size, name),
-                 archiver->reserving != 0 ? skipped : PUSH_FROM_PG_WAL, archiver->segment_size);
+                 wal_file_name(progress_chosen(&archiver->leader), archiver->segment_size, name),
+                 archiver->leader.reserving != 0 ? skipped : PUSH_FROM_PG_WAL,
+                 archiver->segment_size);
 }
 
 /* ---- scanning ---- */
@@ -360,71 +327,37 @@ static void run_scan(void *arg)
     job->scan.readable &= marked == ERR_OK;
 }
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
+static void update_progress(struct archiver *archiver, const struct scan_job *job)
 {
-    return a < b ? a : b;
-}
-
-static void update_leader_progress(struct archiver *archiver, const struct scan_job *job)
-{
-    struct archive_ledger *ledger = &archiver->ledger;
-    if (job->writing.tli == 0 || job->writing.tli != last_probe(archiver)->view.timeline.tli ||
-        !acts_as_leader(archiver))
-        return;
-    ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
-    ledger->history_pending = job->scan.history_ready;
-    /* `next` now covers a queued segment, but `history_pending` means only the current timeline. */
-    if (job->follows_queueing && archiver->queued &&
-        (archiver->inherited.segment != WAL_HISTORY || !job->scan.history_ready))
-        remove_inherited(archiver);
-    if (ledger->tli == 0) { /* no backup in this archive is on an earlier timeline */
-        ledger->since = ledger->next;
-        ledger->began = archiver->began < ledger->since ? archiver->began : 1;
-        archiver->began = 0;
-        ledger->histories = job->writing.tli - 1;
-    }
-    ledger->tli = job->writing.tli;
-}
-
-static void update_former_primary_report(struct archiver *archiver, const struct scan_job *job)
-{
-    uint64_t oldest = job->scan.oldest_of_timeline;
-    if (job->query.tli == 0 || job->query.tli != archiver->written_to.tli)
-        return;
-    archiver->backlog_saved |= job->scan.ready == 0;
-    archiver->report.tli = archiver->written_to.tli;
-    archiver->report.next = min_u64(oldest, archiver->written_to.segment);
-    archiver->report.busy = oldest != UINT64_MAX;
-}
-
-/* Once unarchived files have vanished from pg_wal or the spool, their absence proves nothing. */
-static void end_report_after_loss(struct archiver *archiver, const struct scan_job *job)
-{
-    bool wal_lost = !job->scan.readable && !archiver->backlog_saved;
-    bool spool_lost = job->scan.spooled + (job->remove[0] != '\0') < archiver->scan.spooled;
-    if (!wal_lost && !spool_lost)
-        return;
-    archiver->written_to = (struct wal_file){ .tli = 0 };
-    archiver->report.busy = false;
+    const struct unarchived found = { .readable = job->scan.readable,
+                                      .ready = job->scan.ready,
+                                      .spooled = job->scan.spooled,
+                                      .history_ready = job->scan.history_ready,
+                                      .oldest_ready = job->scan.oldest_ready_segment,
+                                      .tli = job->query.tli,
+                                      .oldest_of_tli = job->scan.oldest_of_timeline };
+    unsigned still_spooled = archiver->scan.spooled;
+    if (job->remove[0] != '\0' && still_spooled > 0)
+        still_spooled--;
+    report_note_scan(&archiver->former, &found, still_spooled);
+    if (acts_as_leader(archiver) && job->writing.tli != 0 &&
+        job->writing.tli == last_probe(archiver)->view.timeline.tli)
+        progress_note_scan(&archiver->leader, &found, job->writing, job->follows_queueing);
 }
 
 static void on_scanned(void *arg)
 {
     auto_free struct scan_job *job = arg;
     struct archiver *archiver = job->archiver;
-    uint64_t before = archiver->ledger.next + archiver->report.next;
+    uint64_t before = archiver->leader.ledger.next + archiver->former.report.next;
     archiver->upkeep.work = source_free(archiver->upkeep.work);
-    end_report_after_loss(archiver, job);
+    update_progress(archiver, job);
     archiver->scan = job->scan;
     archiver->disk_error = job->err;
-    if (job->scan.readable) {
-        update_leader_progress(archiver, job);
-        update_former_primary_report(archiver, job);
-    }
     archive_next_file(archiver);
     if (job->save[0] != '\0' && job->err.code == ERR_OK)
         archiver->upkeep.due = archiver_now(archiver);
-    if (before != archiver->ledger.next + archiver->report.next ||
+    if (before != archiver->leader.ledger.next + archiver->former.report.next ||
         !mono_before(archiver_now(archiver), archiver->upkeep.due))
         pg_server_changed(archiver->upkeep.server);
 }
@@ -439,8 +372,8 @@ static uint64_t newly_received_end(struct archiver *archiver, const struct view 
     archiver->received_marked = archives && acts_as_standby(archiver) && view->pg.standby.streaming;
     if (archiver->received_marked && !streamed)
         return view->pg.position / archiver->segment_size;
-    if (!acts_as_leader(archiver) || timeline->n == 0 || archiver->ledger.tli != timeline->tli ||
-        archiver->inherited_on == timeline->tli)
+    if (!acts_as_leader(archiver) || timeline->n == 0 ||
+        archiver->leader.ledger.tli != timeline->tli || archiver->inherited_on == timeline->tli)
         return 0;
     archiver->inherited_on = timeline->tli;
     return timeline->entries[timeline->n - 1].switch_at / archiver->segment_size;
@@ -453,7 +386,7 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
     job->paths = archiver->upkeep.server->paths;
-    job->query = (struct spool_query){ archiver->segment_size, archiver->written_to.tli };
+    job->query = (struct spool_query){ archiver->segment_size, archiver->former.written_to.tli };
     memcpy(job->query.after, archiver->spooled, WAL_NAME_MAX);
     if (archiver->spooled_done)
         memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
@@ -461,15 +394,15 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (acts_as_standby(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
     job->received = newly_received_end(archiver, view);
-    job->follows_queueing = archiver->queued;
+    job->follows_queueing = archiver->leader.queued;
     job->marks_received = mode == ARCHIVE_ON;
     controldata_redo_file(&archiver->found->control, job->redo);
     if (acts_as_leader(archiver) && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
-    if (job->writing.tli != 0 && job->writing.tli == archiver->ledger.tli)
-        job->completed =
-            (struct wal_range){ job->writing.tli, archiver->ledger.next, job->writing.segment };
+    if (job->writing.tli != 0 && job->writing.tli == archiver->leader.ledger.tli)
+        job->completed = (struct wal_range){ job->writing.tli, archiver->leader.ledger.next,
+                                             job->writing.segment };
     archiver->upkeep.due = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
     archiver->upkeep.work =
         loop_work(archiver->upkeep.server->loop, run_scan, on_scanned, free, job);
@@ -482,7 +415,7 @@ static bool ledger_needs_missed_segment(const struct archiver *archiver)
 {
     struct wal_file missed;
     return wal_file_parse(archiver->found->dir.missed_segment, archiver->segment_size, &missed) &&
-           missed.segment >= ledger_oldest_needed(&archiver->ledger);
+           missed.segment >= ledger_oldest_needed(&archiver->leader.ledger);
 }
 
 /* Notes the last complete segment of this former primary while it is stopped. Only then do its
@@ -498,36 +431,23 @@ static void note_end_of_own_wal(struct archiver *archiver, const struct view *vi
         !wal_file_parse(archiver->found->dir.newest_segment, archiver->segment_size, &end) ||
         end.tli != pg->timeline.tli || ledger_needs_missed_segment(archiver))
         return;
-    end.segment++;
-    if (end.tli == archiver->written_to.tli && end.segment == archiver->written_to.segment)
-        return;
-    archiver->written_to = end;
-    archiver->backlog_saved = false;
-    archiver->upkeep.due = archiver->progress_at = view->now;
+    if (report_note_stop(&archiver->former, end))
+        archiver->upkeep.due = archiver->progress_at = view->now;
 }
 
 static void update_leader_ledger(struct archiver *archiver, const struct view *view)
 {
-    struct archive_ledger *ledger = &archiver->ledger;
-    struct wal_file ignored = ignore_before_file(archiver);
-    archiver->leader_key = view->dcs.leader_create_revision;
-    if (last_probe(archiver)->facts.archive_mode == ARCHIVE_OFF)
-        *ledger = (struct archive_ledger){ .tli = 0 };
-    if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
-        ledger_advance_timeline(ledger, &view->pg.timeline, archiver->segment_size);
+    const struct leader_facts facts = {
+        .leader_key = view->dcs.leader_create_revision,
+        .archives = last_probe(archiver)->facts.archive_mode != ARCHIVE_OFF,
+        .timeline = &view->pg.timeline,
+        .segment_size = archiver->segment_size,
+        .reports = archiver->keys.reports,
+        .n_reports = archiver->keys.n_reports,
+        .ignore_before = ignore_before_file(archiver),
+    };
+    if (progress_lead(&archiver->leader, &facts))
         archiver->retry_at = mono_add(view->now, REPORT_WAIT_MS);
-    }
-    for (size_t i = 0; i < archiver->keys.n_reports; i++) {
-        const struct archive_report *report = &archiver->keys.reports[i];
-        ledger_remove(ledger, (struct wal_range){ report->tli, 0, report->next });
-    }
-    ledger_remove(ledger, (struct wal_range){ ignored.tli, 0, ignored.segment });
-    while (ledger->n > 0 && ledger->pending[0].tli < ignored.tli)
-        ledger_remove(ledger, (struct wal_range){ ledger->pending[0].tli, 0, UINT64_MAX });
-    while (next_skipped(archiver) != 0 && next_skipped(archiver) < ignored.tli)
-        ledger->histories = next_skipped(archiver);
-    if (ledger->untracked < ignored.tli)
-        ledger->untracked = 0;
 }
 
 /* Timelines begin again after a major upgrade, and positions after a restore in place. */
@@ -538,17 +458,12 @@ static void follow_identity(struct archiver *archiver, const struct view *view)
     archiver->restore = record->restored.id;
     archiver->restore_unfinished = restore_is_unfinished(record);
     if (restored && record->phase == UPGRADE_COMMITTED && upgrade_is_restore(record) &&
-        text_equal(record->leader, view->self)) {
-        const struct archive_ledger *old = &archiver->ledger;
-        uint64_t began = old->began != 0 ? old->began : old->since;
-        archiver->began = archiver->system_id == view->dcs.initialize && began != 0 ? began : 1;
-    }
+        text_equal(record->leader, view->self))
+        progress_note_restore(&archiver->leader, archiver->system_id == view->dcs.initialize);
     if (archiver->system_id != 0 &&
         (restored || archiver->system_id == upgrade_predecessor(record))) {
-        archiver->report_withdrawn |= archiver->report.tli != 0;
-        archiver->report = (struct archive_report){ .tli = 0 };
-        archiver->written_to = (struct wal_file){ .tli = 0 };
-        archiver->leader_key = archiver->inherited_on = 0;
+        report_withdraw(&archiver->former);
+        archiver->leader.leader_key = archiver->inherited_on = 0;
     }
     archiver->system_id = view->dcs.initialize;
 }
@@ -567,21 +482,20 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     follow_identity(archiver, view);
     (void)upkeep_set_role(&archiver->upkeep, archive_task_role(view));
     archiver->leads_standby_cluster = is_running_standby_leader(view);
-    if (archiver->leader_key == 0 || archiver->leader_key != view->dcs.leader_create_revision)
-        archiver->ledger = keys->ledger;
+    progress_read_ledger(&archiver->leader, &keys->ledger, view->dcs.leader_create_revision);
     if (archiver->leads_standby_cluster)
-        archiver->ledger = (struct archive_ledger){ .tli = 0 };
+        archiver->leader.ledger = (struct archive_ledger){ .tli = 0 };
     if (acts_as_leader(archiver))
         update_leader_ledger(archiver, view);
     else
-        archiver->queued = false;
+        archiver->leader.queued = false;
     note_end_of_own_wal(archiver, view);
     if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > PROGRESS_TIMEOUT_MS)
-        archiver->report.busy = false;
+        archiver->former.report.busy = false;
     update_gap_alarm(archiver);
     update_backlog_alarm(archiver);
     archive_conflict_update(archiver->conflict, view,
-                            acts_as_leader(archiver) ? &archiver->ledger : NULL,
+                            acts_as_leader(archiver) ? &archiver->leader.ledger : NULL,
                             is_archiver_behind(archiver));
     if (!up)
         archiver->upkeep.due = mono_min(archiver->upkeep.due, mono_add(view->now, SCAN_MS));
@@ -594,27 +508,27 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 
 void archiver_note_backlog_saved(struct archiver *archiver)
 {
-    archiver->backlog_saved = true;
+    archiver->former.backlog_saved = true;
 }
 
 const struct archive_ledger *archiver_ledger_to_publish(const struct archiver *archiver)
 {
-    bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
+    bool in_use = archiver->leader.ledger.tli != 0 || archiver->keys.ledger.tli != 0;
     return (acts_as_leader(archiver) || archiver->leads_standby_cluster) && in_use
-               ? &archiver->ledger
+               ? &archiver->leader.ledger
                : NULL;
 }
 
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver)
 {
-    return archiver->keys_known ? &archiver->ledger : NULL;
+    return archiver->keys_known ? &archiver->leader.ledger : NULL;
 }
 
 void archiver_fill_view(const struct archiver *archiver, struct view *view)
 {
     const struct pg_server *server = archiver->upkeep.server;
-    view->pg.foreign_timeline = archiver->ledger.foreign;
-    view->pg.has_archived = !archiver->keys_known || archiver->ledger.tli != 0;
+    view->pg.foreign_timeline = archiver->leader.ledger.foreign;
+    view->pg.has_archived = !archiver->keys_known || archiver->leader.ledger.tli != 0;
     view->pg.repository =
         server->config->backup.enabled && !server->settings->isolated &&
         parameters_find(server->settings->parameters, "archive_command") == NULL &&
@@ -623,16 +537,15 @@ void archiver_fill_view(const struct archiver *archiver, struct view *view)
 
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 {
-    if (!acts_as_leader(archiver) || archiver->ledger.foreign == tli)
+    if (!acts_as_leader(archiver) || archiver->leader.ledger.foreign == tli)
         return;
-    archiver->ledger.foreign = tli;
+    archiver->leader.ledger.foreign = tli;
     pg_server_changed(archiver->upkeep.server);
 }
 
 const struct archive_report *archiver_report_to_publish(const struct archiver *archiver)
 {
-    bool reports = archiver->report.tli != 0 && archiver->ledger.tli != 0;
-    return reports || archiver->report_withdrawn ? &archiver->report : NULL;
+    return report_to_publish(&archiver->former, &archiver->leader.ledger);
 }
 
 uint64_t archiver_backlog(const struct archiver *archiver)
@@ -655,7 +568,7 @@ uint64_t archiver_lag_s(const struct archiver *archiver)
 
 bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
 {
-    const struct archive_ledger *ledger = &archiver->ledger;
+    const struct archive_ledger *ledger = &archiver->leader.ledger;
     bool needs = ledger->tli != 0 && (!acts_as_leader(archiver) || ledger->n > 0);
     *ret_lsn = needs ? ledger_oldest_needed(ledger) * archiver->segment_size : LSN_NONE;
     return archiver->keys_known && archiver->upkeep.role != TASK_ROLE_NONE;
