@@ -34,6 +34,24 @@ struct full_backups {
     uint32_t original;                            /* the one that its first try left; 0: none */
 };
 
-/* True if that backup belongs to an abandoned try, and an earlier backup stays that the recoverable
- * window can begin with. The result of an earlier restore has served, and is no try, unless the cluster has since been reset to the same point at least twice, and to no other. */
+/* True if the full backup `at` may expire when a restore in place is finished, whatever the retention.
+ *
+ * Each restore is followed by a full backup. An administrator who looks for the right point leaves
+ * several that nobody needs:
+ *
+ *   full F1, try T1, try T2, undo U1     T1 and T2 go; F1 and U1 stay
+ *   full F1, try T1, try T2              T1 goes; T2 leads to the present data
+ *
+ * A scheduled backup that was taken during T1 goes with T1. A try stays if it is the last verified
+ * backup, or if no backup like F1 precedes it: one that is sound, leads to the present data, and can
+ * begin the recoverable window.
+ *
+ * The result R of an earlier, finished restore has been in service, so it is no try:
+ *
+ *   full F1, restore R1, try T1          R1 stays, although T1 has abandoned it
+ *
+ * The exception is a database that is reset to one WAL position again and again, as for tests:
+ *
+ *   full F1, reset R1, reset R2, try T1  R1 goes if all three returned to the same position; R2 stays
+ */
 bool keep_releases_try(const struct full_backups *all, size_t at);
