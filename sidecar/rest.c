@@ -166,6 +166,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .views = sidecar->views,
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,
+        .timeline_skip = &sidecar->timeline_skip,
         .backups = sidecar->backups,
         .control_local = sidecar->control_local,
         .etcd_member = sidecar->etcd_member,

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
@@ -16,6 +17,7 @@
 #include "sidecar/observe/stops_key.h"
 #include "sidecar/report/limit_alarm.h"
 #include "sidecar/report/member_key.h"
+#include "sidecar/report/timeline_skip.h"
 #include "sidecar/sidecar_internal.h"
 
 void sidecar_schedule_cycle(void *arg)
@@ -144,6 +146,17 @@ static void archive_keys_exchange(struct archiver *archiver, const struct cluste
                     archiver_report_to_publish(archiver));
 }
 
+static void update_timeline_skip(struct sidecar *sidecar)
+{
+    auto_text struct text record = text_new(LIMIT_FILE);
+    sidecar->timeline_skip =
+        timeline_skip_find(&sidecar->view, postgres_facts(sidecar->postgres),
+                           cluster_value(sidecar->cluster, KEY_RECEIVER),
+                           live_settings_get(sidecar->settings)->acknowledged_timeline_skip);
+    timeline_skip_write_record(&record, &sidecar->timeline_skip);
+    publish_receiver(sidecar->publish, record.len > 0 ? text_str(&record) : NULL);
+}
+
 static void collect_alarms(struct sidecar *sidecar, const struct member *self)
 {
     struct alarms *alarms = &sidecar->alarms;
@@ -194,6 +207,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
+    update_timeline_skip(sidecar);
     stale_records_delete_if_needed(sidecar->stale_records, view);
     remote_key_update(sidecar->remote_key, view);
     backups_update(sidecar->backups);

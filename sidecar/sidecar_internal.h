@@ -54,7 +54,8 @@ struct sidecar {
     struct machine machine;
     struct view view;
     struct name_conflict names;
-    struct alarms alarms; /* as of the last cycle; none on a witness */
+    struct alarms alarms;                   /* as of the last cycle; none on a witness */
+    struct api_timeline_skip timeline_skip; /* likewise */
     struct wal_boundaries boundaries;
     struct source *cycle_timer; /* timer for the next cycle */
     struct source *urgent;      /* runs a cycle in the next loop iteration */

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "ctl/doctor/check.h"
 
 enum { LOW_PERCENT = 10, SLOT_BYTES = 1 << 30 };
@@ -65,8 +66,34 @@ void check_disk(struct check *check)
     text_addf(&check->summary, "every volume has at least %" PRId64 "%% free", lowest);
 }
 
+/* Returns false if the member reports no skip that may have broken an archive of streamed WAL. */
+static bool report_timeline_skip(struct check *check, const json_t *member)
+{
+    const json_t *skip = json_at_path(member, "status.details.timeline_skip");
+    const char *client = json_string_at(skip, "client");
+    if (skip == NULL)
+        return false;
+    auto_text struct text remedy = text_newf(
+        LIMIT_LOG_LINE,
+        "Take a base backup for each such archive that has none of timeline %" PRId64 " or later. "
+        "Then, or if there is no such archive, run \"pgvigilctl edit-config -s "
+        "acknowledged_timeline_skip=%s\"; see docs/backup/own-archive.md#archives-that-pg_receivewal-fills.",
+        json_int_at_path(skip, "to"), json_string_or_empty(skip, "id"));
+    check_add_finding(
+        check, (struct finding){ LEVEL_WARNING, "timeline-skipped", NULL, text_str(&remedy) },
+        "the timeline went from %" PRId64 " to %" PRId64 ", and the %s \"%s\" may feed an archive, "
+        "as pg_receivewal does. A restore of an earlier backup from it ends silently at that promotion",
+        json_int_at_path(skip, "from"), json_int_at_path(skip, "to"),
+        client != NULL ? "client" : "slot",
+        client != NULL ? client : json_string_or_empty(skip, "slot"));
+    return true;
+}
+
 void check_archive(struct check *check)
 {
+    bool skip_reported = report_timeline_skip(check, check->primary);
+    for (size_t i = 0; !skip_reported && i < json_array_size(check->members); i++)
+        skip_reported = report_timeline_skip(check, json_array_get(check->members, i));
     const json_t *details = check_require_primary_details(check);
     if (details != NULL && !json_true_at(details, "archiving")) {
         check_skip(check, "WAL archiving is off");

@@ -20,6 +20,7 @@
 #define KEY_RESERVED "pgvigil/reserved"   /* the timeline of the last promotion that began (V3) */
 #define KEY_TIMELINE "pgvigil/timeline"   /* the timeline that follows the last row of /history */
 #define KEY_REMOTE "pgvigil/remote"       /* standby_cluster, until the promotion is complete */
+#define KEY_RECEIVER "pgvigil/receiver"   /* a client that stored WAL after a skipped timeline */
 #define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */
 #define KEY_WITNESS "pgvigil/witness/"    /* + witness name */
 #define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */

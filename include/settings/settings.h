@@ -45,6 +45,7 @@ struct settings {
     int64_t pooler_pause_timeout_s;
     bool pooler_track_parameters;
     char *archive_ignore_before;
+    char *acknowledged_timeline_skip;
     struct standby_cluster standby;
 
     /* postgresql.* from /config, overridden by the local file */

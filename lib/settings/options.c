@@ -438,6 +438,9 @@ static const struct option rows[] = {
         "archive_ignore_before", OPTION_TEXT, archive_ignore_before,
         .help =
             "a WAL file name; earlier files of former primaries need not be archived (clears the alarm archive-gap)"),
+    DCS_ROW("acknowledged_timeline_skip", OPTION_TEXT, acknowledged_timeline_skip,
+            .help = "the skip for which your archives have a new base backup, as doctor names it "
+                    "(ends its warning timeline-skipped)"),
     DCS_ROW("standby_cluster.host", OPTION_LIST, standby.hosts,
             .help = "makes this a standby cluster of the server at this address; of several "
                     "addresses, separated by commas, the primary is used"),

@@ -32,6 +32,7 @@ enum topic {
     TOPIC_STATUS,
     TOPIC_LEDGER,
     TOPIC_REPORT,
+    TOPIC_RECEIVER,
     TOPIC_MAX
 };
 
@@ -323,6 +324,11 @@ void publish_archive(struct publish *publish, const struct archive_ledger *ledge
     set_desired_value(&publish->keys[TOPIC_REPORT], report_json.data);
 }
 
+void publish_receiver(struct publish *publish, const char *json)
+{
+    set_desired_value(&publish->keys[TOPIC_RECEIVER], json);
+}
+
 void publish_event(struct publish *publish, const char *kind, const char *text)
 {
     events_add(publish->events, kind, text);
@@ -350,6 +356,7 @@ struct publish *publish_new(const struct publish_spec *spec)
     pub_key_init(publish, TOPIC_STATUS, KEY_STATUS, false);
     pub_key_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY, false);
     pub_key_init(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX, true);
+    pub_key_init(publish, TOPIC_RECEIVER, KEY_RECEIVER, false);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);
     publish->retry_timer = loop_timer(spec->loop, write_keys_if_needed, publish);
     publish->written = loop_defer(spec->loop, notify_if_member_key_written, publish);

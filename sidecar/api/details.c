@@ -126,6 +126,12 @@ static void add_storage_details(json_t *details, const struct details_input *inp
         json_object_set_new(details, "backup", backup_summary(input->state));
 }
 
+static json_t *timeline_skip_json(const struct api_timeline_skip *skip)
+{
+    return json_pack("{s:s,s:I,s:I,s:s}", "id", skip->id, "from", (json_int_t)skip->from, "to",
+                     (json_int_t)skip->to, skip->streamed ? "client" : "slot", skip->name);
+}
+
 /* Adds the details that are known only after the cluster's keys have been read from etcd. */
 static json_t *pooler_risks_json(const struct pooler_roster *poolers)
 {
@@ -196,6 +202,8 @@ json_t *details_status(const struct details_input *input)
                             json_integer(mono_diff(input->now, state->postgres.crashed_at) / 1000));
     if (json_array_size(state->warnings) > 0)
         json_object_set_new(details, "warnings", json_deep_copy(state->warnings));
+    if (state->timeline_skip.id[0] != '\0')
+        json_object_set_new(details, "timeline_skip", timeline_skip_json(&state->timeline_skip));
     add_storage_details(details, input);
     json_t *status = status_json(state, &(struct request){ .now = input->now });
     json_object_set_new(status, "details", details);

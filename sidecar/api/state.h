@@ -91,6 +91,14 @@ struct api_etcd {
     const char *warning;     /* a problem that needs an administrator (E4, E5); NULL: none */
 };
 
+/* A promotion that skipped a timeline number (sidecar/report/timeline_skip.h). */
+struct api_timeline_skip {
+    char id[LIMIT_NAME]; /* the value that acknowledges it; "": there is nothing to report */
+    uint32_t from, to;
+    bool streamed;         /* a client has stored the WAL without replaying it */
+    char name[LIMIT_NAME]; /* that client's application_name, or else an idle slot */
+};
+
 /* The records of operations, which are collected only on demand. */
 struct api_operations {
     json_t *(*list)(void *arg); /* returns a new array; may be NULL */
@@ -111,6 +119,7 @@ struct api_state {
     struct api_operations operations;
     const struct pooler_roster *poolers; /* may be NULL */
     struct storage_usage storage;
+    struct api_timeline_skip timeline_skip;
     json_t *certificates; /* path to expiry, in seconds since 1970; may be NULL */
     json_t *backup;       /* the body of GET /pgvigil/backup; NULL: backups are not enabled */
 

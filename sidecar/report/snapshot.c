@@ -198,6 +198,7 @@ static void fill_postgres(struct snapshot *shot)
         .walsenders = shot->walsenders,
     };
     fill_storage(shot);
+    shot->state.timeline_skip = *shot->spec.timeline_skip;
     shot->state.warnings = postgres_warnings(shot->spec.postgres);
 }
 

@@ -29,6 +29,7 @@ struct snapshot_spec {
     const uint64_t *rule_counts;
     const struct view_ring *views;
     const struct alarms *alarms;
+    const struct api_timeline_skip *timeline_skip;
     struct postgres *postgres;             /* NULL on a witness */
     const struct backups *backups;         /* NULL on a witness */
     struct control_local *control_local;   /* NULL on a witness */

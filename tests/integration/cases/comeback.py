@@ -1,9 +1,11 @@
 """A cluster with intact data gets a primary, also if no server opens for sessions (V1 to V3)."""
 import json
+import re
 import signal
 
 from lab import stall
 from lab.cluster import BIN, DATA, wait_for
+from lab.docker import docker
 from lab.proc import SIDECAR
 from scenarios.members import restart_sidecar, roles, streaming
 from scenarios.promotion import follow_remote
@@ -392,6 +394,36 @@ def timeline_not_reused(context):
     replace_and_rejoin(context, first, second, expected_timeline=4)
 
 
+def skip_finding(node):
+    report = json.loads(node.exec("pgvigilctl", "-c", node.config_path, "doctor", "-f", "json", check=False))
+    return next((each for check in report["checks"] for each in check["findings"]
+                 if each["code"] == "timeline-skipped"), None)
+
+
+@case("timeline-skipped-acknowledged")
+def skip_acknowledged(context):
+    """doctor warns only once pg_receivewal has streamed, and then until its command is run."""
+    first, second = up(context, ttl=5, dcs={**ASYNC, "maximum_lag_on_failover": 1 << 30})
+    client = f"-d 'host={first.ip} user=replicator password=demo-replication'"
+    cluster, keeper = context.cluster, context.cluster.witness
+    other_leads_and_is_lost(context, first, second)
+    assert timeline(cluster.wait_leader()) == 3
+    keeper.exec("sh", "-ec", f"mkdir /tmp/wal; pg_basebackup {client} -D /tmp/base -c fast -r 10M")
+    assert not skip_finding(first)
+    second.start()
+    context.settle(sync=False)
+    assert not skip_finding(first)
+    docker("exec", "-d", keeper.container, "sh", "-c", f"exec pg_receivewal {client} -D /tmp/wal")
+    wait_for("the record", lambda: cluster.key("pgvigil/receiver"), 30, 0.2)
+    assert keeper.signal(r"^\S*pg_receivewal", signal.SIGKILL)
+    first.ctl("switchover", "--force")
+    assert timeline(context.settle(sync=False)) == 4
+    finding = wait_for("the warning", lambda: skip_finding(second), 30, 0.5)
+    second.ctl(*re.findall('"pgvigilctl (.*?)"', finding["remedy"])[0].split(), "--force")
+    wait_for("its end", lambda: not skip_finding(second), 30, 0.5)
+    assert not first.alarms() and not second.alarms()
+
+
 @case("timeline-skipped-second-archive")
 def skipped_second_archive(context):
     """The manual's remedy restores across a skipped number from an archive that pg_receivewal fills."""
@@ -407,6 +439,7 @@ def skipped_second_archive(context):
     restart_sidecar(first)
     wait_for("the new sidecar's warning", lambda: first.logs().count(SKIP_WARNING) == 2, 30, 0.2)
     assert [row["TL"] for row in json.loads(first.ctl("history", "-f", "json"))] == [1]
+    assert "barman" in wait_for("doctor's warning", lambda: skip_finding(keeper), 30, 0.5)["message"]
     first.sql("create table later as select generate_series(1, 500)")
     first.sql("select pg_switch_wal()")
     end = first.sql("select pg_logical_emit_message(true, 'test', 'end')::text")[0][0]
