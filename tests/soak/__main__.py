@@ -11,12 +11,13 @@ import sys
 import threading
 import time
 import traceback
+from collections.abc import Iterator
 from pathlib import Path
 
 from lab import lanes, pace, released
 from lab.cluster import IMAGE
 
-from .configuration import draw_configuration
+from .configuration import Configuration, draw_configuration
 from .deployment import LATEST_RELEASE
 from .history import Finding
 from .kinds import KINDS
@@ -43,6 +44,22 @@ def release(text: str) -> released.Version:
     raise argparse.ArgumentTypeError(f"use {' or '.join(version.name for version in versions)}, or its commit")
 
 
+def condition(text: str) -> tuple[str, list[str]]:
+    name, _, values = text.partition("=")
+    if name not in {field.name for field in dataclasses.fields(Configuration)} or not values:
+        raise argparse.ArgumentTypeError("use NAME=VALUE with a name that --print shows, such as site_source=archive")
+    return name, values.split(",")
+
+
+def seeds_from(first: int, conditions: list[tuple[str, list[str]]]) -> Iterator[int]:
+    """Lanes share the result, so it must not be a generator."""
+    def fits(seed: int) -> bool:
+        return all(str(getattr(draw_configuration(seed), name)) in values for name, values in conditions)
+    if not any(map(fits, range(first, first + 10**4))):
+        raise SystemExit("no seed fits --with; --print shows the values")
+    return filter(fits, itertools.count(first))
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/soak/run", description=__doc__, epilog=(
         "With --list or the name of a long cluster case, this is tests/integration/run --soak."))
@@ -55,6 +72,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--short", action="store_true", help="one fixed, short seed, as in CI")
     parser.add_argument("--kind", action="append", default=[], choices=KIND_OPTIONS, metavar="KIND",
                         help="draw only this kind of step, such as node-lost; several take turns")
+    parser.add_argument("--with", action="append", default=[], type=condition, dest="conditions", metavar="NAME=VALUES",
+                        help="pass over seeds whose configuration has none of these values, such as mode=on,strict")
     parser.add_argument("--against", type=release, help="test this release instead of the working tree")
     parser.add_argument("--print", action="store_true", help="print each seed's schedule instead of running it")
     parser.add_argument("--keep", action="store_true", help="stop at the first failure and leave its cluster running")
@@ -75,7 +94,7 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane, trials: l
         configuration = dataclasses.replace(configuration, upgrade=False)
     fixed = options.short and seed == SHORT_SEED
     if fixed:
-        configuration = dataclasses.replace(configuration, standby_cluster=False)
+        configuration = dataclasses.replace(configuration, site_source="none")
     only = [KIND_OPTIONS[name] for name in options.kind]
     rounds = SHORT_SCHEDULE if fixed else draw_schedule(seed, configuration, options.rounds, only)
     if configuration.upgrade:
@@ -127,7 +146,7 @@ def main() -> int:
     results: list[bool] = []
     trials: list[Trial] = []
     deadline = time.monotonic() + 60 * options.minutes if options.minutes else float("inf")
-    seeds, interrupted = itertools.islice(itertools.count(options.seed), options.seeds), threading.Event()
+    seeds, interrupted = itertools.islice(seeds_from(options.seed, options.conditions), options.seeds), threading.Event()
 
     def run_lane(lane: lanes.Lane) -> None:
         for seed in seeds:

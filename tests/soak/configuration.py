@@ -13,7 +13,7 @@ class Configuration:
     members: int  # with data; there is always a witness as well
     ttl: int
     failsafe: bool
-    archive: str  # none, command or backups
+    archive: str  # none, command, backups, or push, which is a command that the members never restore from
     logical_slot: bool
     pooler: bool
     tls: bool
@@ -29,11 +29,24 @@ class Configuration:
     subtransactions: bool  # its client forces checkpoints, so other seeds must cover the timed ones
     stuck_readers: bool
     shared_buffers_mb: int  # a standby's hint bits reach the disk only on pages that are still dirty
-    standby_cluster: bool  # a second site of two members follows
     maximum_lag_mb: int  # most forks discard more than the default of maximum_lag_on_failover
+    site_source: str  # of the standby cluster: host, archive or both; none without one
 
     def __str__(self) -> str:
         return " ".join(f"{name}={value}" for name, value in dataclasses.asdict(self).items())
+
+    @property
+    def standby_cluster(self) -> bool:
+        """A second site of two members follows."""
+        return self.site_source != "none"
+
+    @property
+    def site_streams(self) -> bool:
+        return self.site_source in ("host", "both")
+
+    @property
+    def site_restores(self) -> bool:
+        return self.site_source in ("archive", "both")
 
     def dynamic_settings(self) -> dict[str, Any]:
         parameters: dict[str, Any] = {"checkpoint_timeout": f"{self.checkpoint_timeout_s}s",
@@ -45,10 +58,11 @@ class Configuration:
             parameters["wal_level"] = "logical"
         if self.standby_cluster:  # its clones and rewinds wait for a spread checkpoint
             parameters["checkpoint_completion_target"] = 0
-        if self.archive == "command":
+        if self.archive in ("command", "push"):
             parameters.update(archive_mode="on", archive_command=ARCHIVE_COMMAND)
+        if self.archive == "command":
             postgresql["recovery_conf"] = {"restore_command": RESTORE_COMMAND}
-        slots = {"slots": {SITE_SLOT: {"type": "physical", "cluster_type": "primary"}}} if self.standby_cluster else {}
+        slots = {"slots": {SITE_SLOT: {"type": "physical", "cluster_type": "primary"}}} if self.site_streams else {}
         return {"ttl": self.ttl, "failsafe_mode": self.failsafe, **mode_settings(self.mode), **slots,
                 "maximum_lag_on_failover": self.maximum_lag_mb << 20, "postgresql": postgresql}
 
@@ -57,6 +71,7 @@ class Configuration:
 ARCHIVE_COMMAND = ("cmp -s %p /shared/wal/%f || { test ! -f /shared/wal/%f && cp %p /shared/wal/%f.part "
                    "&& mv /shared/wal/%f.part /shared/wal/%f; }")
 RESTORE_COMMAND = "cp /shared/wal/%f %p"
+SITE_SOURCES = ("host", "host", "archive", "archive", "archive", "both", "none", "none", "none", "none")
 MODES = ("off", "on", "strict", "quorum")
 
 
@@ -69,7 +84,7 @@ def draw_configuration(seed: int) -> Configuration:
     dice = random.Random(f"configuration {seed}")
     members = dice.choice([2, 3, 2, 3, 3, 3, 4])
     last = dice.choice(["plain", "plain", "plain", "delayed", "delayed", "cascading"]) if members > 2 else "plain"
-    return Configuration(
+    drawn = Configuration(
         mode=dice.choice(MODES),
         members=members,
         ttl=dice.choice([5, 10]),
@@ -90,6 +105,10 @@ def draw_configuration(seed: int) -> Configuration:
         subtransactions=dice.random() < 0.6,
         stuck_readers=dice.random() < 0.5,
         shared_buffers_mb=dice.choice([2, 32, 32]),
-        standby_cluster=dice.random() < 0.7 and members == 2 and not (tls or upgrade),
+        site_source=SITE_SOURCES[int(dice.random() * len(SITE_SOURCES))],
         maximum_lag_mb=dice.choice([1, 64, 64]),
     )
+    if members > 3 or last == "delayed" or tls or upgrade:
+        return dataclasses.replace(drawn, site_source="none")
+    # A standby that reads the archive before its promotion leaves little of it to be discarded.
+    return dataclasses.replace(drawn, archive="push") if drawn.site_restores and drawn.archive == "none" else drawn

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from lab import backup, lanes, released, stall, tls
-from lab.cluster import DATA, IMAGE, PASSWORDS, Cluster, Node, wait_for
+from lab.cluster import BIN, DATA, IMAGE, PASSWORDS, Cluster, Node, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path, pid_of, run
 from lab.engine import create_network
@@ -20,7 +20,7 @@ from lab.pooler import Pooler, accept_poolers
 from lab.proc import live_process
 from scenarios.standby_cluster import hosts, put_in_site_b
 
-from .configuration import LONG_DELAY_S, SITE_SLOT, Configuration
+from .configuration import LONG_DELAY_S, RESTORE_COMMAND, SITE_SLOT, Configuration
 from .history import Round
 
 VOLUME = f"{DATA}/pg"
@@ -29,6 +29,13 @@ SOCKETS = "/run/postgresql"
 DISK_KB = 8 * 1024 * 1024
 ROLES = {"postgres": "superuser", "replicator": "replication", "rewinder": "rewind"}
 REPOSITORY = {"repo1-path": "/shared/repository"}
+ARCHIVE_GET = f"pgbackrest --config-path={backup.CONFIG_PATH} --stanza=demo --pg1-path={PGDATA} archive-get %f %p"
+# The replica method of a site without a host. It stands for the restore of a recent backup.
+COPY_SCRIPT = """for option; do case $option in --datadir=*) data=${{option#*=}};; esac; done
+export PGPASSWORD="$(cat {certs}/replicator.password)"
+exec {bin}/pg_basebackup -c fast -D "$data" \\
+    -d 'host={hosts} user=replicator connect_timeout=3 target_session_attrs=primary'
+"""
 LATEST_RELEASE = released.V1_0_0
 
 
@@ -56,10 +63,12 @@ class Site:
         self.passwords = dict(PASSWORDS)
         self.corrections: list[Callable[[], object]] = []  # undo the mistakes that are still in place
         self.corrected = False
+        self.remedies = 0  # commands that alarms have asked for
 
         self.round = Round(self.began, {self.mode})
         self.held: set[str] = set()  # the resources of the steps that are under way
         self.schema_frozen = False  # the workload runs no DDL until the end of the round
+        self.idle = False  # the workload writes nothing, so that a fork can be placed
         self.thaws: list[tuple[str, float]] = []
         self.blocked: Node | None = None  # the standby on which a reader holds up replay
         self.overflowed = threading.Event()  # the latest checkpoints lie within a transaction with many subtransactions
@@ -93,9 +102,7 @@ class Site:
         postgresql["authentication"] = {key: {"username": role, "password_file": f"{tls.CERTS}/{role}.password"}
                                         for role, key in ROLES.items()}
         if node in self.second_site:
-            plain = dataclasses.replace(wanted, archive="none", standby_cluster=False)
-            config["bootstrap"]["dcs"] = plain.dynamic_settings()
-            put_in_site_b(node, config, {"host": hosts(self.data), "port": 5432, "primary_slot_name": SITE_SLOT})
+            self._edit_for_second_site(node, config)
             return
         if wanted.pooler:
             accept_poolers(node, config)
@@ -106,6 +113,20 @@ class Site:
         if node is self.delayed:
             config["tags"] = {"nofailover": True, "nosync": True}
             postgresql["recovery_conf"] = {"recovery_min_apply_delay": f"{self.delay_s}s"}
+
+    def _edit_for_second_site(self, node: Node, config: dict[str, Any]) -> None:
+        wanted, source = self.configuration, dict[str, Any]()
+        settings = dataclasses.replace(wanted, archive="none", site_source="none").dynamic_settings()
+        settings["postgresql"]["parameters"]["wal_retrieve_retry_interval"] = "1s"
+        config["bootstrap"]["dcs"] = settings
+        if wanted.site_restores:
+            source["restore_command"] = ARCHIVE_GET if wanted.archive == "backups" else RESTORE_COMMAND
+        if wanted.site_streams:
+            source.update(host=hosts(self.data), port=5432, primary_slot_name=SITE_SLOT)
+        else:
+            source["create_replica_methods"] = ["recent_backup"]
+            config["postgresql"]["recent_backup"] = {"command": "sh /shared/copy", "no_leader": True}
+        put_in_site_b(node, config, source)
 
     def write_passwords(self, node: Node) -> None:
         tls.put_files(node.container, {f"{role}.password": text.encode() for role, text in self.passwords.items()})
@@ -144,6 +165,9 @@ class Site:
                "infinity")
         self.spare.exec("install", "-d", "-o", "postgres", "/shared", "/shared/wal", user="root")
         backup.configure(self.spare, REPOSITORY)
+        if self.configuration.site_source == "archive":
+            self.spare.exec("tee", "/shared/copy",
+                            stdin=COPY_SCRIPT.format(certs=tls.CERTS, bin=BIN, hosts=hosts(self.data)))
 
     def machines(self) -> list[Node]:
         return [*self.nodes, *self.second_site, *([self.pooler] if self.pooler else [])]

@@ -2,8 +2,6 @@
 import contextlib
 import json
 import random
-import re
-import shlex
 import time
 
 import psycopg2
@@ -16,17 +14,16 @@ from .actions import attempt
 from .consumer import SLOT, Consumer
 from .deployment import Site
 from .history import Ack, Event, Finding
+from .remedies import LIMIT_S, Progress, command_in, note_command
+from .second_site import Following
 from .session import Session, query
 from .workload import Workload, read_ledger
 
 BOUND_S = 120  # from the end of the faults, or from the last remedy
-LIMIT_S = 600  # for a member that is still catching up, which takes as long as the machine needs
 SLOT_RESTART_S = 300  # between two restarts for the copy of one logical slot (docs/replication/slots.md)
 PATIENCE_S = 20  # for which an alarm must stand before the operator acts on it
 MAXIMUM_REMEDIES = 6
 CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
-# Commands that give up commits are not among these: with every member back, nothing has to be given up.
-COMMAND = re.compile(r'"pgvigilctl ((?:reinit|restart|reload) [^"]+)"')
 
 
 class NotWhole(Exception):
@@ -56,18 +53,24 @@ class Healing:
         self.rows: set[int] = set()  # on the primary of the whole cluster
         self.alarms_since: dict[tuple[str, str], float] = {}
         self.remedies: list[str] = []
-        self.replayed: set[tuple[str, str]] = set()
+        self.progress = Progress()
         self.began = time.monotonic()
         self.deadline = self.began + BOUND_S
 
     def wait(self) -> tuple[Node, Ack]:
         """Returns the primary, and a commit that every member that can be promoted has."""
+        primary, marker = self._wait_for_first_site()
+        if self.site.second_site:
+            self.site.remedies += Following(self.site, primary).wait()
+        return primary, marker
+
+    def _wait_for_first_site(self) -> tuple[Node, Ack]:
         while True:
             try:
                 return self._whole()
             except NotWhole as error:
                 missing = str(error)
-                if error.member and self._catches_up(error.member):
+                if error.member and self.progress.is_made_by(error.member):
                     self.deadline = max(self.deadline, min(time.monotonic() + BOUND_S / 2, self.began + LIMIT_S))
             except (CommandFailed, psycopg2.Error) as error:
                 missing = str(error).strip()
@@ -80,13 +83,6 @@ class Healing:
                 raise Finding(2, f"the cluster is not whole after {time.monotonic() - self.began:.0f} s: {missing}. "
                                  f"Alarms: {alarms or 'none'}. Remedies tried: {self.remedies or 'none'}")
             time.sleep(1)
-
-    def _catches_up(self, node: Node) -> bool:
-        """Whether it is being copied, or replays a WAL file that it has not replayed before."""
-        titles = {title for _, title in node.processes()}
-        files = {(node.name, title) for title in titles if "startup recovering" in title} - self.replayed
-        self.replayed |= files
-        return bool(files) or any(re.match(r"\S*/(pg_rewind|pg_basebackup) ", title) for title in titles)
 
     # --- what "whole" means ---
 
@@ -106,9 +102,6 @@ class Healing:
             require(work_mem == site.work_mem, f"work_mem is {work_mem} on {node}, not {site.work_mem}")
             if node is not primary and site.follows_soon(node):
                 self._require_standby(node, self.marker)
-        for node in site.second_site:
-            state_of(node)
-            self._require_standby(node, self.marker)
         self._require_synchronous(primary, {name for name, state in senders if state in ("sync", "quorum")})
         if self.consumer:
             self._require_slots(self.consumer, primary, self.marker)
@@ -166,10 +159,11 @@ class Healing:
             if now - self.alarms_since[member, code] < patience_s or len(self.remedies) >= MAXIMUM_REMEDIES:
                 continue
             node = next(node for node in self.site.machines() if node.name == member)
-            if remedy := self._remedy(node, code, message):
+            if node not in self.site.second_site and (remedy := self._remedy(node, code, message)):
                 self.site.log(f"alarm {code} on {member}: {message}")
                 self.site.log(f"remedy: {remedy}")
                 self.remedies.append(remedy)
+                self.site.remedies += 1
                 self.alarms_since.clear()
                 self.deadline = time.monotonic() + BOUND_S
                 return
@@ -184,14 +178,8 @@ class Healing:
             return self._recreate_slot(node, message)
         if code == "replay-stalled" and node is self.site.delayed and "To give up the backlog" in message:
             return None  # it must repair itself once it has replayed its backlog
-        if command := COMMAND.search(message):
-            argv = shlex.split(command[1].replace("MEMBER", node.name))
-            if argv[0] == "reinit":
-                now = time.monotonic()
-                self.site.round.events += [Event("reinit for an alarm", name, now, now) for name in argv[1:]]
-            argv += [] if "--force" in argv else ["--force"]
-            if node in self.site.second_site:
-                return f"{' '.join(argv)} -> {node.ctl(*argv, ok=None).splitlines()[-1:]}"
+        if argv := command_in(message, node.name):
+            note_command(self.site, argv)
             return attempt(self.site, *argv)
         return None
 

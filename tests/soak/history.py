@@ -1,10 +1,12 @@
 """What the clients and the test observed, and the judgements on it. Nothing here does I/O."""
 import dataclasses
 import itertools
+import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 MAXIMUM_LAG_BYTES = 1024 * 1024  # the default of maximum_lag_on_failover
+SEGMENT_BYTES = 16 << 20
 THAW_S = 0.5  # I1 excepts a node that was frozen as a whole, until its guard is scheduled
 
 
@@ -54,6 +56,7 @@ class Round:
     restored_as: int | None = None  # they did so earlier, and the commits from this timeline on count
     ahead: set[str] = dataclasses.field(default_factory=set)  # the standbys that had WAL past the fork
     caught_up_with: str | None = None  # the standby that was ahead, until the successor fetched its WAL
+    site_slept: bool = False  # the standby cluster was down from before the fork until the archive showed it
     discarded: set[str] = dataclasses.field(default_factory=set)  # types of WAL records
 
     def had(self, kinds: Iterable[str], node: str | None = None) -> bool:
@@ -131,6 +134,16 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
     if round_.had(("reinit", "volume lost"), primary):
         return "the new primary may be a new clone, which lacks older WAL"
     return None
+
+
+def has_discarded_wal(archive: Iterable[str], history_file: str, since_timeline: int) -> bool:
+    """Whether a segment in the archive reaches past the point where the history left its timeline."""
+    ends = {int(timeline): (int(high, 16) << 32 | int(low, 16)) // SEGMENT_BYTES
+            for timeline, high, low in re.findall(r"^(\d+)\t(\w+)/(\w+)", history_file, re.MULTILINE)}
+    segments = [(int(name[:8], 16), int(name[8:16], 16) << 8 | int(name[16:], 16))
+                for name in archive if "." not in name]
+    return any(since_timeline <= timeline <= max(ends, default=0) and number >= ends.get(timeline, 0)
+               for timeline, number in segments)
 
 
 def promoted_with_short_wal(standby: str, short_wal: Sequence[Event], acks: Sequence[Ack]) -> bool:

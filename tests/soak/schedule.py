@@ -3,7 +3,7 @@ import random
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import actions, data_faults, faults, forks  # noqa: F401 (they fill KINDS)
+from . import actions, data_faults, faults, forks, second_site  # noqa: F401 (they fill KINDS)
 from .configuration import Configuration
 from .kinds import FORK, KINDS, Kind
 
@@ -22,7 +22,8 @@ class Step(NamedTuple):
 
 FORK_SHARE = 0.75
 # The other kinds know only one site.
-WITH_STANDBY_CLUSTER = (FORK, "switchover", "postmaster killed", "node lost", "restart")
+WITH_STANDBY_CLUSTER = (FORK, "switchover", "postmaster killed", "node lost", "restart", "site down",
+                        "remote host lost")
 
 # CI's run: a small cluster with backups and a logical slot. Its rounds are fixed, so that new kinds add no time.
 SHORT_SEED = 67252

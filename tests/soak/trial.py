@@ -10,7 +10,7 @@ from lab import lanes
 from lab.cluster import Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
-from . import contents, doctor, history, returns
+from . import contents, doctor, history, returns, second_site
 from .actions import edit_config
 from .compare import CompareWatch
 from .configuration import LONG_DELAY_S, Configuration
@@ -44,7 +44,7 @@ class Trial:
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
         self.tally = returns.Tally()
-        self.remedies = self.steps_taken = self.steps_skipped = 0
+        self.steps_taken = self.steps_skipped = 0
 
     def run(self, rounds: list[list[Step]], short: bool) -> str:
         self._set_up()
@@ -59,8 +59,8 @@ class Trial:
         assert self.doctor and self.compare
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
         return (f"{len(rounds)} rounds, {self.steps_taken} steps, timeline {self.workload.acks[-1].timeline}, "
-                f"{len(self.workload.acks)} rows ({len(self.given_up)} lost asynchronously), {self.remedies} remedies, "
-                f"compare found {self.compare.equal} equal tables, "
+                f"{len(self.workload.acks)} rows ({len(self.given_up)} lost asynchronously), "
+                f"{self.site.remedies} remedies, compare found {self.compare.equal} equal tables, "
                 f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
 
     def close(self, keep: bool) -> None:
@@ -138,7 +138,6 @@ class Trial:
         finally:
             self._check_observations()
         site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
-        self.remedies += len(healing.remedies)
         self._check_rows(healing.acks, healing.rows)
         self._check_unlogged(unlogged)
         self.workload.load, self.compare.suspended = Load.NONE, True
@@ -146,7 +145,8 @@ class Trial:
         logs = {node: node.logs(since=f"{time.monotonic() - site.round.began:.0f}s") for node in site.copies}
         if self._promotions():
             self._count_returns(former, primary, postmasters, replaced, logs)
-        contents.check_copies(site)
+        with second_site.archiving_promptly(site):
+            contents.check_copies(site)
         self.workload.load = Load.LEDGER
         self._check_replacements(primary, replaced, logs)
         self._check_slot(primary)
@@ -293,6 +293,8 @@ class Trial:
             if due and (returns.REJECTED in logs[node] or not self.configuration.rewind):
                 reason = reason or "it has reached an earlier round's fork, and no rewind could repair it"
             reason = reason or self._reason_for_delayed(node)
+            if node in self.site.second_site and self.configuration.site_source == "archive":
+                reason = self._reason_without_host(primary)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
             kept = {(node.name, path) for path in self.site.old_directories(node)} - self.old_directories
@@ -302,6 +304,12 @@ class Trial:
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
         self.repair_due -= {node.name for node in self.site.data if node in replaced or returns.REWOUND in logs[node]}
+
+    def _reason_without_host(self, primary: Node) -> str | None:
+        since = max(ack.timeline for ack in list(self.workload.acks) if ack.at < self.site.round.began)
+        if second_site.may_have_replayed_discarded_wal(self.site, primary, since):
+            return "the archive has discarded WAL, and without a host there is no rewind"
+        return None
 
     def _reason_for_delayed(self, node: Node) -> str | None:
         """docs/replication/slots.md: without an archive, it depends on WAL that not every member can keep."""

@@ -134,7 +134,7 @@ class Workload:
         return Session(self.site.pooler, user=APP, password=APP_PASSWORD)
 
     def _runs(self, load: Load) -> bool:
-        return load in self.load and not self.ending.is_set()
+        return load in self.load and not self.ending.is_set() and not self.site.idle
 
     def _linger(self, seconds: float, load: Load) -> None:
         """Waits, but only while that load runs."""

@@ -138,3 +138,14 @@ def test_doctor_may_be_wrong_only_for_the_delay():
     assert not history.false_all_clear(wrong[:11], 30)
     for interruption in (Sample(19, False, None), Sample(19, True, None)):
         assert not history.false_all_clear(sorted([*wrong, interruption]), 30)
+
+
+def test_discarded_wal_is_at_or_past_the_fork_or_on_an_abandoned_timeline():
+    text = "1\t0/3000158\tno recovery target specified\n\n3\t1/5000000\tno recovery target specified\n"
+
+    def discarded(name, since=1):
+        return history.has_discarded_wal([name, "00000004.history"], text, since)
+    assert discarded("000000010000000000000003") and discarded("000000030000000100000005")
+    assert discarded("000000020000000000000003")
+    assert not discarded("000000010000000000000002") and not discarded("000000030000000100000004")
+    assert not discarded("000000040000000100000005") and not discarded("000000010000000000000003", since=3)
