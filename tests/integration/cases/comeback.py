@@ -411,13 +411,14 @@ def skip_acknowledged(context):
     keeper.exec("sh", "-ec", f"mkdir /tmp/wal; pg_basebackup {client} -D /tmp/base -c fast -r 10M")
     assert not skip_finding(first)
     second.start()
-    context.settle(sync=False)
+    wait_for("the other follows", lambda: second.name in streaming(first), 90, 0.3)
     assert not skip_finding(first)
     docker("exec", "-d", keeper.container, "sh", "-c", f"exec pg_receivewal {client} -D /tmp/wal")
     wait_for("the record", lambda: cluster.key("pgvigil/receiver"), 30, 0.2)
     assert keeper.signal(r"^\S*pg_receivewal", signal.SIGKILL)
     first.ctl("switchover", "--force")
-    assert timeline(context.settle(sync=False)) == 4
+    assert timeline(cluster.wait_leader(other_than=first)) == 4
+    wait_for("the former primary follows", lambda: first.name in streaming(second), 90, 0.3)
     finding = wait_for("the warning", lambda: skip_finding(second), 30, 0.5)
     second.ctl(*re.findall('"pgvigilctl (.*?)"', finding["remedy"])[0].split(), "--force")
     wait_for("its end", lambda: not skip_finding(second), 30, 0.5)
