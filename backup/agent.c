@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 
+#include "backup/commands.h"
 #include "backup/core/due.h"
 #include "backup/expiry.h"
 #include "backup/gap.h"
@@ -42,7 +43,7 @@ static void apply_role_change(struct agent *agent)
                                          "next",           "foreign_timeline",
                                          "timeline_clash", "expiry_held",
                                          "tries",          "gap",
-                                         "gap_search" };
+                                         "gap_search",     "gap_progress" };
     json_t *role = json_at_path(agent->instructions, "role");
     json_object_del(agent->status, "running");
     if (json_equal(role, json_at_path(agent->status, "role")))
@@ -62,11 +63,7 @@ static enum err_code refresh_catalog(struct agent *agent, struct err *err)
         return code;
     set_number(agent->status, "read", agent_now_s());
     if (code != ERR_OK) {
-        err_wrap(err, "cannot use the backup repository");
-        text_make_printable(err->text);
-        if (is_primary(agent) && !text_equal_ignoring_numbers(before, err->text))
-            log_error("backup: %s", err->text);
-        json_object_set_new(agent->status, "repository_error", json_string(err->text));
+        agent_report_repository(agent, err);
     } else if (before[0] != '\0') {
         log_info("backup: the repository is usable");
         json_object_del(agent->status, "repository_error");
@@ -213,17 +210,19 @@ static bool may_start_backup(const struct agent *agent, struct due due)
 
 static enum err_code do_due_work(struct agent *agent, struct err *err)
 {
-    json_t *request = json_at_path(agent->instructions, "request");
-    if (is_primary(agent) && request != NULL &&
-        !json_equal(json_at_path(request, "id"), json_at_path(agent->status, "request.id")))
-        return serve_backup_request(agent, request, err);
-    enum err_code code = refresh_is_due(agent) ? refresh_catalog(agent, err) : ERR_OK;
+    if (agent_has_request(agent, agent->instructions))
+        return serve_backup_request(agent, json_at_path(agent->instructions, "request"), err);
+    bool refreshes = refresh_is_due(agent);
+    agent->yields = true;
+    enum err_code code = refreshes ? refresh_catalog(agent, err) : ERR_OK;
+    agent->yields = false;
     if (!is_primary(agent))
         return ERR_OK;
     if (code == ERR_CANCELLED)
         return code;
     struct due due = update_next_backup(agent);
-    if (may_start_backup(agent, due)) { /* the configuration may name other repositories by now */
+    /* The configuration may name other repositories by now. */
+    if (!refreshes && may_start_backup(agent, due)) {
         if ((code = refresh_catalog(agent, err)) != ERR_OK)
             return code;
         due = update_next_backup(agent);
@@ -259,7 +258,9 @@ enum err_code agent_run_pass(struct agent *agent, struct err *err)
         json_at_path(agent->status, "catalog") != before) {
         if (agent_read_verification(agent, json_at_path(agent->status, "catalog")))
             expiry_resume(agent);
+        agent->yields = true;
         gap_search(agent);
+        agent->yields = false;
         agent_publish_status(agent);
     }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;

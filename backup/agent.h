@@ -15,6 +15,7 @@ struct agent {
     json_t *status;       /* NULL before the first pass */
     json_t *written;      /* the status as it is on disk */
     bool write_failed;
+    bool yields; /* a slow command is canceled for a requested backup */
 };
 
 /* Runs one pass: reads the repository if that is due, and on the primary takes a due or requested
@@ -28,6 +29,8 @@ int64_t agent_now_s(void);
 json_t *agent_read_state_file(const struct agent *agent, const char *name);
 /* Writes the status file if the status has changed, and every 10 s as a heartbeat. */
 void agent_publish_status(struct agent *agent);
+/* Puts an error into the status as the reason why the repository cannot be used. */
+void agent_report_repository(struct agent *agent, struct err *err);
 /* pgBackRest does not notice a missing file, so only earlier backups may have it. The sidecar can
  * find the damage while a backup runs. */
 bool agent_primary_is_damaged(struct agent *agent);

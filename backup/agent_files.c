@@ -52,6 +52,17 @@ void agent_publish_status(struct agent *agent)
     agent->written = json_deep_copy(agent->status);
 }
 
+void agent_report_repository(struct agent *agent, struct err *err)
+{
+    err_wrap(err, "cannot use the backup repository");
+    text_make_printable(err->text);
+    if (json_true_at_path(agent->instructions, "role.primary") &&
+        !text_equal_ignoring_numbers(json_text_at_path(agent->status, "repository_error"),
+                                     err->text))
+        log_error("backup: %s", err->text);
+    json_object_set_new(agent->status, "repository_error", json_string(err->text));
+}
+
 bool agent_primary_is_damaged(struct agent *agent)
 {
     auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);

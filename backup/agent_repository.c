@@ -9,6 +9,7 @@
 #include "backup/expiry.h"
 #include "backup/output.h"
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "cluster/backup.h"
@@ -16,7 +17,7 @@
 #include "pgbackrest/source.h"
 #include "json/json.h"
 
-enum { ROLE_CHANGE_WAIT_MS = 2000 };
+enum { ROLE_CHANGE_WAIT_MS = 2000, SEARCH_POLL_MS = 50, SEARCH_BEGINS_MS = 60000 };
 #define MARK_DAMAGED "--annotation=" BACKUP_DAMAGED_ANNOTATION "=true"
 #define MARK_TRY "--annotation=" BACKUP_EXTRA_ANNOTATION "=" BACKUP_EXTRA_OF_TRY
 #define MARK_EXTRA "--annotation=" BACKUP_EXTRA_ANNOTATION "=true"
@@ -48,7 +49,7 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
                          ? text_str(&mark_try)
                          : MARK_EXTRA;
     words[n] = verification != NULL ? text_str(&annotation) : NULL;
-    enum err_code code = agent_run_connected(agent, words, 0, err);
+    enum err_code code = agent_run_connected(agent, words, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
     /* pgBackRest can notice a lost server before the sidecar has reported it. Wait briefly for a
@@ -100,7 +101,7 @@ static enum err_code check_own_repository(struct agent *agent, const json_t *cat
     if (code == ERR_OK && source.manifest[0] != '\0') {
         auto_text struct text manifest = text_newf(2 * LIMIT_PATH, "backup/%s/%s",
                                                    agent->config->backup.stanza, source.manifest);
-        const char *const args[] = { "repo-ls", IO_TIMEOUT, text_str(&manifest), NULL };
+        const char *const args[] = { "repo-ls", text_str(&manifest), NULL };
         code = agent_query_text(agent, args, &found, err);
     }
     if (code != ERR_OK)
@@ -121,7 +122,7 @@ static enum err_code check_own_repository(struct agent *agent, const json_t *cat
 static enum err_code follow_major_upgrade(struct agent *agent, bool primary, json_t **ret_catalog,
                                           struct err *err)
 {
-    static const char *const words[AGENT_WORDS_MAX] = { "stanza-upgrade", IO_TIMEOUT };
+    static const char *const words[AGENT_WORDS_MAX] = { "stanza-upgrade" };
     auto_json json_t *former = NULL;
     struct err why;
     enum err_code code = read_catalog_of(agent, "predecessor", &former, &why);
@@ -136,7 +137,7 @@ static enum err_code follow_major_upgrade(struct agent *agent, bool primary, jso
         return ERR_OK;
     }
     log_info("backup: upgrading the stanza, because the cluster's major version has changed");
-    code = agent_run_connected(agent, words, AGENT_READ_MS, err);
+    code = agent_run_connected(agent, words, err);
     return code == ERR_OK ? read_catalog(agent, ret_catalog, err) : code;
 }
 
@@ -147,11 +148,37 @@ static enum err_code annotate_latest_backup(struct agent *agent, const json_t *c
                           json_text_at_path(catalog, "latest.label"), annotation, err);
 }
 
+/* Waits while the sidecar's search for lost files advances (H2). One before 1.1.0 does not report it. */
+static enum err_code await_search(struct agent *agent, struct err *err)
+{
+    struct mono must_begin = mono_add(clock_mono(), SEARCH_BEGINS_MS);
+    if (json_object_get(agent->instructions, "search") == NULL)
+        return ERR_OK;
+    for (; agent_may_continue(agent); loop_run_for(agent->loop, SEARCH_POLL_MS)) {
+        auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
+        bool begun = json_int_at_path(latest, "search.start") ==
+                     json_int_at_path(agent->status, "running.start");
+        const char *obstacle = begun ? json_text_at_path(latest, "search.obstacle") : "";
+        if (begun && (json_true_at_path(latest, "search.done") || json_true_at(latest, "damaged")))
+            return ERR_OK;
+        if (obstacle[0] != '\0' || (!begun && !mono_before(clock_mono(), must_begin)))
+            return err_set(
+                err, ERR_REFUSED,
+                "it is stored, but none has expired, because the primary cannot search for "
+                "lost files in %s. To expire without that search, run \"pgbackrest "
+                "--stanza=%s --repo=1 expire\"",
+                begun ? obstacle : "its databases: the sidecar has not responded",
+                agent->config->backup.stanza);
+    }
+    return err_set(err, ERR_CANCELLED, "the search for lost files was interrupted");
+}
+
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     enum err_code code = store_backup(agent, type, err);
     auto_json json_t *catalog = NULL;
-    if (code != ERR_OK || (code = read_catalog(agent, &catalog, err)) != ERR_OK)
+    if (code != ERR_OK || (code = await_search(agent, err)) != ERR_OK ||
+        (code = read_catalog(agent, &catalog, err)) != ERR_OK)
         return code;
     if (agent_primary_is_damaged(agent))
         return annotate_latest_backup(agent, catalog, MARK_DAMAGED, err);
@@ -169,7 +196,7 @@ static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalo
 {
     char path[2 * LIMIT_NAME];
     (void)snprintf(path, sizeof(path), "backup/%s", agent->config->backup.stanza);
-    const char *const args[] = { "repo-ls", "--output=json", IO_TIMEOUT, path, NULL };
+    const char *const args[] = { "repo-ls", "--output=json", path, NULL };
     const json_t *backups = json_at_path(catalog, "backups");
     const char *newest =
         json_text_at_path(json_array_get(backups, json_array_size(backups) - 1), "label");
@@ -197,8 +224,8 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     (void)snprintf(directory, sizeof(directory), "archive/%s/%s", agent->config->backup.stanza,
                    json_text_at_path(catalog, "archive_id"));
     (void)snprintf(file, sizeof(file), "%s/%08X.history", directory, own);
-    const char *const list[] = { "repo-ls", "--output=json", IO_TIMEOUT, directory, NULL };
-    const char *const get[] = { "repo-get", IO_TIMEOUT, file, NULL };
+    const char *const list[] = { "repo-ls", "--output=json", directory, NULL };
+    const char *const get[] = { "repo-get", file, NULL };
     auto_json json_t *listing = NULL;
     auto_text struct text history = text_new(TIMELINE_FILE_MAX);
     enum err_code code = agent_query_json(agent, list, &listing, err);
@@ -250,8 +277,8 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
         json_object_del(agent->status, "catalog");
     if (code == ERR_NOT_FOUND && primary) {
-        static const char *const words[AGENT_WORDS_MAX] = { "stanza-create", IO_TIMEOUT };
-        code = agent_run_connected(agent, words, AGENT_READ_MS, err);
+        static const char *const words[AGENT_WORDS_MAX] = { "stanza-create" };
+        code = agent_run_connected(agent, words, err);
         if (code == ERR_OK)
             code = read_catalog(agent, &catalog, err);
     }

@@ -12,7 +12,7 @@ bool agent_read_verification(struct agent *agent, const json_t *catalog)
     char name[2 * LIMIT_NAME];
     struct err err;
     (void)snprintf(name, sizeof(name), "%s.verify.json", agent->config->backup.stanza);
-    const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
+    const char *const args[] = { "repo-get", "--raw", "--ignore-missing", name, NULL };
     auto_json json_t *file = NULL;
     enum err_code code = agent_query_json(agent, args, &file, &err);
     auto_json json_t *parsed = output_parse_verification(file);

@@ -6,12 +6,13 @@
 #include "backup/commands.h"
 #include "backup/output.h"
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "cluster/archive.h"
 #include "pgbackrest/command.h"
 #include "json/json.h"
 
-enum { DIRECTORY_DIGITS = 16 };
+enum { DIRECTORY_DIGITS = 16, TURN_MS = 20000 };
 
 struct search {
     struct agent *agent;
@@ -74,27 +75,60 @@ static enum err_code list_directory(const struct search *search, const char *dir
         text_newf(LIMIT_PATH, "archive/%s/%s/%s", search->agent->config->backup.stanza,
                   json_string_or_empty(search->catalog, "archive_id"), directory);
     const char *const args[] = { "repo-ls", "--filter=^[0-9A-F]{24}-[0-9a-f]{40}(\\.[a-z0-9]+)?$",
-                                 IO_TIMEOUT, text_str(&path), NULL };
+                                 text_str(&path), NULL };
     text_clear(listing);
     return agent_query_text(search->agent, args, listing, err);
 }
 
-static enum err_code find_missing(const struct search *search, struct segments range,
-                                  struct segments *ret_missing, struct err *err)
+/* Advances *at through the range for one turn, so that no backup waits for a long archive.
+ * ERR_CANCELLED: the rest is left for later. */
+static enum err_code find_missing(const struct search *search, struct segments range, uint64_t *at,
+                                  struct segments *missing, struct err *err)
 {
     char name[WAL_NAME_MAX], directory[DIRECTORY_DIGITS + 1] = "";
     auto_text struct text listing = text_new(PGBACKREST_RESULT_MAX);
-    struct segments missing = { .from = range.to };
-    for (uint64_t segment = range.from; segment < range.to; segment++) {
-        if (strncmp(segment_name(search, segment, name), directory, DIRECTORY_DIGITS) != 0) {
+    struct mono turn_ends = mono_add(clock_mono(), TURN_MS);
+    for (; *at < range.to; ++*at) {
+        if (strncmp(segment_name(search, *at, name), directory, DIRECTORY_DIGITS) != 0) {
             (void)text_copy(directory, sizeof(directory), name);
-            enum err_code code = list_directory(search, directory, &listing, err);
+            enum err_code code = mono_before(clock_mono(), turn_ends)
+                                     ? list_directory(search, directory, &listing, err)
+                                     : ERR_CANCELLED;
             if (code != ERR_OK)
                 return code;
         }
         if (strstr(text_str(&listing), name) == NULL)
-            missing = (struct segments){ missing.to == 0 ? segment : missing.from, segment + 1 };
+            *missing = (struct segments){ missing->to == 0 ? *at : missing->from, *at + 1 };
     }
+    return ERR_OK;
+}
+
+static json_t *segments_json(struct segments segments)
+{
+    return json_pack("{s:I,s:I}", "from", (json_int_t)segments.from, "to", (json_int_t)segments.to);
+}
+
+/* An unfinished search of the same range is continued. */
+static enum err_code take_turn(const struct search *search, struct segments *ret_missing,
+                               struct err *err)
+{
+    json_t *status = search->agent->status, *progress = json_object_get(status, "gap_progress");
+    struct segments range = range_to_search(search), missing = { .from = range.to };
+    auto_json json_t *range_json = segments_json(range);
+    uint64_t at = range.from;
+    if (json_equal(json_object_get(progress, "range"), range_json)) {
+        at = (uint64_t)json_int_at(progress, "at");
+        missing = (struct segments){ (uint64_t)json_int_at_path(progress, "missing.from"),
+                                     (uint64_t)json_int_at_path(progress, "missing.to") };
+    }
+    enum err_code code = find_missing(search, range, &at, &missing, err);
+    if (code != ERR_OK) {
+        json_object_set_new(status, "gap_progress",
+                            json_pack("{s:O,s:I,s:o}", "range", range_json, "at", (json_int_t)at,
+                                      "missing", segments_json(missing)));
+        return code;
+    }
+    json_object_del(status, "gap_progress");
     *ret_missing = missing;
     return ERR_OK;
 }
@@ -129,13 +163,12 @@ void gap_search(struct agent *agent)
     if (search.history == NULL || search.segment_size == 0 ||
         json_object_size(search.history) > LIMIT_TIMELINES)
         return;
-    if (find_missing(&search, range_to_search(&search), &missing, &err) != ERR_OK) {
+    enum err_code code = take_turn(&search, &missing, &err);
+    if (code != ERR_OK && code != ERR_CANCELLED)
         log_warn("backup: could not search the archive for a gap: %s; will retry", err.text);
+    if (code != ERR_OK)
         return;
-    }
-    json_object_set_new(
-        agent->status, "gap_search",
-        json_pack("{s:I,s:I}", "from", (json_int_t)missing.from, "to", (json_int_t)missing.to));
+    json_object_set_new(agent->status, "gap_search", segments_json(missing));
     if (missing.to != 0)
         json_object_set_new(agent->status, "gap", describe_gap(&search, missing));
     else

@@ -39,6 +39,8 @@ static void on_done(void *arg, const struct process_result *result)
     else if (result->exit_code != 0)
         pgbackrest_parse_error(result->output, &running->err);
     running->ended = true;
+    if (running->call->ended != NULL)
+        *running->call->ended = true;
     loop_stop(running->call->loop);
 }
 
@@ -67,7 +69,7 @@ static enum err_code run_and_wait(const struct pgbackrest_call *call, const char
         return code;
     running.tick = loop_timer(call->loop, on_tick, &running);
     source_arm_in(running.tick, TICK_MS);
-    while (!running.ended && call->proceed(call->arg))
+    while (!running.ended && call->proceed(call->arg) && !running.ended)
         loop_run(call->loop);
     source_free(running.tick);
     process_free(process);

@@ -12,6 +12,7 @@ struct pgbackrest_call {
     process_line_fn *line;      /* each line of the log; may be NULL */
     bool (*proceed)(void *arg); /* called twice a second; returning false kills the command */
     void *arg;
+    bool *ended; /* set when the command exits, also while `proceed` runs another; may be NULL */
 };
 
 /* Errors: ERR_CANCELLED, ERR_TIMEOUT, ERR_NOT_FOUND (exit status 1, which is how pgBackRest reports

@@ -56,3 +56,10 @@ enum err_code pgbackrest_parse_error(const char *output, struct err *err)
     text_make_printable(err->text);
     return ERR_REFUSED;
 }
+
+bool pgbackrest_is_unreachable(const char *error)
+{
+    return strstr(error, "unable to connect to ") != NULL ||
+           strstr(error, "timeout connecting to ") != NULL ||
+           strstr(error, "unable to get address for ") != NULL;
+}
