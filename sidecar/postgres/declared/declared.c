@@ -21,9 +21,12 @@ enum {
     START_MS = 250, /* lets clients reconnect first after a promotion */
     POLL_MS = 2000,
     POLL_SLACK_MS = 3000,
-    RECHECK_MS = 300000, /* for changes made with SQL */
+    RECHECK_MS = 300000,    /* for changes made with SQL */
+    RECHECK_DATABASES = 50, /* whose extensions one recheck covers; each costs a login */
     RETRY_MS = 1000,
     RETRY_MAX_MS = 30000,
+    RETRY_EXTENSION_MS = 2000, /* for each extension that keeps failing, if that is longer */
+    RETRY_EXTENSIONS_MAX_MS = 1800000,
     MISSING_ATTEMPTS = 4, /* before a missing file is reported; a volume may be populated late */
 };
 
@@ -39,6 +42,7 @@ struct declared_file {
     char *bootstrap_marker;
     char *reserved[5]; /* pgvigil's own role names, NULL-terminated */
     json_t *stamps;    /* by path: inode, size and ctime of each file when it was read */
+    bool due;          /* a pass follows even if no file has changed */
 
     bool loaded; /* false: no file has changed, and the fields below are not set */
     bool bootstrap;
@@ -175,12 +179,14 @@ static void declared_file_load(void *arg)
 struct declared {
     struct upkeep upkeep;
     bool finished;
-    bool applied; /* a pass has succeeded since the last reload, promotion or change of a file */
-    bool drifted; /* the alarm is about differences that arose after the file was applied */
-    bool forced;  /* the next load reads the files even if they are unchanged */
+    bool drifted;      /* the alarm is about differences that arose after the file was applied */
+    bool forced;       /* the next load reads the files even if they are unchanged */
     unsigned attempts; /* reconciliations begun since the last success or file change */
     struct source *timer;
     struct declared_file *file; /* as last loaded */
+    enum task_state *states;    /* of that file's tasks; NULL: all are to be applied */
+    struct mono recheck_due;
+    size_t recheck_from; /* the task at which the next recheck of extensions begins */
     struct pass *pass;
     char revision[LIMIT_NAME]; /* the roles file's revision in the last finished pass */
 };
@@ -188,6 +194,26 @@ struct declared {
 static int64_t retry_delay_ms(const struct declared *declared)
 {
     return declared->attempts > 5 ? RETRY_MAX_MS : (int64_t)RETRY_MS << (declared->attempts - 1);
+}
+
+static bool has_unapplied(const struct declared *declared)
+{
+    for (size_t i = 0; declared->states != NULL && i < declared->file->spec->n; i++)
+        if (declared->states[i] == TASK_UNAPPLIED)
+            return true;
+    return declared->states == NULL;
+}
+
+/* One mistake can be repeated in hundreds of databases. */
+static int64_t slow_retry_delay_ms(const struct declared *declared)
+{
+    int64_t delay_ms = 0;
+    for (size_t i = 0; declared->states != NULL && i < declared->file->spec->n; i++)
+        if (declared->states[i] != TASK_SETTLED &&
+            declared->file->spec->tasks[i].kind == TASK_EXTENSION &&
+            delay_ms < RETRY_EXTENSIONS_MAX_MS)
+            delay_ms += RETRY_EXTENSION_MS;
+    return delay_ms > RETRY_MAX_MS ? delay_ms : RETRY_MAX_MS;
 }
 
 static void poll_later(struct declared *declared)
@@ -198,6 +224,8 @@ static void poll_later(struct declared *declared)
 static void retry_later(struct declared *declared)
 {
     int64_t delay_ms = retry_delay_ms(declared);
+    if (delay_ms == RETRY_MAX_MS)
+        delay_ms = slow_retry_delay_ms(declared);
     upkeep_schedule_in(&declared->upkeep, delay_ms);
     source_arm_in(declared->timer, delay_ms < POLL_MS ? delay_ms : POLL_MS);
 }
@@ -213,12 +241,11 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
 {
     struct declared *declared = arg;
     struct alarms *alarms = declared->upkeep.server->alarms;
-    declared->drifted = declared->applied && failures > 0;
+    declared->drifted = failures > 0 && !has_unapplied(declared);
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
-        declared->applied = true;
-        upkeep_schedule_in(&declared->upkeep, RECHECK_MS);
+        declared->upkeep.due = declared->recheck_due;
         poll_later(declared);
     } else if (declared->drifted) {
         alarm_raise(
@@ -226,7 +253,7 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
             "%s. Update the entries, or run \"pgvigilctl reload\" to apply them again, as the next promotion will",
             first);
         declared->attempts = 0;
-        upkeep_schedule_in(&declared->upkeep, RETRY_MAX_MS);
+        upkeep_schedule_in(&declared->upkeep, slow_retry_delay_ms(declared));
         poll_later(declared);
     } else {
         alarm_raise(alarms, ALARM_RECONCILE_FAILED,
@@ -252,54 +279,98 @@ static void report_unusable_file(struct declared *declared)
     finish_pass(declared, "");
 }
 
-static void begin_pass(struct declared *declared, struct declared_file *file)
+/* Returns where the next recheck of extensions begins. */
+static size_t select_for_recheck(const struct declared_spec *spec, size_t from,
+                                 enum task_state *states)
 {
-    if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps)) {
-        declared->attempts = 0;
-        declared->applied = false;
+    size_t next = 0, databases = 0;
+    const char *last = NULL;
+    for (size_t i = 0; i < spec->n; i++) {
+        const struct task *task = &spec->tasks[i];
+        bool extension = task->kind == TASK_EXTENSION;
+        if (extension && i >= from && !text_equal(last, task->name)) {
+            last = task->name;
+            next = ++databases == RECHECK_DATABASES + 1 ? i : next;
+        }
+        if (states[i] == TASK_SETTLED && (!extension || (i >= from && next == 0)))
+            states[i] = TASK_RECHECKED;
     }
-    declared_file_free(declared->file);
-    declared->file = file;
+    return next;
+}
+
+static void begin_pass(struct declared *declared)
+{
+    const struct declared_spec *spec = declared->file->spec;
+    struct mono now = loop_now(declared->upkeep.server->loop);
+    bool first = declared->states == NULL, rechecks = !mono_before(now, declared->recheck_due);
     declared->attempts++;
     declared->upkeep.due = MONO_NEVER;
-    if (file->spec == NULL) {
+    if (spec == NULL) {
         report_unusable_file(declared);
         return;
     }
+    if (first) {
+        declared->states = mem_array(spec->n + 1, sizeof(*declared->states));
+        declared->recheck_from = 0;
+    } else if (rechecks) {
+        declared->recheck_from = select_for_recheck(spec, declared->recheck_from, declared->states);
+    }
+    if (first || rechecks)
+        declared->recheck_due = mono_add(now, RECHECK_MS);
     declared->pass = pass_new(&(struct pass_spec){
         .server = declared->upkeep.server,
-        .declared = file->spec,
-        .bootstrap = file->bootstrap,
-        .recheck = declared->applied,
-        .log_failures = declared->attempts == 1 && !(declared->applied && declared->drifted),
+        .declared = spec,
+        .bootstrap = declared->file->bootstrap,
+        .states = declared->states,
+        .log_failures = declared->attempts == 1 && (first || !declared->drifted),
         .done = on_pass_done,
         .arg = declared,
     });
+}
+
+static void replace_file(struct declared *declared, struct declared_file *file)
+{
+    const struct declared_file *old = declared->file;
+    bool changed = old == NULL || !json_equal(old->stamps, file->stamps);
+    if (changed)
+        declared->attempts = 0;
+    if (changed || old->spec == NULL || file->spec == NULL || old->spec->n != file->spec->n)
+        free(take(declared->states));
+    declared_file_free(declared->file);
+    declared->file = file;
 }
 
 static void on_file_loaded(void *arg)
 {
     struct declared_file *file = arg;
     struct declared *declared = file->declared;
+    bool due = file->loaded || file->due;
     declared->upkeep.work = source_free(declared->upkeep.work);
-    if (file->loaded) {
-        begin_pass(declared, file);
-        return;
-    }
-    poll_later(declared);
-    declared_file_free(file);
+    if (file->loaded)
+        replace_file(declared, file);
+    else
+        declared_file_free(file);
+    if (due)
+        begin_pass(declared);
+    else
+        poll_later(declared);
 }
 
 static void on_timer(void *arg)
 {
     struct declared *declared = arg;
     const struct pg_server *server = declared->upkeep.server;
-    bool due = declared->forced || declared->file == NULL ||
-               upkeep_is_due(&declared->upkeep, loop_now(server->loop));
-    declared->applied &= !declared->forced;
+    struct mono now = loop_now(server->loop);
+    bool due = declared->forced || declared->file == NULL || upkeep_is_due(&declared->upkeep, now);
+    if (declared->forced)
+        free(take(declared->states));
     declared->forced = false;
+    /* Reading hashes every password, so unchanged files are read again only if that may have failed. */
+    bool reads = due && (declared->states == NULL ||
+                         (has_unapplied(declared) && !mono_before(now, declared->recheck_due)));
     struct declared_file *file = declared_file_new(server->config, server->paths.post_bootstrap,
-                                                   due ? NULL : declared->file->stamps);
+                                                   reads ? NULL : declared->file->stamps);
+    file->due = due;
     file->declared = declared;
     declared->upkeep.work =
         loop_work(server->loop, declared_file_load, on_file_loaded, declared_file_free, file);
@@ -375,6 +446,7 @@ struct declared *declared_free(struct declared *declared)
     deactivate(declared);
     source_free(declared->timer);
     declared_file_free(declared->file);
+    free(declared->states);
     free(declared);
     return NULL;
 }

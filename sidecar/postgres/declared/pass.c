@@ -43,6 +43,11 @@ static const struct task *current_task(const struct pass *pass)
     return &pass->spec.declared->tasks[pass->task_index];
 }
 
+static bool only_rechecks(const struct pass *pass)
+{
+    return pass->spec.states[pass->task_index] == TASK_RECHECKED;
+}
+
 static bool is_about_role(const struct task *task)
 {
     return task->kind != TASK_DATABASE && task->kind != TASK_EXTENSION;
@@ -114,6 +119,7 @@ static void finish_task(struct pass *pass)
         text_make_printable(description.data);
         log_info("roles: reconciled %s", text_str(&description));
     }
+    pass->spec.states[pass->task_index] = TASK_SETTLED;
     next_task(pass);
 }
 
@@ -135,9 +141,9 @@ static void apply_change(struct pass *pass, const json_t *state)
         fail_task(pass, err.text, NULL);
     else if (sql.overflow)
         fail_task(pass, "too many changes at once", "make them in smaller steps");
-    else if (sql.len == 0 || (pass->spec.recheck && declared_sql_only_records(text_str(&sql))))
+    else if (sql.len == 0 || (only_rechecks(pass) && declared_sql_only_records(text_str(&sql))))
         finish_task(pass);
-    else if (pass->spec.recheck) /* the change may be an emergency measure, or part of a restore */
+    else if (only_rechecks(pass)) /* the change may be an emergency measure, or part of a restore */
         fail_task(pass, "it was changed or dropped with SQL", NULL);
     else if (pass->changes++ == MAX_CHANGES)
         fail_task(pass, "the change had no effect", "look for another program that reverts it");
@@ -193,6 +199,9 @@ static void use_database(struct pass *pass, const char *database)
 static void start_current_task(void *arg)
 {
     struct pass *pass = arg;
+    while (pass->task_index < pass->spec.declared->n &&
+           pass->spec.states[pass->task_index] == TASK_SETTLED)
+        pass->task_index++;
     if (pass->task_index == pass->spec.declared->n) {
         pass->spec.done(pass->spec.arg, pass->failures, text_str(&pass->first_failures));
         return;

@@ -7,6 +7,12 @@
 
 struct pass;
 
+enum task_state {
+    TASK_UNAPPLIED, /* a pass changes the object until it matches */
+    TASK_SETTLED,   /* a pass skips it */
+    TASK_RECHECKED, /* a pass only reports a difference, because nobody has asked for a change */
+};
+
 /* Ends a pass, and may free it. `first` describes the first failures, with cause and remedy. */
 typedef void pass_done_fn(void *arg, size_t failures, const char *first);
 
@@ -15,7 +21,7 @@ struct pass_spec {
     const struct pg_server *server;
     const struct declared_spec *declared;
     bool bootstrap;
-    bool recheck; /* nobody has asked for this pass, so it only reports differences */
+    enum task_state *states; /* by task; the pass settles those that succeed */
     bool log_failures;
     pass_done_fn *done; /* called once, from the event loop */
     void *arg;

@@ -28,6 +28,7 @@ static void add_sql(struct text *sql, const char *pattern, ...)
 
 /* ---- state ---- */
 
+/* The list of available versions reads every script's name, so cheaper queries come first. */
 static void add_extension_query(const struct task *task, struct text *sql)
 {
     const char *schema = task_string_option(task, "schema");
@@ -37,9 +38,11 @@ static void add_extension_query(const struct task *task, struct text *sql)
             " EXISTS (SELECT FROM pg_namespace WHERE nspname = w.target) AS target_exists,"
             " w.available FROM (SELECT count(*) > 0 AS available,"
             " coalesce(nullif(%L, ''), max(schema::text), 'public') AS target"
-            " FROM pg_available_extension_versions WHERE name = %L) w"
+            " FROM pg_available_extension_versions WHERE name = %L"
+            " AND CASE WHEN EXISTS (SELECT FROM pg_extension WHERE extname = %L) THEN false"
+            " ELSE EXISTS (SELECT FROM pg_available_extensions WHERE name = %L) END) w"
             " LEFT JOIN pg_extension e ON e.extname = %L",
-            schema != NULL ? schema : "", task->item, task->item);
+            schema != NULL ? schema : "", task->item, task->item, task->item, task->item);
 }
 
 /* Appends the query for one membership. Since PostgreSQL 16 each grantor has a row of its own, and

@@ -119,6 +119,29 @@ def declared_roles(context):
         assert not any(secret in node.logs() for secret in ("rotated-s3cret", ODD_PASSWORD, "SCRAM-SHA-256$"))
 
 
+@case("declared-retry-only-failed")
+def retry_only_failed(context):
+    """A misspelled extension is retried without a login to the other database."""
+    cluster = context.make()
+    use_file(cluster)
+    cluster.start()
+    primary = cluster.wait_healthy()
+    databases = [{"name": "right", "extensions": ["citext"]}, {"name": "wrong", "extensions": ["citxet"]}]
+    write(cluster, FILE, json.dumps({"databases": databases}))
+    wait_for("the alarm", lambda: "citxet" in alarm(primary), 60, 0.2)
+
+    def sessions(name):
+        return primary.sql("select sessions from pg_stat_database where datname = %s", name)[0][0]
+    wait_for("a retry", lambda: sessions("wrong") >= 2, 60, 0.2)
+    right, wrong = sessions("right"), sessions("wrong")
+    wait_for("two more", lambda: sessions("wrong") >= wrong + 2, 90, 0.2)
+    assert sessions("right") == right
+    databases[1]["extensions"] = ["citext"]
+    write(cluster, FILE, json.dumps({"databases": databases}))
+    wait_for("the end of the alarm", lambda: not alarm(primary), 60, 0.2)
+    assert "citext" in extensions(primary, "wrong")
+
+
 @case("declared-password-kept")
 def declared_password_kept(context):
     """keep_existing leaves a password that was set by hand until the declared one changes."""
