@@ -59,6 +59,8 @@ struct member {
     /* pgvigil_lost: "(database OID/file node)" for each finding, or one digest in parentheses */
     char lost[LIMIT_REASON];
     bool checking; /* pgvigil_checking: it is searching for such damage */
+    char unsearched
+        [LIMIT_REASON]; /* pgvigil_unsearched: where that search is stuck; "": it is not */
     int64_t
         checked; /* pgvigil_checked: `checking` answers the data IDs below this revision; 0: not reported */
     bool verified; /* pgvigil_verified: this standby passed a self-test during a leader stall */

@@ -127,6 +127,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     member->checkpoint_pending = !checkpoint_done; /* as in Patroni, an absent key means done */
     (void)text_copy(member->lost, sizeof(member->lost),
                     json_string_or_empty(reader.object, "pgvigil_lost"));
+    (void)text_copy(member->unsearched, sizeof(member->unsearched),
+                    json_string_or_empty(reader.object, "pgvigil_unsearched"));
     member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
@@ -227,6 +229,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_damaged", member->damaged);
     json_set_nonempty(object, "pgvigil_lost", member->lost);
     put_flag_if_true(object, "pgvigil_checking", member->checking);
+    json_set_nonempty(object, "pgvigil_unsearched", member->unsearched);
     if (member->checked != 0)
         json_object_set_new(object, "pgvigil_checked", json_integer(member->checked));
     put_flag_if_true(object, "pgvigil_verified", member->verified);

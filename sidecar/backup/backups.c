@@ -29,6 +29,7 @@ struct backups {
 
     json_t *role; /* as sent to pgvigil-backup; NULL: not known yet */
     int64_t role_since_s;
+    int64_t searched_for_s; /* the start of the last backup that began a search for damage */
     lsn_t archived_since;
     json_t *request;           /* the pending backup request; NULL: none */
     const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
@@ -102,11 +103,6 @@ static void add_recovery_window(const struct backups *backups, json_t *report)
                             json_integer(until_s > from_s ? until_s : from_s));
 }
 
-static bool announces_backup(const json_t *report)
-{
-    return json_object_get(report, "running") != NULL || json_object_get(report, "queued") != NULL;
-}
-
 static void make_report(struct backups *backups)
 {
     json_t *status = mailbox_status(backups->mailbox);
@@ -144,9 +140,6 @@ static void make_report(struct backups *backups)
             report, "restore_obstacle",
             json_string(upgrade_finding_text(backups->view->upgrade.restore_obstacle)));
     add_recovery_window(backups, report);
-    if (announces_backup(report) &&
-        !announces_backup(backups->report)) /* it may expire others (H2) */
-        damage_check_request(postgres_damage_check(backups->pg));
     json_decref(backups->report);
     backups->report = report;
 }
@@ -335,6 +328,22 @@ static json_t *restore_json(const struct backups *backups)
                      "unfinished", pending || restore_is_unfinished(&dcs->upgrade));
 }
 
+/* A backup may expire the last one that has a lost file, so each is accompanied by a search (H2). */
+static json_t *search_json(struct backups *backups)
+{
+    struct damage_check *check = postgres_damage_check(backups->pg);
+    int64_t start_s = json_int_at_path(mailbox_status(backups->mailbox), "running.start");
+    if (start_s == 0 || !is_primary(backups))
+        return json_object();
+    bool is_new = start_s != backups->searched_for_s;
+    if (is_new)
+        damage_check_demand(check);
+    backups->searched_for_s = start_s;
+    return json_pack("{s:I,s:b,s:s}", "start", (json_int_t)start_s, "done",
+                     !damage_check_is_demanded(check), "obstacle",
+                     is_new ? "" : backups->view->pg.search_obstacle);
+}
+
 static void send_instructions(struct backups *backups)
 {
     const struct pg_paths *paths = &backups->server->paths;
@@ -342,14 +351,15 @@ static void send_instructions(struct backups *backups)
         return;
     mailbox_set_instructions(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*}", "archive_stuck",
-                  archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role", backups->role,
-                  "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
-                  "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
-                  backups->server->config->postgresql.superuser.username, "request",
-                  backups->request, "history", timeline_history_json(backups), "cluster",
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*,s:o*}",
+                  "archive_stuck", archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S,
+                  "role", backups->role, "archived_since", (json_int_t)backups->archived_since,
+                  "data_dir", paths->data, "host", paths->local_host, "port", paths->port, "pgpass",
+                  paths->pgpass, "user", backups->server->config->postgresql.superuser.username,
+                  "request", backups->request, "history", timeline_history_json(backups), "cluster",
                   identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
-                  backups->view->pg.damage[0] != '\0', "restore", restore_json(backups)));
+                  backups->view->pg.damage[0] != '\0', "restore", restore_json(backups), "search",
+                  search_json(backups)));
 }
 
 static void on_status_polled(void *arg)

@@ -123,9 +123,11 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
     update_memory(machine);
     update_requests(machine, effects);
     effects->cycle_now |= promotion_update_memory(view);
+    gate_note_wait(view, &machine->run);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
         decision_defer(&machine->decision, machine->run.plan.action);
+    gate_explain_wait(view, &machine->decision);
 }
 
 /* --- publish --- */

@@ -26,6 +26,7 @@ static void begin_step(struct run *run, const struct view *view, struct effects 
     run->step_began = view->now;
     run->deadline = deadline_ms > 0 ? mono_add(view->now, deadline_ms) : MONO_NEVER;
     run->phase = RUN_OPERATING;
+    run->gated = false;
     if (run->plan.steps[run->at].kind == STEP_PAUSE_POOLERS)
         run->memory.pause = view->now.ms;
     effects->start_step = true;
@@ -100,7 +101,8 @@ void run_advance(struct run *run, const struct view *view, struct effects *effec
     struct gate gate = { GATE_OPEN, NULL };
     if (!fails && run->at + 1 < run->plan.n)
         gate = gate_for_step(view, &run->plan, run->at + 1, &run->memory);
-    if (gate.verdict == GATE_PENDING)
+    run->gated = gate.verdict == GATE_PENDING;
+    if (run->gated)
         return;
     if (gate.verdict == GATE_CLOSED || gate.verdict == GATE_YIELDS) {
         err_set(&run->failure, gate.verdict == GATE_YIELDS ? ERR_CANCELLED : ERR_REFUSED, "%s",

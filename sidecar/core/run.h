@@ -23,6 +23,7 @@ struct run {
     struct plan plan;
     size_t at;
     enum run_phase phase;
+    bool gated; /* the step is complete, and the gate holds the next */
     struct mono plan_began, step_began;
     struct mono deadline;      /* of the step; MONO_NEVER: none */
     struct plan_memory memory; /* the operations leave their results here */

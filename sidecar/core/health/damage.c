@@ -28,6 +28,11 @@ int64_t damage_last_copy_revision(const struct view *view)
     return last;
 }
 
+bool damage_answers_copies(const struct view *view)
+{
+    return view_has_taken_over(view) || (view->pg.state == PG_UP && view_is_primary(view));
+}
+
 bool damage_is_within(const char *part, const char *whole)
 {
     for (const char *at = part; *at != '\0';) {
@@ -44,7 +49,8 @@ bool damage_remember_leader(const struct view *view, char lost[LIMIT_REASON])
 {
     const struct peer *leader = view_peer(view, view->dcs.leader);
     const char *now = view->pg.state == PG_UP && view_is_primary(view) ? "" : lost;
-    if (view_leader_is_primary(view) && (leader->member.damaged || !leader->member.checking))
+    if (view_leader_is_primary(view) && (leader->member.damaged || !leader->member.checking ||
+                                         leader->member.unsearched[0] != '\0'))
         now = leader->member.lost;
     return !text_equal(now, lost) && text_copy(lost, LIMIT_REASON, now);
 }
@@ -61,14 +67,30 @@ void damage_fill_member(const struct view *view, struct member *member)
     bool leads = view->lease.owns_key || view_is_primary(view);
     member->damaged = view->pg.damage[0] != '\0' && (leads || !view->pg.damage_shared);
     memcpy(member->lost, view->pg.lost, sizeof(member->lost));
-    member->checking = view->pg.checking && leads;
-    member->checked = view_has_taken_over(view) ? damage_last_copy_revision(view) + 1 : 0;
+    member->checking = (view->pg.checking || view->pg.search_demanded) && leads;
+    (void)text_copy(member->unsearched, sizeof(member->unsearched),
+                    leads ? view->pg.search_obstacle : "");
+    member->checked = damage_answers_copies(view) ? damage_last_copy_revision(view) + 1 : 0;
+}
+
+static void raise_stuck_search(struct alarms *alarms, const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    const char *where = leader != NULL ? leader->member.unsearched : "";
+    alarm_raise(
+        alarms, ALARM_TRANSFER_STALLED,
+        "this member keeps its data, because leader %s cannot search for lost files in %s. It "
+        "keeps trying. To replace the data without that search, run \"pgvigilctl reinit %s "
+        "--force\"",
+        view->dcs.leader, where[0] != '\0' ? where : "its databases", view->self);
 }
 
 void damage_raise_alarm(struct alarms *alarms, const struct view *view,
                         const struct decision *decision)
 {
     const char *damage = view->pg.damage;
+    if (view->memory.search_stuck)
+        raise_stuck_search(alarms, view);
     if (decision->source_damaged && view->pg.dir == DATA_DIR_VALID && damage[0] == '\0' &&
         !view->pg.down.rewinding && !upgrade_data_is_superseded(view))
         alarm_raise(alarms, ALARM_DATA_DAMAGED,

@@ -4,10 +4,14 @@
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
 
+enum { DAMAGE_STUCK_MS = 60000 }; /* a search that covers no database for this long is reported */
+
 /* Returns a set of reasons for a search, which is never empty. Only a new one calls for it. */
 uint32_t damage_occasions(const struct view *view);
 /* So does a new value of this on the leader: a member writes a data ID before it gives up its data (S2). */
 int64_t damage_last_copy_revision(const struct view *view);
+/* Does this member search for those who write one? A new sidecar does so before it has the key. */
+bool damage_answers_copies(const struct view *view);
 
 /* Does `part` list findings, and `whole` each of them? Both are in the format of member.lost. */
 bool damage_is_within(const char *part, const char *whole);

@@ -44,6 +44,7 @@ void reinit_request(struct view *view, bool from_leader)
     requests->from_leader = from_leader;
     requests->from_remote = remote_is_wal_source(view);
     requests->reinit_trusted = !view_distrusts_dcs(view);
+    requests->reinit_unsearched = view->memory.search_stuck ? view->dcs.leader_create_revision : 0;
     requests->reinit_emptied = false;
 }
 
@@ -173,6 +174,12 @@ static void await_copy(const struct operation_cycle *cycle, struct journal_entry
         journal_end(
             journal, entry, OPERATION_LOST,
             "the sidecar restarted before the leader was copied, and an empty data directory is filled from any configured source; repeat the request");
+    } else if (view->memory.awaits_search) {
+        journal_set_phase(
+            journal, entry, "waiting",
+            view->memory.search_stuck
+                ? "the leader cannot search its databases for lost files; see this member's alarm transfer-stalled"
+                : cycle->decision->reason);
     } else if (makes_copy(run_current_action(cycle->run))) {
         journal_set_phase(journal, entry, step_name(run_current_step(cycle->run)->kind),
                           cycle->server->progress != NULL ? cycle->server->progress : "");

@@ -11,7 +11,7 @@
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/superseded.h"
 
-enum { ANNOUNCE_MS = 5000, SCAN_MS = 5000 };
+enum { SCAN_MS = 5000 };
 
 static const struct gate open_gate = { GATE_OPEN, NULL };
 
@@ -88,11 +88,41 @@ static struct gate gate_for_remote(const struct view *view, const struct step *s
 static bool search_is_unannounced(const struct view *view, const struct plan_memory *memory)
 {
     int64_t checked = view_peer(view, view->dcs.leader)->member.checked;
-    return checked != 0 && checked <= memory->data_id_revision &&
-           mono_diff(view->now, memory->data_id_at) < ANNOUNCE_MS;
+    return checked != 0 && checked <= memory->data_id_revision;
 }
 
-static struct gate gate_for_giving_up_data(const struct view *view, const struct step *step,
+static bool search_is_stuck(const struct view *view, const struct plan_memory *memory)
+{
+    return search_is_unannounced(view, memory)
+               ? mono_diff(view->now, memory->data_id_at) >= DAMAGE_STUCK_MS
+               : view_peer(view, view->dcs.leader)->member.unsearched[0] != '\0';
+}
+
+/* No time limit ends this wait, unless the step destroys nothing. */
+static struct gate gate_for_search(const struct view *view, const struct plan *plan,
+                                   enum step_kind kind, const struct plan_memory *memory)
+{
+    const struct admin_requests *requests = &view->requests;
+    if (!search_is_unannounced(view, memory) && !view_peer(view, view->dcs.leader)->member.checking)
+        return open_gate;
+    if (requests->reinit && plan->action == ACT_REWIND)
+        return (struct gate){ GATE_YIELDS, "reinitialization was requested" };
+    bool waived = requests->reinit && requests->reinit_unsearched != 0 &&
+                  requests->reinit_unsearched == view->dcs.leader_create_revision;
+    bool harmless = kind == STEP_SET_ASIDE || view->pg.dir == DATA_DIR_EMPTY;
+    return waived || (harmless && search_is_stuck(view, memory))
+               ? open_gate
+               : (struct gate){ GATE_PENDING, "the leader is checking its databases" };
+}
+
+static bool gives_up_data(const struct plan *plan, enum step_kind kind)
+{
+    return kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
+           kind == STEP_RECOVER || (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE);
+}
+
+static struct gate gate_for_giving_up_data(const struct view *view, const struct plan *plan,
+                                           const struct step *step,
                                            const struct plan_memory *memory)
 {
     if (view_distrusts_dcs(view) && (!view->requests.reinit || view->requests.reinit_trusted))
@@ -103,9 +133,7 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return closed("the leader has stopped or changed, so the data is kept");
     if (step->kind != STEP_SET_ASIDE && damage_forbids_copy(view, step->name))
         return closed("the leader's data is damaged");
-    if (search_is_unannounced(view, memory) || view_peer(view, step->name)->member.checking)
-        return (struct gate){ GATE_PENDING, "the leader is checking its databases" };
-    return open_gate;
+    return gate_for_search(view, plan, step->kind, memory);
 }
 
 /* A node that is told to stop does so with or without a successor (G2). */
@@ -143,14 +171,32 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
 {
     const struct step *step = &plan->steps[at];
     enum step_kind kind = step->kind;
-    if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
-        kind == STEP_RECOVER || (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
-        return gate_for_giving_up_data(view, step, memory);
+    if (gives_up_data(plan, kind))
+        return gate_for_giving_up_data(view, plan, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
         return gate_for_standby_restart(view);
     if (replaces_running_leader(view, plan, kind))
         return gate_for_survivor(view, plan->successor);
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;
+}
+
+void gate_note_wait(struct view *view, const struct run *run)
+{
+    struct memory *memory = &view->memory;
+    size_t next = run->at + 1;
+    memory->awaits_search =
+        run->running && run->gated && gives_up_data(&run->plan, run->plan.steps[next].kind) &&
+        gate_for_step(view, &run->plan, next, &run->memory).verdict == GATE_PENDING;
+    memory->search_stuck = memory->awaits_search && search_is_stuck(view, &run->memory);
+}
+
+void gate_explain_wait(const struct view *view, struct decision *decision)
+{
+    if (view->memory.awaits_search)
+        (void)set_decision(
+            decision, decision->action,
+            "keeping the data until leader %s has searched its databases for lost files",
+            view->dcs.leader);
 }
 
 /* --- timelines --- */

@@ -4,10 +4,11 @@
  * advance, so that they wait with a reason instead of starting a plan that would be refused.
  * Fencing and the demotion of L2 are never held. */
 #include "sidecar/core/plan/await.h"
+#include "sidecar/core/run.h"
 
 enum gate_verdict {
     GATE_OPEN,
-    GATE_PENDING, /* evidence is being gathered, for a bounded time */
+    GATE_PENDING, /* evidence is being gathered; a long wait raises an alarm */
     GATE_CLOSED,
     GATE_YIELDS, /* the plan ends without a failure, and the rules go on with its request */
 };
@@ -20,6 +21,10 @@ struct gate {
 /* May step `at` of the plan begin? `memory` has what its earlier steps have found. */
 struct gate gate_for_step(const struct view *view, const struct plan *plan, size_t at,
                           const struct plan_memory *memory);
+/* Records in view->memory whether the running plan waits for the leader's search for damage. */
+void gate_note_wait(struct view *view, const struct run *run);
+/* Makes that wait the reason of the decision. */
+void gate_explain_wait(const struct view *view, struct decision *decision);
 
 /* May this member's copy become the cluster's? */
 struct gate gate_for_leading(const struct view *view);

@@ -47,7 +47,7 @@ bool upgrade_files_are_obsolete(const struct view *view)
         return false;
     if (stage != STAGE_KEPT)
         return stage == STAGE_PREPARED || stage == STAGE_SPENT;
-    return view->pg.damage[0] == '\0' && !view->pg.checking &&
+    return view->pg.damage[0] == '\0' && !view->pg.unsearched &&
            (standby_streams_steadily(view) || view->dcs.upgrade.phase == UPGRADE_DONE);
 }
 

@@ -106,6 +106,8 @@ struct poolers_view {
     FIELD(bool, from_leader)    /* the reinit ignores members tagged clonefrom */                  \
     FIELD(bool, from_remote)    /* the reinit was requested to copy a standby cluster's remote */  \
     FIELD(bool, reinit_trusted) /* etcd was trusted when the reinit was requested (S6) */          \
+    /* the leader key's revision, if the reinit was requested during search_stuck (H2); else 0 */  \
+    FIELD(int64_t, reinit_unsearched)                                                              \
     FIELD(bool, reinit_was_up)  /* the server was running then */                                  \
     FIELD(bool, reinit_emptied) /* the data that it was meant to replace is gone */                \
     TEXT(reinit_canceled, 128)  /* why the last reinit was dropped; "": it was not */              \
@@ -197,6 +199,8 @@ struct catch_up_memory {
     FIELD(struct upgrade_memory, upgrade)                                                          \
     FIELD(struct cascade_memory, cascade)                                                          \
     FIELD(struct catch_up_memory, catch_up)                                                        \
+    FIELD(bool, awaits_search)     /* a plan waits for the leader's search for damage (H2) */      \
+    FIELD(bool, search_stuck)      /* and that search does not advance */                          \
     FIELD(unsigned, rewind_errors) /* consecutive errors of pg_rewind */                           \
     FIELD(bool, rewind_failed)     /* pg_rewind has failed since the leader changed */             \
     /* pg_rewind succeeded or found nothing to do, with the current leader */                      \

@@ -224,9 +224,12 @@ struct pg_primary_view {
     TEXT(lost, LIMIT_REASON)   /* those findings, as in member.lost */                             \
     FIELD(bool, damage_shared) /* the last leader had each of them too */                          \
     FIELD(bool, followed)      /* it has streamed under a leader since it started */               \
-    FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
-    FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
-    FIELD(uint32_t, newest_history)   /* the last history file in pg_wal before this start */      \
+    FIELD(bool, checking)      /* a search for damage that a promotion waits for is under way */   \
+    FIELD(bool, unsearched)    /* the last search has yet to cover a database */                   \
+    FIELD(bool, search_demanded)        /* data is to be destroyed once a search has done so */    \
+    TEXT(search_obstacle, LIMIT_REASON) /* where that search is stuck; "": it advances */          \
+    FIELD(uint32_t, foreign_timeline)   /* the highest that another server has archived (V3) */    \
+    FIELD(uint32_t, newest_history)     /* the last history file in pg_wal before this start */    \
     /* a timeline with WAL that the control file had not reached before this start; 0: none */     \
     FIELD(uint32_t, later_wal)                                                                     \
     FIELD(bool, repository)     /* WAL is archived to the built-in backup repository */            \

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "postgres/session_settings.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/health/unsearched.h"
 #include "sidecar/postgres/access/damage_file.h"
 #include "sidecar/postgres/routine.h"
 
@@ -17,16 +18,18 @@ enum {
     REPAIR_MS = 2000,  /* between searches of the damaged databases */
     REST_FACTOR = 20,  /* that pause is at least this many times such a search's duration */
     ACCESS_MS = 10000, /* between runs of inputs_sql, and before the first retry of a search */
-    HURRY_MS = 1000,   /* before a retry for which another member waits */
     RETRY_MAX_MS = 86400000,
-    ATTEMPTS_MAX = 4,   /* for a database whose errors differ each time */
-    START_MS = 5000,    /* how long the gate waits for a postmaster's first search */
-    COPY_MS = 30000,    /* and for the one before another member gives up its data */
-    TIMEOUT_MS = 60000, /* long, because a login that waits for a lock would outlive it */
+    HURRY_MS = 1000, /* the same for a search that is awaited */
+    HURRY_MAX_MS = 30000,
+    ATTEMPTS_MAX = 4, /* for a database whose errors differ each time */
+    START_MS = 5000,  /* how long a promotion waits for a postmaster's first search */
+    /* statement_timeout at first. CREATE and DROP DATABASE wait 5 s for a session to leave. */
+    PATIENCE_MS = 4000,
+    PATIENCE_FACTOR = 4, /* after each timeout */
+    PATIENCE_ROUTINE_MS = 64000,
+    PATIENCE_MAX_MS = 3600000, /* for a search that is awaited */
+    LOGIN_MS = 60000,          /* long, because a login that waits for a lock would outlive it */
 };
-
-/* CREATE and DROP DATABASE wait 5 s for a session to leave. */
-#define SETTINGS "-c statement_timeout=4000" SESSION_NO_LOADER
 
 /* Changes with a reload and with pg_database, and only then can the result of access_sql. */
 static const char inputs_sql[] =
@@ -54,16 +57,24 @@ struct damage_check {
     uint32_t occasions;
     int64_t copy_revision, access_hash, reload_hash;
     int64_t inputs_hash, examined_hash; /* of inputs_sql: the latest, and the one for access_hash */
-    int64_t retry_ms; /* after a search that skipped a database by accident; 0: it did not */
     struct mono awaited_until, searched_at, repair_due, access_due;
-    char skipped[LIMIT_REASON];
+    char closed[LIMIT_REASON], failed[LIMIT_REASON]; /* describe the databases that were skipped */
+
+    struct unsearched unsearched;
+    bool demanded; /* no data is destroyed until that set is empty */
+    struct mono advanced_at;
+    struct mono retry_due; /* 0: none is scheduled */
+    int64_t retry_ms, retry_patience_ms;
 
     struct search {
-        bool whole, found, failed; /* whole: not only the damaged databases */
-        bool overloaded;           /* it failed for lack of time or resources */
+        /* Each scope includes the damaged databases. */
+        enum scope { SCOPE_DAMAGED, SCOPE_UNSEARCHED, SCOPE_ALL } scope;
+        bool found;
+        int64_t patience_ms; /* of a database's first attempt */
+        unsigned timeouts;   /* of the current database */
         struct mono began_at;
         int64_t done_oid, oid;
-        unsigned attempts, skipped;
+        unsigned attempts, closed, failed;
         char name[4 * LIMIT_NAME]; /* in UTF-8 */
         char suspicion[LIMIT_REASON];
     } search;
@@ -123,6 +134,40 @@ static void synchronize_file(struct damage_check *check)
     check->work = loop_work(check->server->loop, access_file, on_file_accessed, free, job);
 }
 
+static int64_t at_most(int64_t value, int64_t limit)
+{
+    return value < limit ? value : limit;
+}
+
+static void schedule_retry(struct damage_check *check, struct mono now)
+{
+    if (unsearched_is_empty(&check->unsearched)) {
+        check->failed[0] = '\0';
+        check->retry_ms = check->retry_patience_ms = check->retry_due.ms = 0;
+    } else if (check->retry_due.ms == 0) {
+        check->retry_ms = check->demanded ? at_most(2 * check->retry_ms + HURRY_MS, HURRY_MAX_MS)
+                                          : at_most(2 * check->retry_ms + ACCESS_MS, RETRY_MAX_MS);
+        check->retry_due = mono_add(now, check->retry_ms);
+    }
+}
+
+/* The statement_timeout of the current database's next attempt. */
+static int64_t patience_ms(const struct damage_check *check)
+{
+    int64_t patience = check->search.patience_ms;
+    for (unsigned i = 0; i < check->search.timeouts; i++)
+        patience *= PATIENCE_FACTOR;
+    return at_most(patience, check->demanded ? PATIENCE_MAX_MS : PATIENCE_ROUTINE_MS);
+}
+
+static void run_query(struct damage_check *check, struct session *session, const char *query,
+                      session_done_fn *done)
+{
+    auto_text struct text sql = text_newf(
+        LIMIT_FILE, "SET LOCAL statement_timeout = %" PRId64 "; %s", patience_ms(check), query);
+    session_run(session, text_str(&sql), LOGIN_MS + patience_ms(check), done, check);
+}
+
 static void end_search(struct damage_check *check)
 {
     const struct search *search = &check->search;
@@ -135,21 +180,25 @@ static void end_search(struct damage_check *check)
             damage->untracked
                 ? "too many files were lost to verify their repair; the runbook shows how to clear this"
                 : "");
-    check->repair_due = mono_add(
-        now, REPAIR_MS + (search->whole ? 0 : REST_FACTOR * mono_diff(now, search->began_at)));
-    if (search->whole) {
+    int64_t rest_ms =
+        search->scope == SCOPE_DAMAGED ? REST_FACTOR * mono_diff(now, search->began_at) : 0;
+    check->repair_due = mono_add(now, REPAIR_MS + rest_ms);
+    if (search->scope == SCOPE_ALL)
         check->searched_at = now;
-        if (mono_before(now, check->awaited_until)) /* hurried retries do not count */
-            check->retry_ms = 0;
-        check->retry_ms = !search->failed                      ? 0
-                          : check->retry_ms < RETRY_MAX_MS / 2 ? 2 * check->retry_ms + ACCESS_MS
-                                                               : RETRY_MAX_MS;
-        if (search->skipped == 0)
-            check->skipped[0] = '\0';
-    }
+    if (search->scope == SCOPE_ALL && search->closed == 0)
+        check->closed[0] = '\0';
+    if (search->scope != SCOPE_DAMAGED)
+        schedule_retry(check, now);
     if (check->unsaved || check->unread)
         synchronize_file(check);
     pg_server_changed(check->server);
+}
+
+/* The databases with these OIDs were searched, are closed or do not exist. */
+static void cover(struct damage_check *check, int64_t first, int64_t last)
+{
+    if (check->search.scope != SCOPE_DAMAGED && unsearched_remove(&check->unsearched, first, last))
+        check->advanced_at = loop_now(check->server->loop);
 }
 
 /* Forgets the findings in the databases with these OIDs. */
@@ -208,15 +257,31 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
         synchronize_file(check);
 }
 
-/* Class 28 is a refused login, 53 a lack of resources, 55000 a closed database and 57014 a timeout. */
+/* Class 28 is a refused login, and 55000 a closed database. No retry would change either. */
 static void record_skip(struct damage_check *check, const char *sqlstate)
 {
     struct search *search = &check->search;
-    search->failed |= !text_starts_with(sqlstate, "28") && !text_equal(sqlstate, "55000");
-    search->overloaded |= text_starts_with(sqlstate, "53") || text_equal(sqlstate, "57014");
-    (void)snprintf(check->skipped, LIMIT_REASON, "%u of its databases, such as \"%.63s\": %.200s",
-                   ++search->skipped, search->name, search->suspicion);
-    text_make_printable(check->skipped);
+    bool closed = text_starts_with(sqlstate, "28") || text_equal(sqlstate, "55000");
+    char *text = closed ? check->closed : check->failed;
+    (void)snprintf(text, LIMIT_REASON, "%u of its databases, such as \"%.63s\": %.200s",
+                   closed ? ++search->closed : ++search->failed, search->name, search->suspicion);
+    text_make_printable(text);
+    if (closed && search->oid == 0) /* the list of databases */
+        cover(check, 0, INT64_MAX);
+    else if (closed)
+        cover(check, search->oid, search->oid);
+    else if (search->oid != 0)
+        unsearched_add(&check->unsearched, search->oid);
+}
+
+/* 57014 is a canceled statement. */
+static void note_timeout(struct damage_check *check, const struct session_answer *answer)
+{
+    if (answer->code != ERR_TIMEOUT && !text_equal(answer->sqlstate, "57014"))
+        return;
+    check->search.timeouts++;
+    if (check->search.scope != SCOPE_DAMAGED && patience_ms(check) > check->retry_patience_ms)
+        check->retry_patience_ms = patience_ms(check);
 }
 
 /* A result counts when it comes twice, because a concurrent DROP also removes files and ends sessions. */
@@ -235,19 +300,22 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
                        PQgetvalue(answer->result, 0, 0));
     bool repeated = text_equal(text, search->suspicion);
     memcpy(search->suspicion, text, sizeof(text));
+    note_timeout(check, answer);
     if (text[0] == '\0') {
         forget(check, search->oid, search->oid);
+        cover(check, search->oid, search->oid);
     } else if (!repeated && ++search->attempts < ATTEMPTS_MAX) {
         find_next_database(check);
         return;
     } else if (repeated && (answer->damage || answer->code == ERR_OK)) {
         record_damage(check, answer->result);
-    } else if (search->whole) {
+        cover(check, search->oid, search->oid);
+    } else if (search->scope != SCOPE_DAMAGED) {
         record_skip(check, answer->sqlstate);
     }
     search->done_oid = search->oid;
     search->suspicion[0] = '\0';
-    search->attempts = 0;
+    search->attempts = search->timeouts = 0;
     if (search->oid != 0)
         find_next_database(check);
     else
@@ -270,7 +338,7 @@ static void check_files(struct damage_check *check, struct session *session)
             !check->damage.lost[i].restorable)
             text_addf(&sql, ",%" PRId64, check->damage.lost[i].filenode);
     text_addf(&sql, "}')) ORDER BY filenode LIMIT %d", LOST_FILES_MAX + 1);
-    session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
+    run_query(check, session, text_str(&sql), on_files_checked);
 }
 
 static void on_next_database(void *arg, const struct session_answer *answer)
@@ -285,27 +353,43 @@ static void on_next_database(void *arg, const struct session_answer *answer)
     } else if (PQntuples(answer->result) > 0) {
         search->oid = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
         forget(check, search->done_oid + 1, search->oid - 1);
+        cover(check, search->done_oid + 1, search->oid - 1);
         session_copy_column(answer->result, 1, search->name, sizeof(search->name));
         check_files(check,
                     PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
         forget(check, search->done_oid + 1, INT64_MAX);
+        cover(check, search->done_oid + 1, INT64_MAX);
         end_search(check);
     }
 }
 
 static void find_next_database(struct damage_check *check)
 {
+    const struct unsearched *unsearched = &check->unsearched;
+    enum scope scope = check->search.scope;
+    int64_t from = scope == SCOPE_ALL          ? 0
+                   : scope == SCOPE_UNSEARCHED ? unsearched->from
+                                               : INT64_MAX;
     auto_text struct text sql =
         text_newf(LIMIT_FILE,
                   "SELECT oid, datname, datname = current_database() FROM pg_database"
-                  " WHERE oid::int8 > %" PRId64 " AND datconnlimit <> -2 AND (%s OR oid = ANY ('{0",
-                  check->search.done_oid, check->search.whole ? "NOT datistemplate" : "false");
+                  " WHERE oid::int8 > %" PRId64 " AND datconnlimit <> -2"
+                  " AND (NOT datistemplate AND oid::int8 >= %" PRId64 " OR oid = ANY ('{0",
+                  check->search.done_oid, from);
     for (size_t i = 0; i < check->damage.n_lost; i++)
         text_addf(&sql, ",%" PRId64, check->damage.lost[i].database);
+    for (size_t i = 0; scope == SCOPE_UNSEARCHED && i < unsearched->n; i++)
+        text_addf(&sql, ",%" PRId64, unsearched->listed[i]);
     text_add(&sql, "}')) ORDER BY oid LIMIT 1");
     session_close(check->other);
-    session_run(check->catalog, text_str(&sql), TIMEOUT_MS, on_next_database, check);
+    run_query(check, check->catalog, text_str(&sql), on_next_database);
+}
+
+static void request_search(struct damage_check *check)
+{
+    check->wanted = true;
+    pg_server_changed(check->server);
 }
 
 static void on_access_read(void *arg, const struct session_answer *answer)
@@ -316,8 +400,9 @@ static void on_access_read(void *arg, const struct session_answer *answer)
     int64_t hash = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
     int64_t reload = strtoll(PQgetvalue(answer->result, 0, 1), NULL, 10);
     /* pg_hba_file_rules shows the file, so a search can be refused by rules that it never showed. */
-    if (hash != check->access_hash || (reload != check->reload_hash && check->skipped[0] != '\0'))
-        damage_check_request(check);
+    if (hash != check->access_hash ||
+        (reload != check->reload_hash && damage_check_skipped(check)[0] != '\0'))
+        request_search(check);
     check->reload_hash = reload;
     check->access_hash = hash;
     check->examined_hash = check->inputs_hash;
@@ -333,31 +418,43 @@ static void on_inputs_read(void *arg, const struct session_answer *answer)
         routine_run(check->server, access_sql, on_access_read, check);
 }
 
+static void begin_search(struct damage_check *check, enum scope scope, struct mono now)
+{
+    bool patient = scope == SCOPE_UNSEARCHED && check->retry_patience_ms > 0;
+    check->search =
+        (struct search){ .scope = scope,
+                         .patience_ms = patient ? check->retry_patience_ms : PATIENCE_MS,
+                         .began_at = now,
+                         .done_oid = -1 };
+    if (scope == SCOPE_ALL)
+        check->wanted = false;
+    if (scope == SCOPE_ALL && !check->demanded)
+        check->unsearched = (struct unsearched){ .from = 0 };
+    if (scope == SCOPE_UNSEARCHED)
+        check->retry_due.ms = 0;
+    find_next_database(check);
+}
+
 static void search_if_due(struct damage_check *check, const struct view *view)
 {
     uint32_t occasions = damage_occasions(view);
-    int64_t copy_revision = damage_last_copy_revision(view);
-    bool leads = view_has_taken_over(view);
-    bool copied = leads && copy_revision != check->copy_revision;
-    if (copied || check->occasions == 0)
-        check->awaited_until = mono_add(view->now, copied ? COPY_MS : START_MS);
-    check->wanted |= copied || (occasions & ~check->occasions) != 0;
+    if (check->occasions == 0)
+        check->awaited_until = mono_add(view->now, START_MS);
+    check->wanted |= (occasions & ~check->occasions) != 0;
     check->occasions = occasions;
-    check->copy_revision = copy_revision;
     if (is_searching(check))
         return;
-    bool hurry = leads && check->search.overloaded && mono_before(view->now, check->awaited_until);
-    if (!check->wanted && !hurry)
+    if (!check->wanted)
         check->awaited_until = view->now;
     int64_t interval_ms = check->server->settings->damage_check_interval_s * 1000;
-    int64_t rest_ms = mono_diff(view->now, check->searched_at);
-    check->wanted |= (interval_ms > 0 && rest_ms >= interval_ms) ||
-                     (check->retry_ms > 0 && rest_ms >= (hurry ? HURRY_MS : check->retry_ms));
-    if (check->wanted || (check->damage.n_lost > 0 && !mono_before(view->now, check->repair_due))) {
-        check->search =
-            (struct search){ .whole = check->wanted, .began_at = view->now, .done_oid = -1 };
-        check->wanted = false;
-        find_next_database(check);
+    bool routine = interval_ms > 0 && mono_diff(view->now, check->searched_at) >= interval_ms;
+    bool retry = check->retry_due.ms != 0 && !mono_before(view->now, check->retry_due);
+    if (check->wanted || (routine && !retry)) {
+        begin_search(check, SCOPE_ALL, view->now);
+    } else if (retry) {
+        begin_search(check, SCOPE_UNSEARCHED, view->now);
+    } else if (check->damage.n_lost > 0 && !mono_before(view->now, check->repair_due)) {
+        begin_search(check, SCOPE_DAMAGED, view->now);
     } else if (!mono_before(view->now, check->access_due) && routine_is_free(check->server) &&
                !view_is_taking_over(view)) {
         check->access_due = mono_add(view->now, ACCESS_MS);
@@ -378,6 +475,35 @@ static void list_findings(const struct damage *damage, char ret_list[LIMIT_REASO
                        digest(damage));
 }
 
+/* A data ID that was written under another leader asks nothing of this member. */
+static void track_demand(struct damage_check *check, const struct view *view)
+{
+    int64_t revision = damage_last_copy_revision(view);
+    if (view_other_leads(view)) {
+        check->copy_revision = revision;
+        check->demanded = false;
+    } else if (damage_answers_copies(view) && revision != check->copy_revision) {
+        check->copy_revision = revision;
+        damage_check_demand(check);
+    }
+    check->demanded &= !unsearched_is_empty(&check->unsearched);
+}
+
+static void describe_obstacle(const struct damage_check *check, struct mono now,
+                              char ret_text[LIMIT_REASON])
+{
+    if (!check->demanded || mono_diff(now, check->advanced_at) < DAMAGE_STUCK_MS)
+        ret_text[0] = '\0';
+    else if (check->failed[0] != '\0')
+        memcpy(ret_text, check->failed, LIMIT_REASON);
+    else if (session_busy(check->other))
+        (void)snprintf(ret_text, LIMIT_REASON, "its database \"%.63s\": no response",
+                       check->search.name);
+    else
+        (void)text_copy(ret_text, LIMIT_REASON, "its databases: no response");
+    text_make_printable(ret_text);
+}
+
 void damage_check_update(struct damage_check *check, struct view *view)
 {
     struct pg_view *pg = &view->pg;
@@ -392,6 +518,7 @@ void damage_check_update(struct damage_check *check, struct view *view)
     check->loaded &= pg->state != PG_DOWN;
     for (size_t i = 0; i < damage->n_lost; i++)
         damage->lost[i].restorable &= pg->state == PG_UP;
+    track_demand(check, view);
     if (pg->state == PG_UP || pg->no_session == NO_SESSION_FAILING ||
         pg->stall.login_since.ms != 0) {
         search_if_due(check, view);
@@ -412,31 +539,44 @@ void damage_check_update(struct damage_check *check, struct view *view)
     memcpy(pg->damage, damage->text, sizeof(pg->damage));
     list_findings(damage, pg->lost);
     pg->damage_shared = damage_is_within(pg->lost, damage->leader_lost);
-    pg->checking = (is_searching(check) || check->search.overloaded) &&
-                   mono_before(view->now, check->awaited_until);
+    pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
+    pg->unsearched = !unsearched_is_empty(&check->unsearched);
+    pg->search_demanded = check->demanded;
+    describe_obstacle(check, view->now, pg->search_obstacle);
     pg->followed = check->followed =
         pg->state == PG_UP &&
         (check->followed || (pg->standby.streaming && view_other_leads(view)));
 }
 
-void damage_check_request(struct damage_check *check)
+void damage_check_demand(struct damage_check *check)
 {
-    check->wanted = true;
-    pg_server_changed(check->server);
+    close_sessions(check);
+    check->unsearched = (struct unsearched){ .from = 0 };
+    check->demanded = true;
+    check->advanced_at = loop_now(check->server->loop);
+    check->failed[0] = '\0';
+    check->retry_ms = check->retry_patience_ms = check->retry_due.ms = 0;
+    request_search(check);
+}
+
+bool damage_check_is_demanded(const struct damage_check *check)
+{
+    return check->demanded;
 }
 
 const char *damage_check_skipped(const struct damage_check *check)
 {
-    return check->skipped;
+    return check->failed[0] != '\0' ? check->failed : check->closed;
 }
 
 struct damage_check *damage_check_new(const struct pg_server *server)
 {
     struct damage_check *check = mem_struct(struct damage_check);
     check->server = server;
-    check->catalog = pg_server_session(server, SETTINGS);
+    check->catalog = pg_server_session(server, SESSION_NO_LOADER);
     check->other = pg_server_session_with_options(
-        server, (struct session_options){ .database = check->search.name, .settings = SETTINGS });
+        server,
+        (struct session_options){ .database = check->search.name, .settings = SESSION_NO_LOADER });
     return check;
 }
 

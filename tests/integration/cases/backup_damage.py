@@ -41,6 +41,34 @@ def missing_file(context):
     context.settle()
 
 
+@case("backup-awaits-search")
+def awaits_search(context):
+    """The search for lost files outlasts the backup. Nothing expires meanwhile, nor after it has found one."""
+    cluster = context.make(shared=True)
+    primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "1"})
+    backup.wait_backups(primary, ["full"])
+    primary.sql("create database app", timeout=60)
+    primary.sql("create table t with (autovacuum_enabled = off) as select 1", timeout=60, dbname="app")
+    path = f"{PGDATA}/" + primary.sql("select pg_relation_filepath('t')", dbname="app")[0][0]
+    sound = backup.take(cluster, "full")
+    primary.exec("mv", path, "/tmp/file")
+    lock = primary.connect(dbname="app", timeout=10)
+    context.more.append(lock.close)
+    lock.cursor().execute("lock table pg_index")
+    with pytest.raises(CommandFailed, match="none has expired"):
+        backup.take(cluster, "full")
+    wait_alarm(primary, "backup-failing", '"app"')
+    lock.close()
+    wait_alarm(primary, "data-damaged")
+    assert backup.wait_backups(primary, ["full", "full"])["backups"][0]["label"] == sound
+    primary.exec("mv", "/tmp/file", path)
+    wait_for("the end of the alarm", lambda: "data-damaged" not in primary.alarms(), 120, 0.5)
+    backup.take(cluster, "full")
+    backup.wait_backups(primary, ["full"])
+    wait_no_alarms(primary)
+    context.settle()
+
+
 @case("backup-two-repositories")
 def two_repositories(context):
     """A backup that is the first to see a damaged page expires nothing. A sound one applies the backup's retention."""

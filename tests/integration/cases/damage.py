@@ -16,6 +16,7 @@ from . import case, now
 
 NEEDS = "upgrade-postgres"
 DAMAGED = evidence.alarm("data-damaged")
+STALLED = evidence.alarm("transfer-stalled")
 FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
 OFTEN = {"damage_check_interval": 2}
 
@@ -335,6 +336,88 @@ def leader_is_not_copied(context):
     context.load(table="later", pause=0.02)
     context.cluster.wait_sync(120, standby=damaged)
     replace_damaged(context, sound, damaged, "app")
+
+
+def lock_catalog(context, node, database):
+    """A search of that database waits until the returned connection is closed."""
+    connection = node.connect(dbname=database, timeout=10, options="-c synchronous_commit=local")
+    context.more.append(connection.close)
+    connection.cursor().execute("lock table pg_index")
+    return connection
+
+
+def diverge(context, old, new):
+    """Leaves `old` stopped, with a commit that the new leader lacks."""
+    new.cut_wal(old)
+    old.sql("create table lonely ()", options="-c synchronous_commit=local")
+    old.kill()
+    new.heal()
+    first_commit(context, new, now())
+
+
+def awaits_search(node):
+    return evidence.message("has searched its databases") in str(node.rest("/patroni")[1])
+
+
+@case("damage-search-is-slow")
+def search_is_slow(context):
+    """The leader's search takes over a minute, and finds a lost file in the last database. The sound copy is kept."""
+    sound, damaged = up(context, ttl=5)
+    names = ("first", "second", "third")
+    for name in names:
+        psql(sound, f"create database {name}")
+    damaged.exec("rm", table_file(sound, damaged, "app"))
+    diverge(context, sound, damaged)
+    locks = [lock_catalog(context, damaged, name) for name in names]
+    sound.start()
+    wait_for("the wait", lambda: awaits_search(sound), 60, 0.3)
+    assert damaged.signal("^[^ ]*pgvigil-sidecar ", 9)
+    for lock in locks:
+        holds("the wait", 22, lambda: STALLED not in sound.alarms())
+        assert awaits_search(sound)
+        lock.close()
+    wait_alarm(sound, DAMAGED, f"pgvigilctl failover --candidate {sound.name}")
+    psql(damaged, "drop table kept", "app")
+    assert context.settle() is damaged
+
+
+@case("damage-search-is-stuck")
+def search_is_stuck(context):
+    """A database cannot be searched. The former primary keeps its data until the alarm's command is run."""
+    old, new = up(context, ttl=5, dcs=OFTEN)
+    psql(old, "create database app")
+    catch_up(old, new)
+    diverge(context, old, new)
+    lock = lock_catalog(context, new, "app")
+    old.start()
+    command = f"pgvigilctl reinit {old.name} --force"
+    wait_for("the alarm", lambda: command in old.alarms()[STALLED], 150, 0.5)
+    assert '"app"' in old.alarms()[STALLED] and not old.pids("postgres: startup")
+    old.ctl(*command.split()[1:])
+    context.cluster.wait_sync(120, standby=old)
+    lock.close()
+    wait_no_alarms(old, new)
+    assert context.settle() is new
+
+
+@case("damage-search-is-repeated")
+def search_is_repeated(context):
+    """The first attempts in a database are canceled. The rewind follows the one that succeeds."""
+    old, new = up(context, ttl=5)
+    psql(old, "create database app")
+    catch_up(old, new)
+    diverge(context, old, new)
+    lock = lock_catalog(context, new, "app")
+    old.start()
+
+    def skipped():
+        new.sql("select pg_terminate_backend(pid) from pg_locks where not granted")
+        return '"app"' in new.rest("/patroni")[1]["pgvigil"]["unchecked"]
+    wait_for("a failed search", skipped, 60, 0.3)
+    holds("the wait", 6, lambda: awaits_search(old))
+    lock.close()
+    assert context.settle() is new and evidence.planned(old, "pg_rewind") and not old_directories(old)
+    assert "unchecked" not in new.rest("/patroni")[1]["pgvigil"] and STALLED not in old.logs()
 
 
 @case("damaged-postgres-database-alone")

@@ -320,8 +320,60 @@ START_TEST(a_rewind_waits_until_the_leader_has_seen_its_data_id)
     ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
     other()->checked = 41;
     ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_PENDING);
-    view.now.ms += 5000;
-    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
+    view.now.ms += 3600000;
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_PENDING);
+}
+END_TEST
+
+static struct run waiting;
+
+static void wait_for_search(enum action action, enum step_kind kind)
+{
+    struct effects effects = { .cycle_now = false };
+    waiting = (struct run){
+        .plan = { action, 2, { { .kind = STEP_WRITE_DATA_ID }, { .kind = kind, .name = "b" } } }
+    };
+    other()->checking = true;
+    run_begin(&waiting, &view, &effects);
+    run_operation_ended(&waiting, ERR_OK, NULL, &effects);
+    run_advance(&waiting, &view, &effects);
+    gate_note_wait(&view, &waiting);
+}
+
+static bool reports_stuck_search(void)
+{
+    static struct alarms alarms;
+    alarm_clear(&alarms, ALARM_TRANSFER_STALLED);
+    damage_raise_alarm(&alarms, &view, &(struct decision){ .action = ACT_WAIT });
+    return strstr(alarms.message[ALARM_TRANSFER_STALLED], "pgvigilctl reinit a --force") != NULL;
+}
+
+START_TEST(a_stuck_search_keeps_the_data_until_a_reinit_that_knows_of_it)
+{
+    view_of_stopped(&view);
+    view.dcs.leader_create_revision = 7;
+    wait_for_search(ACT_RECLONE, STEP_REMOVE_DATA);
+    ck_assert(view.memory.awaits_search && !reports_stuck_search());
+    reinit_request(&view, false);
+    text_copy(other()->unsearched, sizeof(other()->unsearched), "its databases");
+    wait_for_search(ACT_RECLONE, STEP_REMOVE_DATA);
+    ck_assert(waiting.at == 0 && reports_stuck_search());
+    reinit_request(&view, false);
+    ck_assert_int_eq(verdict(ACT_REWIND, STEP_REWIND), GATE_YIELDS);
+    ck_assert_int_eq(verdict(ACT_RECLONE, STEP_REMOVE_DATA), GATE_OPEN);
+    view.dcs.leader_create_revision++;
+    ck_assert_int_eq(verdict(ACT_RECLONE, STEP_REMOVE_DATA), GATE_PENDING);
+}
+END_TEST
+
+START_TEST(a_stuck_search_holds_no_step_that_destroys_nothing)
+{
+    view_of_stopped(&view);
+    text_copy(other()->unsearched, sizeof(other()->unsearched), "its databases");
+    if (_i == 1)
+        view.pg.dir = DATA_DIR_EMPTY;
+    wait_for_search(ACT_RECLONE, _i == 0 ? STEP_SET_ASIDE : STEP_REMOVE_DATA);
+    ck_assert(waiting.at == 1 && !reports_stuck_search());
 }
 END_TEST
 
@@ -344,6 +396,8 @@ int main(void)
     tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
     tcase_add_loop_test(tests, a_reinit_ends_when_its_data_or_source_changes, 0, 4);
     tcase_add_test(tests, a_rewind_waits_until_the_leader_has_seen_its_data_id);
+    tcase_add_test(tests, a_stuck_search_keeps_the_data_until_a_reinit_that_knows_of_it);
+    tcase_add_loop_test(tests, a_stuck_search_holds_no_step_that_destroys_nothing, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

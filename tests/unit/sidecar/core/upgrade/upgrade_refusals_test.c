@@ -104,7 +104,7 @@ START_TEST(kept_data_stays_until_the_clone_is_checked)
     record(UPGRADE_DONE);
     view.upgrade.files.stage = STAGE_KEPT;
     ck_assert(upgrade_clones_from_leader(&view) && upgrade_files_are_obsolete(&view));
-    view.pg.checking = true;
+    view.pg.unsearched = true;
     ck_assert(!upgrade_files_are_obsolete(&view));
 }
 END_TEST
