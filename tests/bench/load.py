@@ -25,7 +25,7 @@ create role rewinder login password '{rewinder}';
 grant execute on function pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
     pg_read_binary_file(text, bigint, bigint, boolean) to rewinder;
 SQL
-pgbench -i -q -s {scale}
+{fill}
 pg_ctl -w restart -o "-k /tmp -c max_connections=60"
 pg_ctl -w stop
 """
@@ -34,9 +34,10 @@ pg_ctl -w stop
 class Template:
     """A stopped pgbench database in a volume, which each cluster of that scale starts from."""
 
-    def __init__(self, name, scale):
+    def __init__(self, name, scale, fill=None):
+        """`fill` is a script that replaces pgbench."""
         self.volume = f"{name}-template{scale}"
-        self.scale = scale
+        self.fill = fill or f"pgbench -i -q -s {scale}"
         self.made = False
 
     def shell(self, script, *options):
@@ -47,7 +48,7 @@ class Template:
         """`path` is the data directory within the volume."""
         if not self.made:
             self.remove()
-            self.shell(TEMPLATE.format(bin=BIN, scale=self.scale, **PASSWORDS), "--user", "postgres")
+            self.shell(TEMPLATE.format(bin=BIN, fill=self.fill, **PASSWORDS), "--user", "postgres")
             self.made = True
         self.shell(f'mkdir -p "$(dirname /to/{path})"; cp -a /var/lib/pgvigil/data /to/{path}; '
                    "chown -R postgres: /to; sync -f /to", "--user", "root", "-v", f"{volume}:/to")

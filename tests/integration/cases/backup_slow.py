@@ -32,7 +32,7 @@ def slow_listing(context):
     proxy.delay_s = 8
     label = backup.take(context.cluster)
     assert proxy.delayed and backup.report(primary)["last"]["label"] == label
-    assert evidence.message("cannot use the backup repository") not in backup.log(primary)
+    assert evidence.message("cannot use the backup repository", "backup") not in backup.log(primary)
     proxy.delay_s = 0
     context.settle()
 

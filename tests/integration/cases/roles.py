@@ -122,8 +122,7 @@ def declared_roles(context):
 @case("declared-retry-only-failed")
 def retry_only_failed(context):
     """A misspelled extension is retried without a login to the other database."""
-    cluster = context.make()
-    use_file(cluster)
+    cluster = context.make(edit=use_file)
     cluster.start()
     primary = cluster.wait_healthy()
     databases = [{"name": "right", "extensions": ["citext"]}, {"name": "wrong", "extensions": ["citxet"]}]
