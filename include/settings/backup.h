@@ -4,6 +4,8 @@
 #include "settings/config.h"
 
 #define BACKUP_WRAPPER "pgvigil-restore" /* runs pgBackRest for these commands */
+#define ARCHIVE_LIST_RESPONDS                                                                      \
+    "the repository responds" /* a line of archive-list, before the names */
 
 /* Sets the defaults of the stanza and the state directory. Errors: ERR_INVALID. */
 enum err_code config_complete_backup(struct config *config, struct err *err);

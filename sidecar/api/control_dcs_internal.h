@@ -29,6 +29,7 @@ struct dcs_op {
     dcs_op_written_fn *written;
     struct source *timer;
     struct mono until;
+    struct mono surveyed_at;
 
     json_t *body;            /* PATCH, PUT: the request body */
     json_t *value;           /* PATCH, PUT: the value to write */

@@ -17,6 +17,7 @@
 #include "json/json.h"
 
 enum { RESTORE_SURVEY_MS = 115000 }; /* for the member that reads the repository */
+enum { DATABASES_MS = 120000 }; /* for the leader to log in to each database before an upgrade */
 enum { SURVEY_MS = 15000, DEFAULT_PAUSE_S = 30, PAUSE_MAX_S = 86400, MAJOR_MAX = 99 };
 
 const struct view *dcs_op_view(const struct dcs_op *op)
@@ -174,6 +175,14 @@ static void refuse_restore(struct dcs_op *op, const char *why)
     }
 }
 
+/* The other members have as many databases, so they get twice the leader's time. */
+static void allow_for_databases(struct dcs_op *op)
+{
+    int64_t own_ms = mono_diff(clock_mono(), op->surveyed_at);
+    if (own_ms <= DATABASES_MS)
+        op->until = mono_add(op->surveyed_at, SURVEY_MS + 2 * own_ms);
+}
+
 static void judge_request(void *arg)
 {
     struct dcs_op *op = arg;
@@ -183,6 +192,8 @@ static void judge_request(void *arg)
          answered = view->upgrade.survey == op->survey_revision;
     bool reads = restores && !answered && view->dcs.survey_revision <= op->survey_revision;
     char why[LIMIT_REASON] = "another request came at the same time; repeat this one";
+    if (!restores && !answered && view->dcs.survey_revision == op->survey_revision)
+        allow_for_databases(op);
     request->restore.system_id = answered ? view->upgrade.repository_id : 0;
     enum upgrade_verdict verdict = view->dcs.survey_revision == op->survey_revision
                                        ? upgrade_judge(view, request, why)
@@ -209,7 +220,8 @@ static void on_survey_written(struct dcs_op *op, const struct etcd_outcome *outc
         return;
     }
     op->survey_revision = outcome->header.revision;
-    op->until = mono_add(clock_mono(), SURVEY_MS);
+    op->surveyed_at = clock_mono();
+    op->until = mono_add(op->surveyed_at, SURVEY_MS);
     op->timer = loop_timer(op->dcs->spec.loop, judge_request, op);
     source_arm_in(op->timer, POLL_MS);
 }

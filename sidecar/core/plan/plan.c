@@ -48,7 +48,7 @@ static void plan_promote(struct plan_builder *plan)
     const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
     if (gate_asks_archive(view))
-        add_optional_step(plan, STEP_LIST_TIMELINES, FETCH_HISTORIES_MS);
+        add_optional_step(plan, STEP_LIST_TIMELINES, READ_ARCHIVE_MS);
     /* The script runs first: the lease and the guard's deadline are checked after it (L4), and
      * /sync is still untouched if it fails (S4). */
     if (view->policy.pre_promote)

@@ -21,9 +21,8 @@ enum {
     /* Limit for reaching the leader. Exceeds the 5 s connection timeout, so that error is
      * reported. */
     REACH_MS = 8000,
-    SYNC_MS = 3000,              /* commits wait while a synchronous standby is added */
-    FETCH_MS = 10000,            /* one run of restore_command, while the cluster has no primary */
-    FETCH_HISTORIES_MS = 120000, /* further runs, while they deliver history files */
+    SYNC_MS = 3000,           /* commits wait while a synchronous standby is added */
+    READ_ARCHIVE_MS = 120000, /* while it responds, and the cluster has no primary */
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
     MEASURE_MS = 300000,

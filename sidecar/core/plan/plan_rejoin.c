@@ -129,7 +129,7 @@ void plan_read_wal(struct plan_builder *plan)
     if (view->guard.tree_alive)
         add_stop_for_repair(plan, !view->pg.held || admission_of(view) == ADMISSION_DIVERGED);
     else if (plan->decision->resumes)
-        add_step(plan, STEP_CHECK_ARCHIVE, FETCH_MS);
+        add_step(plan, STEP_CHECK_ARCHIVE, READ_ARCHIVE_MS);
     else if (view->lease.owns_key && !admission_needs_search(view) &&
              !is_remote_primary_name(plan->decision->peer))
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);

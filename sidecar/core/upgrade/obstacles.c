@@ -14,7 +14,7 @@ static const struct {
     const char *text; /* follows the member's name */
 } findings[] = {
     [UPGRADE_FOUND_UNKNOWN] = { UPGRADE_UNANSWERED,
-                                "has not reported whether it is ready; it must run pgvigil 0.6.0 or later, and check its databases within 15 s" },
+                                "has not reported whether it is ready; it must run pgvigil 0.6.0 or later, and check its databases in time" },
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },

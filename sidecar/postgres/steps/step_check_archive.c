@@ -1,6 +1,6 @@
 /* Steps that ask the WAL archive what happened after this member's last WAL. All volumes and etcd
  * may have been set back to snapshots, and then only the archive knows (V2, V3). An archive that
- * does not respond changes nothing. */
+ * does not respond changes nothing, and one that does gets the time of the whole step. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,11 +13,15 @@
 #include "sidecar/postgres/storage/spool.h"
 
 enum { TIMELINE_DIGITS = 8, SEGMENT_DIGITS = 24, PATIENCE_MS = 9000 };
+enum {
+    REPORT_MS = 1000
+}; /* lets the step end with what it has found, before its deadline fails it */
 
 struct survey {
     struct archive_fetch *fetch;
     uint64_t checkpoint_offset; /* of the shutdown, in its segment */
-    bool continued;             /* the archive has WAL of this timeline from after the shutdown */
+    bool responds;
+    bool continued; /* the archive has WAL of this timeline from after the shutdown */
 };
 
 /* `silence` says why the archive could not be read to its end, or is NULL. */
@@ -46,6 +50,7 @@ static void on_listed(struct pg_op *op, const char *line)
     size_t length = strspn(line, "0123456789ABCDEF");
     (void)text_copy(digits, sizeof(digits), line);
     uint32_t tli = (uint32_t)strtoul(digits, NULL, 16);
+    op_state(op, struct survey)->responds |= text_equal(line, ARCHIVE_LIST_RESPONDS);
     if (length >= TIMELINE_DIGITS && tli > op->memory->archived_timeline)
         op->memory->archived_timeline = tli;
     if (length == SEGMENT_DIGITS && op->step.kind == STEP_CHECK_ARCHIVE) {
@@ -60,12 +65,19 @@ static void after_listing(struct pg_op *op, const struct tool_result *result)
     finish(op, tool_check_result(result, "pgbackrest", &err) != ERR_OK ? err.text : NULL);
 }
 
-static void list_repository(struct pg_op *op)
+static void give_up_if_silent(struct pg_op *op)
+{
+    if (!op_state(op, struct survey)->responds)
+        finish(op, "the repository does not respond");
+}
+
+static void list_repository(struct pg_op *op, int64_t patience_ms)
 {
     auto_free char *command = backup_list_archive_command(op->server->config);
     auto_text struct text expanded = text_new(LIMIT_FILE);
     archive_shell_command(command, "", "", &expanded);
     const char *const args[] = { "-c", text_str(&expanded), NULL };
+    op_run_after(op, patience_ms, give_up_if_silent);
     op_run_command(op, "/bin/sh", args, NULL, on_listed, after_listing);
 }
 
@@ -136,10 +148,12 @@ static void on_history(void *arg, const struct fetch *fetch)
 void pg_check_archive(struct pg_op *op)
 {
     int64_t limit_ms = op->server->settings->ttl_s * 1000 * 3 / 4;
-    op->deadline = mono_add(op->began, limit_ms < PATIENCE_MS ? limit_ms : PATIENCE_MS);
+    int64_t patience_ms = limit_ms < PATIENCE_MS ? limit_ms : PATIENCE_MS;
+    op->deadline =
+        op->repository ? mono_add(op->deadline, -REPORT_MS) : mono_add(op->began, patience_ms);
     op->memory->archived_timeline = op->timeline;
     if (op->repository)
-        list_repository(op);
+        list_repository(op, patience_ms);
     else
         fetch_file(op, (struct wal_file){ op->timeline + 1, WAL_HISTORY }, on_history);
 }

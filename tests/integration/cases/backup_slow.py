@@ -6,13 +6,17 @@ from lab.cluster import wait_for
 from lab.docker import CommandFailed
 from lab.slow_s3 import SlowS3
 from scenarios import evidence
+from scenarios.archive import while_stopped, write_segments
 from scenarios.backups import begin, on_s3
 from scenarios.members import wait_alarm
+from scenarios.rejoin import timeline
+from scenarios.restore import switch_over
 
 from . import case
 
 NEEDS = "s3-server"
 FAILING = evidence.alarm("backup-failing")
+READY = "select 1 from pg_ls_archive_statusdir() where name like '%.ready'"
 
 
 def behind_proxy(context):
@@ -35,6 +39,26 @@ def slow_listing(context):
     assert evidence.message("cannot use the backup repository", "backup") not in backup.log(primary)
     proxy.delay_s = 0
     context.settle()
+
+
+@case("snapshots-with-slow-listing")
+def snapshots_with_slow_listing(context):
+    """All volumes return to snapshots. The start waits for the listings, and so skips the archived timeline."""
+    proxy, _ = behind_proxy(context)
+    cluster = context.cluster
+    context.writer.stop()
+    while_stopped(cluster, "cp -a pg etcd snapshot/")
+    cluster.start()
+    cluster.wait_healthy()
+    primary = switch_over(cluster)
+    write_segments(primary, 1)
+    wait_for("a complete archive", lambda: not primary.sql(READY), 90, 0.3)
+    while_stopped(cluster, "rm -r pg etcd; mv snapshot/* .")
+    proxy.delay_s = 8
+    cluster.start()
+    primary = cluster.wait_leader(180)
+    proxy.delay_s = 0
+    assert timeline(primary) == 3 and not context.writer.missing(primary)
 
 
 @case("backup-repository-hangs")
