@@ -19,8 +19,9 @@ enum {
     PROBE_MS = 120000, /* pgBackRest has no timeout for a mounted repository */
     COMMAND_MS = 3600000,
 };
-/* With its retries, pgBackRest gives up after about three times as long. */
-#define PROBE_IO_TIMEOUT "--io-timeout=10"
+/* With its retries, pgBackRest waits nine times as long for a connection, and three times for a response. */
+#define CONNECT_TIMEOUT "--io-timeout=3"
+#define RESPONSE_TIMEOUT "--io-timeout=10"
 
 bool agent_may_continue(void *arg)
 {
@@ -59,13 +60,13 @@ static bool is_needed(void *arg)
     return !agent_has_request(agent, latest);
 }
 
-static enum err_code probe_repository(struct watch *watch, struct err *err)
+static enum err_code probe_repository(struct watch *watch, const char *timeout, struct err *err)
 {
     const struct config_backup *config = &watch->agent->config->backup;
     auto_text struct text name = text_newf(LIMIT_PATH, "%s.verify.json", config->stanza);
     auto_text struct text output = text_new(LIMIT_FILE);
-    const char *const args[] = { "repo-get",       "--raw",         "--ignore-missing",
-                                 PROBE_IO_TIMEOUT, text_str(&name), NULL };
+    const char *const args[] = { "repo-get", "--raw",         "--ignore-missing",
+                                 timeout,    text_str(&name), NULL };
     enum err_code code = pgbackrest_run(&(struct pgbackrest_call){ .loop = watch->agent->loop,
                                                                    .config = config,
                                                                    .args = args,
@@ -87,7 +88,9 @@ static bool probe_if_due(void *arg)
         return false;
     if (mono_before(clock_mono(), watch->probe_at))
         return true;
-    enum err_code code = probe_repository(watch, &err);
+    enum err_code code = probe_repository(watch, CONNECT_TIMEOUT, &err);
+    if (code == ERR_REFUSED && !pgbackrest_is_unreachable(err.text))
+        code = probe_repository(watch, RESPONSE_TIMEOUT, &err);
     watch->probe_at = mono_add(clock_mono(), PROBE_PAUSE_MS);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code == ERR_OK;

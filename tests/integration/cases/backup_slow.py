@@ -74,4 +74,4 @@ def repository_hangs(context):
     wait_for("the end of the alarm", lambda: FAILING not in primary.alarms(), 60, 0.5)
     proxy.close()
     with pytest.raises(CommandFailed, match="unable to connect"):
-        primary.ctl("backup", timeout=110)
+        primary.ctl("backup", timeout=100)
