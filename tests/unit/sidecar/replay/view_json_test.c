@@ -23,6 +23,7 @@ static void fill_member(struct member *member, const char *name)
     memset(member->version, 0, LIMIT_NAME);
     text_copy(member->version, LIMIT_NAME, "4.1.4");
     memset(member->lost, 0, LIMIT_REASON);
+    memset(member->unsearched, 0, LIMIT_REASON);
     memset(member->stall, 0, MEMBER_STALL_MAX);
     memset(member->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
     member->state = MEMBER_STATE_UNKNOWN;
@@ -68,6 +69,7 @@ static void fill_pg(struct pg_view *pg)
     text_copy(pg->standby.upstream_fault, LIMIT_REASON, "refused");
     memset(pg->damage, 0, LIMIT_REASON);
     memset(pg->lost, 0, LIMIT_REASON);
+    memset(pg->search_obstacle, 0, LIMIT_REASON);
     pg->primary.sync_names = SYNC_NAMES_FOREIGN;
     pg->sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     fill_names(&pg->primary.sync_names_list);
