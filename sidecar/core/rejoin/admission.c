@@ -36,11 +36,11 @@ const struct timeline *admission_history(const struct view *view)
     const struct pg_view *pg = &view->pg;
     const struct source_server source = find_source(view);
     const struct timeline *later = &pg->down.later_history;
-    if (pg->held || view->guard.tree_alive ||
-        (source.history != NULL && (source.primary || source.tli > pg->timeline.tli)))
+    bool decided = source.history != NULL && (source.primary || source.tli > pg->timeline.tli);
+    if (pg->held || view->guard.tree_alive || decided)
         return source.history;
-    if (source.tli == 0 && cluster_kind(view)->leader_is_primary &&
-        view->dcs.history.tli > later->tli &&
+    bool leaderless = source.tli == 0 && cluster_kind(view)->leader_is_primary;
+    if (leaderless && view->dcs.history.tli > later->tli &&
         timeline_comparable(&view->dcs.history, &pg->timeline))
         later = &view->dcs.history;
     return later->tli > pg->timeline.tli ? later : source.history;
@@ -131,6 +131,8 @@ static enum admission judge_delayed(const struct pg_view *pg, lsn_t fork)
     return arrived ? ADMISSION_DIVERGED : ADMISSION_DELAYED;
 }
 
+/* A running server's files cannot be compared, so the verdict from before its start stands while the
+ * fork is the same. One that was behind is compared again once it has replayed up to the fork. */
 static enum admission judge_running(const struct view *view, lsn_t fork)
 {
     enum admission last = view->memory.admission;
@@ -212,7 +214,8 @@ void admission_update_memory(struct view *view)
 bool admission_withholds_archive(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return pg->held && (pg->repository || pg->standby.archive) &&
-           cluster_kind(view)->leader_is_primary &&
-           pg->timeline.tli < history_latest_timeline(&view->dcs);
+    bool has_archive = pg->repository || pg->standby.archive;
+    bool was_succeeded = cluster_kind(view)->leader_is_primary &&
+                         pg->timeline.tli < history_latest_timeline(&view->dcs);
+    return pg->held && has_archive && was_succeeded;
 }

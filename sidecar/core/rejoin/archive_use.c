@@ -31,10 +31,11 @@ void archive_use_bypass(struct archive_use *use, struct mono now)
 static bool may_still_replay(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    bool only_source =
-        view->tags.nostream || pg->standby.wal_missing ||
-        (remote_is_wal_source(view) && !view->policy.remote_streams && !view->policy.promoting) ||
-        (pg->in_backup && !view_other_leads(view));
+    bool archive_only_site =
+        remote_is_wal_source(view) && !view->policy.remote_streams && !view->policy.promoting;
+    bool restored_without_leader = pg->in_backup && !view_other_leads(view);
+    bool only_source = view->tags.nostream || pg->standby.wal_missing || archive_only_site ||
+                       restored_without_leader;
     return !view_standby_is_running(view) && !only_source;
 }
 
@@ -128,9 +129,10 @@ static void update_divergence(struct archive_use *use, struct view *view, bool h
     bool promotes =
         view_is_taking_over(view) || view_failover_accepts_loss(view) || view->policy.promoting;
     bool unseen = pg->state != PG_UP || (!healthy && view->policy.remote_streams);
-    bool diverged = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup &&
-                    !promotes &&
-                    (divergence_bars_own_restart(view) || (use->access.diverged && unseen));
+    /* A hold protects the server already, and a base backup must follow any timeline. */
+    bool exposed = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup;
+    bool past_fork = divergence_bars_own_restart(view) || (use->access.diverged && unseen);
+    bool diverged = exposed && past_fork && !promotes;
     if (diverged != use->access.diverged) {
         use->access.diverged = diverged;
         use->diverged_at = view->now;

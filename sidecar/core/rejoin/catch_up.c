@@ -13,19 +13,23 @@ enum { CATCH_UP_BYTES = 48 << 20 };
 static bool may_catch_up(const struct view *view)
 {
     bool named = view_failover_due(view) && text_equal(view->dcs.failover.candidate, view->self);
-    return view->pg.state == PG_UP && view_needs_promotion(view) && !view->policy.pause && !named &&
-           !view_replay_is_held_up(view) && history_is_latest(view) &&
-           !text_equal(view->dcs.holder.name, view->self);
+    bool replays = view->pg.state == PG_UP && !view_replay_is_held_up(view);
+    bool automatic = view_needs_promotion(view) && !view->policy.pause && !named;
+    /* No standby is ahead of the last leader, and one on a later timeline is no source. */
+    bool may_be_behind = history_is_latest(view) && !text_equal(view->dcs.holder.name, view->self);
+    return replays && automatic && may_be_behind;
 }
 
 /* The last leader's WAL is only taken under the conditions of W1. */
 static bool is_trusted(const struct view *view, const struct peer *peer)
 {
     const struct member *member = &peer->member;
-    return peer->has_key && member->state == MEMBER_RUNNING &&
-           member->role == MEMBER_ROLE_REPLICA && !member->damaged && !member->unproven &&
-           !member->upgrade.superseded && !text_equal(member->name, view->dcs.holder.name) &&
-           !text_equal(member->name, view->dcs.sync.leader);
+    bool standby =
+        peer->has_key && member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA;
+    bool sound = !member->damaged && !member->unproven && !member->upgrade.superseded;
+    bool led_last = text_equal(member->name, view->dcs.holder.name) ||
+                    text_equal(member->name, view->dcs.sync.leader);
+    return standby && sound && !led_last;
 }
 
 static bool has_answered_on_timeline(const struct view *view, const struct peer *peer)
@@ -70,9 +74,11 @@ bool catch_up_is_done(const struct view *view, const char *source, lsn_t seen)
 bool catch_up_polls_ahead(const struct view *view)
 {
     const struct names *standbys = &view->dcs.sync.standbys;
-    if (!view_other_leads(view) || view->dcs.renewed_ttl_ms == 0 || standbys->n != 1 ||
-        !names_has(standbys, view->self) || !may_catch_up(view) ||
-        mono_diff(view->now, view->memory.catch_up.renewed_at) < view->policy.ttl_ms / 2)
+    bool only_successor = standbys->n == 1 && names_has(standbys, view->self);
+    bool renewal_overdue =
+        view->dcs.renewed_ttl_ms != 0 &&
+        mono_diff(view->now, view->memory.catch_up.renewed_at) >= view->policy.ttl_ms / 2;
+    if (!view_other_leads(view) || !only_successor || !renewal_overdue || !may_catch_up(view))
         return false;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (is_trusted(view, &view->dcs.peers[i]))

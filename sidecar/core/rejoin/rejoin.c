@@ -21,16 +21,17 @@ bool rejoin_follows_crash(const struct view *view)
 bool rejoin_offers_wal(const struct view *view)
 {
     bool intact = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_UNKNOWN;
-    return rejoin_follows_crash(view) && !view->policy.pause && intact &&
-           view->pg.start_failures == 0 && !view->pg.recovery_failed;
+    bool wal_is_suspect = view->pg.start_failures > 0 || view->pg.recovery_failed;
+    return rejoin_follows_crash(view) && !view->policy.pause && intact && !wal_is_suspect;
 }
 
 bool rejoin_fetches_wal(const struct view *view)
 {
     const struct lease_holder *former = &view->dcs.holder;
-    return cluster_kind(view)->leader_is_primary && former->released &&
-           former->wal_token[0] != '\0' && view_peer(view, former->name) != NULL &&
-           view->pg.state == PG_UP && view->pg.in_recovery && !view->policy.pause;
+    bool offered =
+        former->released && former->wal_token[0] != '\0' && view_peer(view, former->name) != NULL;
+    bool succeeds = view->pg.state == PG_UP && view_needs_promotion(view);
+    return offered && succeeds && !view->policy.pause;
 }
 
 /* A standby that is cascading or reads only the archive has no WAL sender here. */
@@ -40,8 +41,9 @@ static bool has_rejoined(const struct view *view, const char *name)
     const struct peer *peer = view_peer(view, name);
     if (sender != NULL && sender->streaming)
         return true;
-    return view_is_primary(view) && peer != NULL && peer->member.role == MEMBER_ROLE_REPLICA &&
-           view_peer_is_running(peer) && peer->member.timeline == view->pg.timeline.tli;
+    bool replica =
+        peer != NULL && peer->member.role == MEMBER_ROLE_REPLICA && view_peer_is_running(peer);
+    return view_is_primary(view) && replica && peer->member.timeline == view->pg.timeline.tli;
 }
 
 void rejoin_update_memory(struct view *view)

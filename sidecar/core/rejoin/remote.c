@@ -111,6 +111,7 @@ bool remote_reinit_is_due(const struct view *view)
 bool initializes_standby_cluster(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
-    return view->policy.standby_cluster && dcs->reachable && !dcs->initialize_exists &&
-           !dcs->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
+    bool etcd_is_empty = dcs->reachable && !dcs->initialize_exists && !dcs->config_exists;
+    bool has_copy = view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
+    return view->policy.standby_cluster && etcd_is_empty && has_copy;
 }

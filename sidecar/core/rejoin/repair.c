@@ -310,8 +310,9 @@ static bool was_recovered_to_target_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     lsn_t fork = history_fork_lsn(view);
-    return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy &&
-           (fork == LSN_NONE || fork <= own->entries[own->n - 1].switch_at);
+    if (!own->targeted || own->n == 0 || cluster_kind(view)->data_is_copy)
+        return false;
+    return fork == LSN_NONE || fork <= own->entries[own->n - 1].switch_at;
 }
 
 static bool decide_search(const struct view *view, struct decision *decision)
