@@ -21,7 +21,7 @@
     X(FINISH_BOOTSTRAP, "finish bootstrap")                                                        \
     X(CLONE, "clone") /* base backup of the cluster */                                             \
     X(START_STANDBY, "start standby")                                                              \
-    X(READ_WAL, "read WAL") /* check that the local WAL reaches the confirmed position (S7) */     \
+    X(READ_WAL, "read WAL") /* see enum wal_purpose */                                             \
     X(START_PRIMARY, "restart in place")                                                           \
     X(RELEASE, "release")            /* release the leader key after PostgreSQL has stopped */     \
     X(ACQUIRE, "acquire leader key") /* acquire the leader key, then promote */                    \
@@ -56,6 +56,14 @@
 enum action { ACTIONS(ACTION_ENUM) ACT_MAX };
 #undef ACTION_ENUM
 
+/* What ACT_READ_WAL is for. */
+enum wal_purpose {
+    WAL_SEARCH_FORK, /* look for a record past the fork, and compare a held server's files (W3) */
+    WAL_STOP_FOR_SEARCH,  /* that needs the server at rest */
+    WAL_VERIFY_CONFIRMED, /* a crashed primary's WAL must reach the confirmed position (S7) */
+    WAL_CHECK_ARCHIVE,    /* the archive must have nothing from after the shutdown (V2) */
+};
+
 struct decision {
     enum action action;
     const char *rule;          /* the rule's name, for the log, metrics and tests; never NULL */
@@ -64,6 +72,7 @@ struct decision {
     int any; /* the k of "ANY k" for that set; 0: commits wait for all of its members */
     /* The source of a clone, follow or rewind, or the successor in a handover ("": any member). */
     char peer[LIMIT_NAME];
+    enum wal_purpose purpose; /* of ACT_READ_WAL */
     enum upgrade_stage stage; /* settle upgrade: the stage to bring to an end */
     bool poll_peers;     /* the leader race needs the peers' WAL positions from their REST API */
     bool accepts_loss;   /* an administrator requested a failover that may lose commits */

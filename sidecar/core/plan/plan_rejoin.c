@@ -119,23 +119,26 @@ static void add_stop_for_repair(struct plan_builder *plan, bool past_fork)
     add_step(plan, STEP_KILL_TREE, KILL_MS);
 }
 
-/* Scans the local WAL before a crashed primary restarts in place (S7), or before a server follows a
- * newer timeline. Before the last leader resumes, looks for later WAL in the archive (V2). */
 void plan_read_wal(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    if (view->guard.tree_alive && !view->pg.held)
-        add_reach_leader(plan);
-    if (view->guard.tree_alive)
-        add_stop_for_repair(plan, !view->pg.held || admission_of(view) == ADMISSION_DIVERGED);
-    else if (plan->decision->resumes)
-        add_step(plan, STEP_CHECK_ARCHIVE, READ_ARCHIVE_MS);
-    else if (view->lease.owns_key && !admission_needs_search(view) &&
-             !is_remote_primary_name(plan->decision->peer))
-        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
-    else
+    switch (plan->decision->purpose) { /* coverage: there is no other purpose */
+    case WAL_SEARCH_FORK:
         add_step_for_member(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS, admission_source(view))
             ->lsn = admission_fork_lsn(view);
+        break;
+    case WAL_STOP_FOR_SEARCH:
+        if (!view->pg.held)
+            add_reach_leader(plan);
+        add_stop_for_repair(plan, !view->pg.held || admission_of(view) == ADMISSION_DIVERGED);
+        break;
+    case WAL_VERIFY_CONFIRMED:
+        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
+        break;
+    case WAL_CHECK_ARCHIVE:
+        add_step(plan, STEP_CHECK_ARCHIVE, READ_ARCHIVE_MS);
+        break;
+    }
 }
 
 /* May crash recovery run on this data? Not on a standby that has not diverged, which it

@@ -47,8 +47,9 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
                                 enum history_verdict verdict, const char *why)
 {
     bool disconnect = disconnect_if_diverged(view, decision, verdict);
-    enum action otherwise =
-        verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
+    enum action otherwise = verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view)
+                                ? read_wal_to(WAL_SEARCH_FORK, decision)
+                                : ACT_WAIT;
     decision->needs_reinit = true;
     return set_decision(
         decision, disconnect ? ACT_FOLLOW : otherwise,
@@ -319,7 +320,7 @@ static bool decide_search(const struct view *view, struct decision *decision)
 {
     decision->keeps_data = false;
     return set_decision(
-        decision, ACT_READ_WAL,
+        decision, read_wal_to(WAL_STOP_FOR_SEARCH, decision),
         "this standby has received WAL that %s lacks; stopping it to search that WAL",
         view->dcs.leader);
 }

@@ -16,6 +16,13 @@ typedef bool rule_fn(const struct view *view, struct decision *decision);
 bool set_decision(struct decision *decision, enum action action, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Returns ACT_READ_WAL for set_decision, and puts its purpose into the decision. */
+static inline enum action read_wal_to(enum wal_purpose purpose, struct decision *decision)
+{
+    decision->purpose = purpose;
+    return ACT_READ_WAL;
+}
+
 /* Safety: fencing and ownership of the leader key (rules_safety.c). */
 rule_fn rule_guard_dead;
 rule_fn rule_adopt_leader_key;

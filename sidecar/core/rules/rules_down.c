@@ -99,14 +99,14 @@ static bool data_dir_may_be_started(const struct view *view)
 bool rule_read_wal(const struct view *view, struct decision *decision)
 {
     if (!view_other_leads(view) && admission_needs_search(view))
-        return set_decision(decision, ACT_READ_WAL,
+        return set_decision(decision, read_wal_to(WAL_SEARCH_FORK, decision),
                             "checking whether this member has WAL that timeline %u lacks",
                             admission_history(view)->tli);
     if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view) ||
         !view_may_have_confirmed_wal(view))
         return false;
     return set_decision(
-        decision, ACT_READ_WAL,
+        decision, read_wal_to(WAL_VERIFY_CONFIRMED, decision),
         "checking that the local WAL reaches the cluster's confirmed position before a "
         "restart in place");
 }
@@ -426,7 +426,7 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
             "this member was primary or is held; waiting for %s to be promoted before comparing timelines",
             view->dcs.leader);
     if (admission_needs_search(view) || admission_of(view) == ADMISSION_UNCHECKED)
-        return set_decision(decision, ACT_READ_WAL,
+        return set_decision(decision, read_wal_to(WAL_SEARCH_FORK, decision),
                             "checking whether this member has WAL that %s lacks", view->dcs.leader);
     enum history_verdict verdict = divergence_to_repair(view);
     if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))

@@ -105,7 +105,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     bool applies = decide_repair(view, decision);
     if (!applies && !view->guard.tree_alive && admission_of(view) == ADMISSION_UNCHECKED &&
         (!view->policy.pause || view->requests.restart))
-        applies = set_decision(decision, ACT_READ_WAL,
+        applies = set_decision(decision, read_wal_to(WAL_SEARCH_FORK, decision),
                                "checking whether this member has WAL that the remote lacks");
     if (!applies && no_member_has_data(view))
         applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");

@@ -51,7 +51,7 @@ bool rule_resume_as_primary(const struct view *view, struct decision *decision)
     /* etcd and the other members may have been set back together with this volume. */
     if (decision->resumes && view->memory.may_resume == FACT_UNKNOWN)
         return set_decision(
-            decision, ACT_READ_WAL,
+            decision, read_wal_to(WAL_CHECK_ARCHIVE, decision),
             "checking that the archive has no WAL from after this member's shutdown");
     return true;
 }

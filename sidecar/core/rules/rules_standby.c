@@ -88,7 +88,7 @@ bool rule_stop_uncompared(const struct view *view, struct decision *decision)
         !view->policy.pause)
         return repair_decide(view, decision, HISTORY_DIVERGED); /* at rest it would wait again */
     return set_decision(
-        decision, observed ? ACT_READ_WAL : ACT_WAIT,
+        decision, observed ? read_wal_to(WAL_STOP_FOR_SEARCH, decision) : ACT_WAIT,
         "this member crashed as the primary or has diverged; stopping it to compare its files with those of %s",
         admission_source(view));
 }
