@@ -38,6 +38,7 @@ static const struct {
     { "follow-remote", rule_follow_remote },
     { "reinit", rule_reinit },
     { "stop-uncompared", rule_stop_uncompared },
+    { "reload-recovery", rule_reload_recovery },
     { "restore-stalled", rule_restore_stalled },
     { "starting", rule_starting },
     { "lift", rule_suspend_fencing },

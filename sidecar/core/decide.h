@@ -96,7 +96,7 @@ void decision_defer(struct decision *decision, enum action running);
 
 const char *action_name(enum action action);
 
-enum { DECIDE_RULES_MAX = 64 }; /* the size of tables indexed by rule */
+enum { DECIDE_RULES_MAX = 80 }; /* the size of tables indexed by rule */
 
 /* Returns the name of the rule at `index` in evaluation order, or NULL past the last rule. */
 const char *decide_rule_name(size_t index);

@@ -88,6 +88,7 @@ rule_fn rule_stalled;
 rule_fn rule_watchdog_failed;
 
 /* A running standby (rules_standby.c). */
+rule_fn rule_reload_recovery;
 rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_release_if_not_eligible;

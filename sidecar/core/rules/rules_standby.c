@@ -166,17 +166,22 @@ bool rule_reload(const struct view *view, struct decision *decision)
                             : "the configuration files do not match the current settings and role");
 }
 
+/* These changes cannot wait for a session, a leader race or a repair (W3). */
+bool rule_reload_recovery(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!pg->standby.reload_first || !pg->pending_reload)
+        return false;
+    return set_decision(decision, ACT_RELOAD, "%s",
+                        pg->standby.archive_due
+                            ? "adding restore_command, now that recovery has chosen its timeline"
+                            : "turning restart_after_crash off, because this standby has diverged");
+}
+
 /* Stops a standby whose restore_command hangs. Other rules start it again without that command, and
  * its WAL is checked against the confirmed position before a promotion (S7). */
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
-    const struct pg_view *pg = &view->pg;
-    if (pg->standby.reload_first && pg->pending_reload)
-        return set_decision(
-            decision, ACT_RELOAD, "%s",
-            pg->standby.archive_due
-                ? "adding restore_command, now that recovery has chosen its timeline"
-                : "turning restart_after_crash off, because this standby has diverged");
     if (!view_restore_stalled(view))
         return promotion_decide_enable_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,
