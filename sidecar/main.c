@@ -15,7 +15,7 @@
 #include "sidecar/backup/wrapper.h"
 #include "sidecar/config/live_settings.h"
 #include "sidecar/core/decide.h"
-#include "sidecar/relocation/hold.h"
+#include "sidecar/relocation/confirm_address.h"
 #include "sidecar/relocation/rename.h"
 #include "sidecar/replay/view_json.h"
 #include "sidecar/sidecar.h"
@@ -119,7 +119,7 @@ static enum err_code prepare_startup(struct config *config, char ret_former_name
     if (code != ERR_OK)
         return code;
     struct loop *loop = loop_new();
-    code = hold_until_address_confirmed(loop, config, &rest, err);
+    code = confirm_address_or_wait(loop, config, &rest, err);
     loop_free(loop);
     return code;
 }

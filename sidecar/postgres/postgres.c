@@ -308,7 +308,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     if (postgres->server.state == PG_STARTING && (probe->stale || probe->starting))
         pg->no_session = probe->stale ? NO_SESSION_FAILING : NO_SESSION_RECOVERING;
     pg->primary.shutdown_at = postmaster_start_history(postgres->postmaster)->shutdown_at;
-    pg->standby.replay_held = postgres_replay_paused_for_restart(postgres);
+    pg->standby.needs_higher_limits = postgres_replay_paused_for_restart(postgres);
     pg->standby.follow_stuck = is_replication_stuck(postgres) && !pg->standby.streaming;
     pg->standby.starved = is_starved_of_wal(postgres);
     pg->standby.upstream_check = postgres->upstream.check;

@@ -10,7 +10,7 @@
 #include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/relocation/address_record.h"
-#include "sidecar/relocation/hold.h"
+#include "sidecar/relocation/confirm_address.h"
 #include "sidecar/relocation/json_file.h"
 
 /* With a configured guard, the postmaster may be in another PID namespace. */
@@ -52,7 +52,8 @@ enum err_code rename_check(const struct config *config, char ret_former[LIMIT_NA
         !address_record_read(config->state_dir, &former) || former.name[0] == '\0' ||
         strcmp(former.name, now.name) == 0 || strcmp(former.prefix, now.prefix) != 0)
         return ERR_OK;
-    if (relocation_address_has_changed(&former, &now, false) && !hold_guard_runs(config))
+    if (relocation_address_has_changed(&former, &now, false) &&
+        !confirm_address_is_needless(config))
         return ERR_OK; /* a copy or a move */
     if (primary_may_run(config))
         return err_set(

@@ -72,8 +72,8 @@ static enum replay_stall classify_stall(struct replay_memory *memory, const stru
 {
     const struct pg_view *pg = &view->pg;
     if (pg->standby.replay_wait == REPLAY_PAUSED)
-        return for_ms >= STALL_MS && !pg->standby.replay_held ? REPLAY_STALL_HELD
-                                                              : REPLAY_STALL_NONE;
+        return for_ms >= STALL_MS && !pg->standby.needs_higher_limits ? REPLAY_STALL_HELD
+                                                                      : REPLAY_STALL_NONE;
     if (pg->standby.replay_wait == REPLAY_BLOCKED)
         return for_ms >= LONG_STALL_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
     if (memory->has_record && !pg->standby.starved && pg->standby.replay_wait != REPLAY_RESTORING)

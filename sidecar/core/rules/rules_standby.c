@@ -54,11 +54,11 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         pg->standby.upstream);
 }
 
-/* Competes for the vacant leader key, unless replay is paused until a restart (replay_held). */
+/* Competes for the vacant leader key, unless replay is paused until a restart (needs_higher_limits). */
 bool rule_leader_race(const struct view *view, struct decision *decision)
 {
-    if (!view_standby_is_running(view) || view->pg.standby.replay_held || view->dcs.leader_exists ||
-        view->lease.owns_key)
+    if (!view_standby_is_running(view) || view->pg.standby.needs_higher_limits ||
+        view->dcs.leader_exists || view->lease.owns_key)
         return false;
     (void)candidate_decide_leader_race(view, decision);
     candidate_disconnect_to_vote(view, decision);
@@ -140,9 +140,9 @@ bool rule_follow(const struct view *view, struct decision *decision)
  */
 bool rule_restart(const struct view *view, struct decision *decision)
 {
-    bool held = standby_up(view) && view->pg.standby.replay_held && !view->policy.pause;
+    bool limits = standby_up(view) && view->pg.standby.needs_higher_limits && !view->policy.pause;
     bool slots = view->pg.standby.slot_files_due && view_other_leads(view) && !view->policy.pause;
-    if (!(view->requests.restart || held || slots) || view->pg.state != PG_UP)
+    if (!(view->requests.restart || limits || slots) || view->pg.state != PG_UP)
         return false;
     copy_member_name(decision->peer, cascade_own_upstream(view));
     if (slots)

@@ -134,7 +134,7 @@ struct pg_down_view {
     FIELD(lsn_t, final_position)                                                                   \
     /* recovery is paused because parameters such as max_connections are lower than on */          \
     /* the primary. Replay and promotion need a restart with the higher values. */                 \
-    FIELD(bool, replay_held)                                                                       \
+    FIELD(bool, needs_higher_limits, "replay_held")                                                \
     /* the upstream refuses to stream this timeline, or repeated attempts have failed. */          \
     /* The timelines may have diverged. */                                                         \
     FIELD(bool, follow_stuck)                                                                      \

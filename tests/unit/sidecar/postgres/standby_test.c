@@ -50,7 +50,7 @@ static bool is_held(struct pg_node *node, void *arg)
 {
     (void)arg;
     look(node);
-    return node->view.pg.standby.replay_held;
+    return node->view.pg.standby.needs_higher_limits;
 }
 
 static bool says(struct pg_node *node, void *arg)
@@ -106,7 +106,7 @@ START_TEST(test_held_replay)
     do_step(&b, STEP_START_STANDBY, "a");
     await(&b, pg_node_is_streaming, "streaming");
     ck_assert_str_eq(pg_node_sql(&b, "SHOW max_connections", value, sizeof(value)), "60");
-    ck_assert(!b.view.pg.standby.replay_held);
+    ck_assert(!b.view.pg.standby.needs_higher_limits);
 }
 END_TEST
 

@@ -435,7 +435,7 @@ END_TEST
 START_TEST(a_pause_for_too_low_parameters_is_no_stall)
 {
     view.pg.standby.replay_wait = REPLAY_PAUSED;
-    view.pg.standby.replay_held = true;
+    view.pg.standby.needs_higher_limits = true;
     pass(100, true);
     ck_assert_str_eq(alarm_text(), "");
 }

@@ -203,7 +203,7 @@ START_TEST(restarts)
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "");
     view_of_standby(&view);
-    view.pg.standby.replay_held = true;
+    view.pg.standby.needs_higher_limits = true;
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "b");
     SAYS(decision, "lower than on the primary");
@@ -219,7 +219,7 @@ START_TEST(restarts)
     view.pg.standby.slot_files_due = true;
     ck_assert(!rule_restart(&view, &decision));
     view_of_leaderless(&view); /* it could not promote as it is */
-    view.pg.standby.replay_held = true;
+    view.pg.standby.needs_higher_limits = true;
     DECIDES(&view, "restart", ACT_RESTART);
     view_of_stopped(&view);
     view.requests.restart = true;

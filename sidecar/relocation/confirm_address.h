@@ -8,8 +8,8 @@
 /* Records the addresses and returns at once if they are unchanged. Otherwise runs the loop until an
  * administrator has decided. ERR_CANCELLED: a signal ended the wait. Other errors are
  * api_server_new's. */
-enum err_code hold_until_address_confirmed(struct loop *loop, const struct config *config,
-                                           const struct api_settings *rest, struct err *err);
+enum err_code confirm_address_or_wait(struct loop *loop, const struct config *config,
+                                      const struct api_settings *rest, struct err *err);
 
 /* True if a guard already serves this data directory, which is then no copy and is not held. */
-bool hold_guard_runs(const struct config *config);
+bool confirm_address_is_needless(const struct config *config);

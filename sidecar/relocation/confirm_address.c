@@ -1,4 +1,4 @@
-#include "sidecar/relocation/hold.h"
+#include "sidecar/relocation/confirm_address.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -140,7 +140,7 @@ static bool is_at_another_address(struct hold *hold, bool in_pod)
 
 /* True if this instance's guard serves PostgreSQL, which shows that the address check once
  * passed. */
-bool hold_guard_runs(const struct config *config)
+bool confirm_address_is_needless(const struct config *config)
 {
     char path[LIMIT_PATH];
     const struct guard_instance instance = { .data_dir = config->postgresql.data_dir,
@@ -168,7 +168,7 @@ static enum hold_state check_addresses(struct hold *hold)
     bool foreign = !in_pod && !(was_local && resolves_to_this_machine(hold, former->local)) &&
                    config_split_address(own_address_of(&hold->now), 0, host, &port) &&
                    !resolves_to_this_machine(hold, host) && was_local;
-    if ((!changed && !foreign) || hold_guard_runs(hold->config))
+    if ((!changed && !foreign) || confirm_address_is_needless(hold->config))
         return HOLD_NONE;
     return changed ? HOLD_CHANGED : HOLD_FOREIGN;
 }
@@ -396,8 +396,8 @@ static enum err_code serve_until_address_confirmed(struct hold *hold, struct err
     return hold->status == HOLD_NONE ? ERR_OK : err_set(err, ERR_CANCELLED, "shutdown requested");
 }
 
-enum err_code hold_until_address_confirmed(struct loop *loop, const struct config *config,
-                                           const struct api_settings *rest, struct err *err)
+enum err_code confirm_address_or_wait(struct loop *loop, const struct config *config,
+                                      const struct api_settings *rest, struct err *err)
 {
     auto_free struct hold *hold = mem_struct(struct hold);
     enum err_code code = ERR_OK;
