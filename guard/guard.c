@@ -196,7 +196,7 @@ static void guard_set_timer(const struct guard *guard)
 {
     struct mono next = guard_next_wakeup(guard);
     struct itimerspec at = { 0 };
-    if (next.ms != INT64_MAX) {
+    if (!mono_is_never(next)) {
         /* A zero value would disarm the timer. */
         int64_t ms = next.ms > 0 ? next.ms : 1;
         at.it_value.tv_sec = (time_t)(ms / 1000);

@@ -204,7 +204,7 @@ int supervise_main(const struct supervise_options *options)
         next = mono_min(next, supervisor.start_at);
         struct pollfd wake = { .fd = supervisor.signal_fd, .events = POLLIN };
         int64_t wait = mono_diff(next, os_now());
-        int timeout = next.ms == INT64_MAX ? -1 : wait < 0 ? 0 : (int)(wait + 1);
+        int timeout = mono_is_never(next) ? -1 : wait < 0 ? 0 : (int)(wait + 1);
         (void)poll(&wake, 1, timeout);
         supervise_handle_signals(&supervisor);
         supervise_reap(&supervisor, os_now());

@@ -142,5 +142,5 @@ struct mono tool_next_wakeup(const struct tool *tool)
         return MONO_NEVER;
     if (tool->pid == 0)
         return tool->output_fd >= 0 ? tool->drain_by : MONO_NEVER;
-    return tool->retry_at.ms != INT64_MAX ? tool->retry_at : tool->deadline;
+    return !mono_is_never(tool->retry_at) ? tool->retry_at : tool->deadline;
 }

@@ -17,9 +17,14 @@ struct wall {
 
 #define MONO_NEVER ((struct mono){ INT64_MAX })
 
+static inline bool mono_is_never(struct mono at)
+{
+    return at.ms == MONO_NEVER.ms;
+}
+
 static inline struct mono mono_add(struct mono at, int64_t ms)
 {
-    return at.ms == INT64_MAX ? at : (struct mono){ at.ms + ms };
+    return mono_is_never(at) ? at : (struct mono){ at.ms + ms };
 }
 
 /* Milliseconds from `from` to `to`; negative when `to` is earlier. */

@@ -167,7 +167,7 @@ static void set_timer_fd(struct loop *loop, struct mono at)
         return;
     loop->timer_set = at;
     struct itimerspec spec = { 0 }; /* all zero disarms */
-    if (at.ms != MONO_NEVER.ms) {
+    if (!mono_is_never(at)) {
         int64_t ms = at.ms > 0 ? at.ms : 1;
         spec.it_value.tv_sec = ms / 1000;
         spec.it_value.tv_nsec = (ms % 1000) * 1000000;
@@ -335,7 +335,7 @@ static void arm_timer(struct source *timer, struct mono at, struct mono latest)
 {
     assert(timer->kind == SOURCE_TIMER);
     ring_remove(&timer->in_queue);
-    if (at.ms == MONO_NEVER.ms)
+    if (mono_is_never(at))
         return;
     timer->timer.at = at;
     timer->timer.latest = latest;

@@ -312,7 +312,7 @@ static void on_failed_compare(struct dcs_txn *txn, const struct etcd_txn_result 
 static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
 {
     struct mono next = txn_attempt_failed(&txn->attempts, outcome->code, clock_mono());
-    if (next.ms != MONO_NEVER.ms) {
+    if (!mono_is_never(next)) {
         if (outcome->endpoint != ETCD_ANY)
             etcd_endpoint_prefer(txn->etcd, etcd_endpoint_after(txn->etcd, outcome->endpoint));
         source_arm_at(txn->retry_timer, next);

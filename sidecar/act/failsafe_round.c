@@ -121,7 +121,7 @@ static void schedule_next_round(struct failsafe_round *round)
         round->list.usable ? failsafe_rounds_due(&round->state, lease_of(round)) : MONO_NEVER;
     if (round->state.in_progress)
         return;
-    if (due.ms == MONO_NEVER.ms)
+    if (mono_is_never(due))
         source_disarm(round->timer);
     else
         source_arm_at(round->timer, due);

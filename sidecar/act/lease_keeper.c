@@ -63,7 +63,7 @@ static void warn_of_frequent_raft_elections(struct lease_keeper *keeper, uint64_
     if (first)
         return;
     struct mono now = clock_mono();
-    if (keeper->last_election_at.ms != INT64_MAX &&
+    if (!mono_is_never(keeper->last_election_at) &&
         mono_diff(now, keeper->last_election_at) < keeper->state.policy.ttl_ms)
         log_warn(
             "lease: etcd elected a Raft leader twice within one ttl; each election extends "

@@ -356,7 +356,7 @@ struct cycle_timing machine_next_cycle_timing(const struct machine *machine)
         timing = (struct cycle_timing){
             true, awaits_position(machine) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0
         };
-    if (run->running && !run->gated && run->deadline.ms != MONO_NEVER.ms)
+    if (run->running && !run->gated && !mono_is_never(run->deadline))
         schedule_no_later_than(&timing, mono_diff(run->deadline, view->now));
     if (view_just_promoted(view)) /* wake up in time to create the former primary's slot */
         schedule_no_later_than(&timing, view_just_promoted_left_ms(view));

@@ -355,7 +355,7 @@ uint64_t etcd_child_changes(const struct etcd_child *child)
 void etcd_child_note_response(struct etcd_child *child)
 {
     struct mono now = loop_now(child->spec.loop);
-    if (child->answering_since.ms == INT64_MAX)
+    if (mono_is_never(child->answering_since))
         child->answering_since = now;
     if (mono_diff(now, child->answering_since) > STEADY_MS) {
         child->failures = child->data_failures = child->clean_exits = 0;

@@ -200,7 +200,7 @@ static void on_operation_succeeded(void *arg)
 static bool membership_is_changing(const struct etcd_member *member)
 {
     const struct member_view *view = &member->view;
-    bool stopping = member->stop_asked.ms != MONO_NEVER.ms;
+    bool stopping = !mono_is_never(member->stop_asked);
     if (!view->peers[view->self].status.voter || stopping ||
         observer_peer_wants_to_join(member->observer) || view->me.no_space)
         return true;
@@ -253,7 +253,7 @@ static void cycle(void *arg)
 
 static void note_stop_request(struct etcd_member *member, struct mono now)
 {
-    if (member->stop_asked.ms != MONO_NEVER.ms)
+    if (!mono_is_never(member->stop_asked))
         return;
     member->stop_asked = member->needed_at = now;
     request_cycle(member);

@@ -39,7 +39,7 @@ struct flush_watch {
 
 static bool is_within(struct mono at, struct mono now, int64_t ms)
 {
-    return at.ms != MONO_NEVER.ms && mono_diff(now, at) < ms;
+    return !mono_is_never(at) && mono_diff(now, at) < ms;
 }
 
 /* Returns the number after `prefix`, or -1. */

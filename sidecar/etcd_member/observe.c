@@ -112,7 +112,7 @@ static int64_t poll_interval_ms(int64_t idle_ms, int64_t interval_ms)
 
 bool member_interval_elapsed(struct mono last, struct mono now, int64_t every_ms)
 {
-    return last.ms == INT64_MAX || mono_diff(now, last) >= every_ms;
+    return mono_is_never(last) || mono_diff(now, last) >= every_ms;
 }
 
 static struct mono now_of(const struct observer *observer)
@@ -129,7 +129,7 @@ static void prefer_local_endpoint(struct observer *observer,
 {
     const struct etcd_status_result *before = &observer->status.result;
     bool served =
-        observer->status.answered.ms != INT64_MAX && before->leader != 0 && !before->learner;
+        !mono_is_never(observer->status.answered) && before->leader != 0 && !before->learner;
     bool serves = result->leader != 0 && !result->learner;
     if (serves && (!served || observer->status.idle))
         etcd_endpoint_prefer(observer->io->etcd, observer->endpoint);
@@ -139,7 +139,7 @@ static void store_local_status(struct observer *observer, const struct etcd_stat
 {
     struct mono now = now_of(observer);
     const struct etcd_status_result *before = &observer->status.result;
-    bool first = observer->status.answered.ms == INT64_MAX;
+    bool first = mono_is_never(observer->status.answered);
     if (before->leader != result->leader || before->learner != result->learner)
         observer->list.wanted = true;
     if (first) /* the cached list may come from another quorum than ours */
@@ -163,9 +163,9 @@ static void mark_local_etcd_unresponsive(struct observer *observer)
 /* Counts etcd as unresponsive only after FAILING_MS, because one late response is normal. */
 static void note_status_failure(struct observer *observer, const char *why)
 {
-    if (observer->status.answered.ms == INT64_MAX)
+    if (mono_is_never(observer->status.answered))
         return;
-    if (observer->status.failing_since.ms == INT64_MAX) {
+    if (mono_is_never(observer->status.failing_since)) {
         log_debug("etcd-member: could not read the status: %s", why);
         observer->status.failing_since = observer->status.asked;
     }
@@ -188,7 +188,7 @@ static int64_t status_poll_interval_ms(const struct observer *observer, int64_t 
 {
     bool filled = observer->status.result.db_bytes > ETCD_QUOTA_BYTES / 2;
     int64_t every_ms = poll_interval_ms(filled ? STATUS_FILLED_MS : STATUS_IDLE_MS, interval_ms);
-    if (observer->status.failing_since.ms != INT64_MAX)
+    if (!mono_is_never(observer->status.failing_since))
         return SOON_MS;
     return observer->status.wanted && every_ms > SUSPECT_MS ? SUSPECT_MS : every_ms;
 }
@@ -248,7 +248,7 @@ static void on_member_list(void *arg, const struct etcd_members_result *result)
 static void poll_member_list(struct observer *observer, int64_t interval_ms)
 {
     struct mono now = now_of(observer);
-    bool ours = observer->status.answered.ms != INT64_MAX && !observer->status.result.learner;
+    bool ours = !mono_is_never(observer->status.answered) && !observer->status.result.learner;
     int64_t every_ms =
         observer->list.wanted ? SOON_MS : poll_interval_ms(LIST_IDLE_MS, interval_ms);
     if (observer->list.call != NULL ||
@@ -324,7 +324,7 @@ static void on_peer_etcd(void *arg, const struct etcd_status_result *result)
 
 static bool is_raft_leader(const struct observer *observer)
 {
-    return observer->status.answered.ms != INT64_MAX && observer->status.result.leader != 0 &&
+    return !mono_is_never(observer->status.answered) && observer->status.result.leader != 0 &&
            observer->status.result.leader == observer->status.result.outcome.header.member_id;
 }
 
@@ -422,7 +422,7 @@ static void poll_peer_traffic(struct observer *observer)
         traffic->n = 0;
         return;
     }
-    if (observer->status.answered.ms == INT64_MAX || traffic->call != NULL ||
+    if (mono_is_never(observer->status.answered) || traffic->call != NULL ||
         !member_interval_elapsed(traffic->asked, now, TRAFFIC_POLL_MS))
         return;
     char url[LIMIT_URL + 16];
@@ -456,7 +456,7 @@ static void poll_disk(struct observer *observer)
     }
     bool down = !observer->io->view->guard.alive;
     bool markers_due =
-        !down && observer->status.answered.ms != INT64_MAX && !observer->io->view->markers_complete;
+        !down && !mono_is_never(observer->status.answered) && !observer->io->view->markers_complete;
     bool has_error =
         observer->io->view->disk_error[0] != '\0'; /* A new scan lets a failed job be retried. */
     bool due = observer->scan_wanted ||
@@ -534,7 +534,7 @@ static void fill_db_sizes(const struct observer *observer, struct member_view *v
         }
         for (size_t peer = 0; peer < view->n; peer++) {
             const struct peer_watch *watch = &observer->peers[peer];
-            if (peer == view->self || watch->id != listed->id || watch->status_at.ms == INT64_MAX)
+            if (peer == view->self || watch->id != listed->id || mono_is_never(watch->status_at))
                 continue;
             listed->may_defrag = may_defrag(watch, view->now);
             listed->healthy = view->peers[peer].answered && view->peers[peer].status.voter;
@@ -547,7 +547,7 @@ static void fill_db_sizes(const struct observer *observer, struct member_view *v
 static void fill_local_member(const struct observer *observer, struct member_view *view)
 {
     const struct etcd_status_result *is = &observer->status.result;
-    bool answers = view->guard.running && observer->status.answered.ms != INT64_MAX;
+    bool answers = view->guard.running && !mono_is_never(observer->status.answered);
     view->me =
         (struct member_self){ .answers = answers, .silent_since = observer->status.silent_since };
     if (!answers)
@@ -599,7 +599,7 @@ void observer_fill_view(const struct observer *observer, struct member_view *vie
     etcd_child_fill(observer->io->child, &view->guard);
     for (size_t at = 0; at < view->n; at++) {
         const struct peer_watch *watch = &observer->peers[at];
-        view->peers[at].answered = watch->reported_at.ms != INT64_MAX &&
+        view->peers[at].answered = !mono_is_never(watch->reported_at) &&
                                    mono_diff(view->now, watch->reported_at) < MEMBER_ANSWER_MS;
         view->peers[at].series = watch->series;
         if (at != view->self)

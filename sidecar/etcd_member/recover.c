@@ -167,7 +167,7 @@ static void cancel_conflicting_rebuild(struct recovery *recovery, struct member_
 void recovery_update_view(struct recovery *recovery, struct member_view *view)
 {
     struct member_peer_status *us = &view->peers[view->self].status;
-    bool advertised = recovery->rebuild_since.ms != MONO_NEVER.ms &&
+    bool advertised = !mono_is_never(recovery->rebuild_since) &&
                       mono_diff(view->now, recovery->rebuild_since) < REBUILD_MS;
     us->rebuilding = recovery->request == MEMBER_REQUEST_REBUILD || (!us->voter && advertised);
     /* A request to join is complete once no data or marker of the former cluster is left. */

@@ -43,7 +43,7 @@ void client_arm_timeout(struct guard_client *client)
             next = mono_min(next, request->by);
     if (client->fd >= 0 && !client->status.connected)
         next = mono_min(next, client->handshake_deadline);
-    if (next.ms == INT64_MAX)
+    if (mono_is_never(next))
         source_disarm(client->timeout);
     else
         source_arm_at(client->timeout, next);

@@ -192,7 +192,7 @@ static bool last_leader_lease_has_expired(struct cluster *cluster, const struct 
     struct mono gone_at = holder_expiry_time(&cluster->expiry, view, cluster->spec.ttl_ms);
     if (!mono_before(now, gone_at))
         return true;
-    if (gone_at.ms != MONO_NEVER.ms)
+    if (!mono_is_never(gone_at))
         source_arm_at(cluster->lease_query_timer, gone_at);
     return false;
 }

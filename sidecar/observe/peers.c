@@ -111,7 +111,7 @@ static void query_member(struct peers *peers, const struct member *member, int64
     struct query *query = find_or_add_query(peers, member->name);
     if (query == NULL || query->call != NULL)
         return;
-    if (query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < min_interval_ms)
+    if (!mono_is_never(query->sent) && mono_diff(now, query->sent) < min_interval_ms)
         return;
     struct http_request request = {
         .url = member->api_url,
@@ -136,7 +136,7 @@ void peers_request_status(struct peers *peers, const struct dcs_view *view, int6
 
 static void fill_peer(const struct query *query, struct mono now, struct peer *peer)
 {
-    bool asked_lately = query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < PEER_ANSWER_MS;
+    bool asked_lately = !mono_is_never(query->sent) && mono_diff(now, query->sent) < PEER_ANSWER_MS;
     /* A peer that was asked and has not answered counts as unreachable, so a request in progress
      * counts only beside a recent result. That includes a failure, or two silent peers whose
      * requests overlap would block a failover forever. */

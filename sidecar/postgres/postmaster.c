@@ -154,7 +154,7 @@ static enum pg_state current_pg_state(const struct postmaster *postmaster)
 static bool may_not_listen_yet(const struct pg_server *server, const struct probe_state *probe)
 {
     enum { LISTEN_MS = 30000 };
-    return !probe->answered && probe->answered_at.ms == MONO_NEVER.ms &&
+    return !probe->answered && mono_is_never(probe->answered_at) &&
            mono_diff(loop_now(server->loop), server->state_since) < LISTEN_MS;
 }
 

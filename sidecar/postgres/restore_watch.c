@@ -46,7 +46,7 @@ static struct archive_effects decide_and_apply(struct restore_watch *watch, unsi
         .exits = exits,
         .replayed = probe->facts.replayed,
         .stalled_ms = watch->stalled_ms,
-        .streams = view->pg.standby.streaming && probe->not_streaming_since.ms == MONO_NEVER.ms,
+        .streams = view->pg.standby.streaming && mono_is_never(probe->not_streaming_since),
         .reads_archive = conf_role(watch->conf)->standby && conf_reads_archive(watch->conf),
         .writing_conf = conf_busy(watch->conf),
         .has_repository = watch->server->config->backup.enabled,

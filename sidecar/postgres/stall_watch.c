@@ -213,7 +213,7 @@ static struct mono current_time(const struct stall_watch *watch)
 static bool is_probe_unanswered(const struct stall_watch *watch)
 {
     struct mono answered_at = probe_state(watch->server->probe)->answered_at;
-    struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->server->state_since : answered_at;
+    struct mono since = mono_is_never(answered_at) ? watch->server->state_since : answered_at;
     return mono_diff(current_time(watch), since) > STALL_SILENT_MS;
 }
 

@@ -68,7 +68,7 @@ static void on_sampled(void *arg, const struct tool_result *result)
 static bool round_is_due(const struct wal_end_watch *watch, const struct view *view)
 {
     return watch->tool == NULL && watch->reader == NULL && !tools_busy(watch->server->tools) &&
-           probe_state(watch->server->probe)->answered_at.ms != MONO_NEVER.ms &&
+           !mono_is_never(probe_state(watch->server->probe)->answered_at) &&
            !mono_before(view->now, watch->not_before) &&
            mono_true_for(watch->wanted_since, view->now, wal_end_delay_ms(view));
 }

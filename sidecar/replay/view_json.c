@@ -47,7 +47,7 @@ static json_t *write_lsn(lsn_t lsn)
 
 static json_t *write_mono(struct mono at)
 {
-    return at.ms == MONO_NEVER.ms ? json_string("never") : write_number(at.ms);
+    return mono_is_never(at) ? json_string("never") : write_number(at.ms);
 }
 
 static json_t *write_names(const struct names *names)

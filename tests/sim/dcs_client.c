@@ -46,7 +46,7 @@ static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *re
         return;
     if (reply->code != ERR_OK) {
         struct mono next = txn_attempt_failed(&call->attempts, reply->code, applied.now);
-        if (next.ms != MONO_NEVER.ms) {
+        if (!mono_is_never(next)) {
             struct event retry = {
                 .fn = on_retry, .host = i, .proc = PROC_SIDECAR, .arg = { ctx }
             };

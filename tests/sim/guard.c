@@ -77,7 +77,7 @@ static void on_deadline(struct sim *sim, const struct event *event)
 void guard_arm(struct sim *sim, int node)
 {
     struct mono next = deadline_next_wakeup(&sim->guard[node].deadline);
-    if (next.ms == INT64_MAX)
+    if (mono_is_never(next))
         return;
     struct event event = { .fn = on_deadline, .host = node, .proc = PROC_GUARD };
     sim_at(sim, true_us_until(sim, node, next), &event);
@@ -224,7 +224,7 @@ void guard_second(struct sim *sim, int node)
     *guard = (struct guard){ .alive = true, .conn = conn + 1, .blind = true, .former = former };
     guard->since = node_clock(sim, node);
     struct mono next = deadline_next_wakeup(&former);
-    if (next.ms == INT64_MAX)
+    if (mono_is_never(next))
         return;
     struct event event = { .fn = on_former_deadline, .host = node, .proc = PROC_GUARD };
     sim_at(sim, true_us_until(sim, node, next), &event);

@@ -37,7 +37,7 @@ void failover_timing_fill(const struct failover_timing *timing, struct dcs_view 
     if (!request->exists)
         return;
     /* A process that has just started must not mistake an old request for a new one. */
-    bool known = timing->request_seen_at.ms != MONO_NEVER.ms;
+    bool known = !mono_is_never(timing->request_seen_at);
     request->age_ms = known ? mono_diff(now, timing->request_seen_at) : INT64_MAX;
     request->after_leader_loss =
         timing->leader_lost_revision != 0 && request->mod_revision > timing->leader_lost_revision;

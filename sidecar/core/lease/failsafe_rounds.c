@@ -5,7 +5,7 @@
 struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const struct lease *lease)
 {
     struct mono due = failsafe_round_due_at(lease);
-    if (due.ms == MONO_NEVER.ms)
+    if (mono_is_never(due))
         return due;
     if (lease_held_by_failsafe(lease))
         due = mono_min(due, mono_add(rounds->accepted, rounds->ttl_ms / 4));

@@ -22,5 +22,5 @@ void guard_watch_update(struct guard_watch *watch, const struct view *view,
 
 bool guard_watch_report_is_pending(const struct guard_watch *watch)
 {
-    return watch->silent_since.ms != MONO_NEVER.ms && !watch->overdue;
+    return !mono_is_never(watch->silent_since) && !watch->overdue;
 }

@@ -436,7 +436,7 @@ void keeper_key_adopted(struct keeper *keeper, const struct lease_adoption *adop
     cancel_grant(keeper);
     /* Assume the smallest margin and ttl that the previous process can have used. */
     int64_t margin_ms = lease_fence_margin_ms(0, false);
-    bool running = adoption->guard_deadline.ms != MONO_NEVER.ms;
+    bool running = !mono_is_never(adoption->guard_deadline);
     keeper->lease = (struct lease){
         .id = adoption->lease_id,
         .ttl_ms = requested_ttl_ms(keeper),

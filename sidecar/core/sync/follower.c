@@ -39,7 +39,7 @@ void follower_update(struct follower *follower, const struct pg_view *primary, s
     watch_replay(follower, sender);
     if (sender != NULL)
         follower->walsender_gone = MONO_NEVER;
-    else if (follower->walsender_gone.ms == MONO_NEVER.ms)
+    else if (mono_is_never(follower->walsender_gone))
         follower->walsender_gone = at;
     if (primary->primary.waiters == 0)
         follower->progress_at = at;

@@ -169,7 +169,7 @@ void conf_on_probe_result(struct pg_conf *conf)
 /* True if SIGHUP is safe: any reply, even an error, shows that the postmaster has its handler. */
 static bool can_reload(const struct pg_conf *conf)
 {
-    bool replied = probe_state(conf->server->probe)->answered_at.ms != MONO_NEVER.ms;
+    bool replied = !mono_is_never(probe_state(conf->server->probe)->answered_at);
     return conf->server->state == PG_UP ||
            (conf->server->state == PG_STARTING && conf->role_known && replied);
 }

@@ -153,7 +153,7 @@ static int64_t round_interval_ms(const struct probe *probe)
         return BUSY_MS;
     bool watched =
         !probe->state.view.in_recovery && probe->state.view.primary.sync_names != SYNC_NAMES_EMPTY;
-    return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : IDLE_MS;
+    return watched || !mono_is_never(probe->state.not_streaming_since) ? WATCH_MS : IDLE_MS;
 }
 
 static bool may_skip_next_round(const struct probe *probe)
@@ -271,7 +271,7 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
 {
     struct probe_state *state = &probe->state;
     /* A server that had never responded was not listening yet, and so has served no client. */
-    state->unobserved &= state->answered_at.ms != MONO_NEVER.ms;
+    state->unobserved &= !mono_is_never(state->answered_at);
     if (answer->code == ERR_REFUSED || answer->code == ERR_PROTOCOL)
         state->answered_at = loop_now(probe->loop);
     state->facts.answered_at = state->answered_at;
