@@ -59,15 +59,16 @@ static void every_plan(plan_fn *fn, void *arg)
         view_of_leader(&view);
         vary(&view, bits);
         decision.stage = stages[bits % 4];
+        decision.purpose = (enum wal_purpose)(bits % (WAL_CHECK_ARCHIVE + 1));
         for (int action = 0; action < ACT_MAX; action++) {
             decision.action = (enum action)action;
             view.policy.standby_cluster = action == ACT_DEMOTE_CLUSTER;
             struct plan plan = plan_for_decision(&view, &decision);
             fn(&view, &plan, arg);
-            if (action != ACT_RECLONE && action != ACT_READ_WAL)
+            if (action != ACT_RECLONE)
                 continue;
             struct decision variant = decision;
-            variant.keeps_data = variant.resumes = true;
+            variant.keeps_data = true;
             plan = plan_for_decision(&view, &variant);
             fn(&view, &plan, arg);
         }
