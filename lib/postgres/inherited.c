@@ -38,7 +38,7 @@ void inherited_filter_settings(const char *conf, struct text *kept, struct text 
         len += conf[len] == '\n';
         if (is_source_specific(name) && memchr(name, '.', name_len) == NULL)
             text_addf(dropped, "%s%.*s", dropped->len > 0 ? ", " : "", (int)name_len, name);
-        else
+        else if (!text_starts_with(conf, CONF_CHECKSUM)) /* the result would look edited by hand */
             text_add_bytes(kept, conf, len);
         conf += len;
     }

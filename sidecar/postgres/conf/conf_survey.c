@@ -11,7 +11,6 @@
 #include "sidecar/postgres/storage/data_sync.h"
 #include "json/json.h"
 
-#define CHECKSUM "# checksum: "
 #define DISABLED "# pgvigil disabled this line ("
 #define TEMPORARY " # set by pgvigil until PostgreSQL has started\n"
 #define SYNC_NAMES "synchronous_standby_names"
@@ -220,13 +219,13 @@ static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *p
 
 static void add_checksum(struct text *conf, size_t len)
 {
-    text_addf(conf, CHECKSUM "%016" PRIx64 "\n", conf_digest(text_str(conf), len));
+    text_addf(conf, CONF_CHECKSUM "%016" PRIx64 "\n", conf_digest(text_str(conf), len));
 }
 
 /* True if postgresql.conf was changed outside pgvigil. Earlier releases wrote no checksum. */
 static bool is_edited(const struct text *disk)
 {
-    const char *checksum = strstr(text_str(disk), "\n" CHECKSUM);
+    const char *checksum = strstr(text_str(disk), "\n" CONF_CHECKSUM);
     if (checksum == NULL)
         return !text_starts_with(text_str(disk), CONF_FILE_HEADER);
     auto_text struct text expected = text_new(CONF_FILE_MAX);

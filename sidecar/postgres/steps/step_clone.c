@@ -480,10 +480,25 @@ static enum err_code prepare_clone(const struct pg_paths *paths, void *arg, stru
     return code == ERR_OK ? conf_write_pgpass(paths, &job->files, err) : code;
 }
 
+/* IDENTIFY_SYSTEM returns "system ID|timeline|position|". */
+static lsn_t identified_position(const char *output)
+{
+    char text[LSN_TEXT_MAX];
+    lsn_t position;
+    for (int field = 0; field < 2; field++) {
+        output += strcspn(output, "|");
+        output += *output == '|';
+    }
+    (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(output, "|"), output);
+    return lsn_parse(text, &position) ? position : LSN_NONE;
+}
+
 /* Selects programs of the source's version. A failed query is ignored: a method may need no
  * source. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
+    if (op->remote) /* it publishes no position */
+        op->source_position = identified_position(result->output);
     if (pg_should_retry_for_older_source(op, result))
         query_source_version(op);
     else
@@ -498,7 +513,12 @@ static void query_source_version(struct pg_op *op)
         .version = pg_source_version(op),
         .walsender = true,
     };
-    op_psql(op, source, PG_SHOW_VERSION, after_source_version);
+    auto_arguments struct arguments arguments = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    op_conninfo(op, source, &conninfo);
+    arguments_add_psql_query(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
+    arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
+    op_run_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_version);
 }
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
