@@ -60,6 +60,9 @@ const char *parameters_get(const struct parameters *parameters, const char *name
 /* Looks up a name case-insensitively in a JSON object of parameters. Returns NULL if it is not
  * set. */
 const json_t *parameters_find(const json_t *parameters, const char *name);
+/* If commits at this synchronous_commit do not wait until a standby has flushed them, returns the
+ * level's usual name; otherwise NULL. `value` may be NULL. */
+const char *parameters_weak_commit_level(const char *value);
 /* True if changing the parameter requires a restart of PostgreSQL. False for unknown parameters,
  * such as those of extensions; the caller must check pg_settings for them. */
 bool parameters_needs_restart(const char *name);

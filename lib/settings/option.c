@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/limits.h"
+#include "parameter_table.h"
 #include "json/json.h"
 
 const struct option *option_find(struct option_table table, const char *path)
@@ -33,13 +34,23 @@ struct check {
 
 static void check_object(const struct check *check, const json_t *object, const char *above);
 
+/* Names the right place of a PostgreSQL parameter. The pooler's table has none. */
+static void warn_unknown(const struct check *check, const char *path, const char *key)
+{
+    const char *last = strrchr(key, '.') != NULL ? strrchr(key, '.') + 1 : key;
+    text_addf(check->warnings, "%s: %s: unknown, ignored", check->name, path);
+    if (option_find(check->table, "postgresql.parameters") != NULL)
+        parameter_add_place(check->warnings, last, check->where == OPTION_DCS);
+    text_add(check->warnings, "\n");
+}
+
 static void check_key(const struct check *check, const char *path, const char *key,
                       const json_t *value)
 {
     const struct option *option = option_find(check->table, path);
     /* A literal key "restapi.listen" is not the key "listen" in the section "restapi". */
     if (strchr(key, '.') != NULL)
-        text_addf(check->warnings, "%s: %s: unknown, ignored\n", check->name, path);
+        warn_unknown(check, path, key);
     else if (option != NULL && option->unsupported)
         text_addf(check->warnings, "%s: %s: ignored: %s\n", check->name, path, option->help);
     else if (option != NULL && (option->where & check->where) == 0)
@@ -49,7 +60,7 @@ static void check_key(const struct check *check, const char *path, const char *k
     else if (option != NULL)
         return;
     else if (!is_section(check->table, path))
-        text_addf(check->warnings, "%s: %s: unknown, ignored\n", check->name, path);
+        warn_unknown(check, path, key);
     else if (json_is_object(value))
         check_object(check, value, path);
     else if (!json_is_null(value))

@@ -1,6 +1,7 @@
 #include "parameter_table.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/limits.h"
 #include "base/text.h"
@@ -67,6 +68,37 @@ const char *parameter_refusal_reason(const char *name)
         if (strcmp(refused[i].name, name) == 0)
             return refused[i].why;
     return text_starts_with(name, "recovery_target") ? "ignored: managed by pgvigil" : NULL;
+}
+
+void parameter_add_place(struct text *to, const char *key, bool dynamic)
+{
+    const struct known_parameter *known = known_parameter(key);
+    if (strcmp(key, "parameters") == 0)
+        text_add(to, "; PostgreSQL's parameters belong in postgresql.parameters");
+    if (known == NULL)
+        return;
+    const char *refusal = parameter_refusal_reason(known->name);
+    bool recovery = strcmp(key, "restore_command") == 0 || text_starts_with(key, "recovery_min_");
+    if (refusal != NULL) {
+        text_addf(to, "; as a PostgreSQL parameter it is %s", refusal);
+        return;
+    }
+    text_addf(to, "; this PostgreSQL parameter belongs in postgresql.%s",
+              recovery ? "recovery_conf" : "parameters");
+    if (dynamic)
+        text_addf(to, " (pgvigilctl edit-config %s%s=VALUE)",
+                  recovery ? "-s postgresql.recovery_conf." : "-p ", known->name);
+}
+
+const char *parameters_weak_commit_level(const char *value)
+{
+    static const char *const off[] = { "off", "false", "no", "0" };
+    for (size_t i = 0; value != NULL && i < sizeof(off) / sizeof(off[0]); i++)
+        if (strcasecmp(value, off[i]) == 0)
+            return "off";
+    if (value != NULL && strcasecmp(value, "local") == 0)
+        return "local";
+    return value != NULL && strcasecmp(value, "remote_write") == 0 ? "remote_write" : NULL;
 }
 
 bool parameters_needs_restart(const char *name)

@@ -4,6 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/text.h"
+
 enum command_line_kind {
     COMMAND_LINE_INT,
     COMMAND_LINE_BOOL,
@@ -29,5 +31,8 @@ const struct command_line *parameter_find_command_line(const char *name);
 bool parameter_is_dcs_only(const char *name);
 /* Returns why users may not set the parameter, or NULL if they may. */
 const char *parameter_refusal_reason(const char *name);
+/* If `key` is a PostgreSQL parameter, or the section for them, appends "; " and where it belongs.
+ * `dynamic`: with the command that sets it in /config. */
+void parameter_add_place(struct text *to, const char *key, bool dynamic);
 /* `version` is as server_version_num. */
 const char *parameter_default(const struct command_line *row, int version);

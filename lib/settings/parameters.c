@@ -135,7 +135,11 @@ static void put_user_parameter(struct builder *builder, const char *raw_name, co
     if (json_is_null(value))
         return;
     if (!validate_and_lowercase_name(raw_name, name)) {
-        warn_parameter(builder, raw_name, "ignored: invalid parameter name");
+        warn_parameter(builder, raw_name,
+                       text_starts_with(raw_name, "postgresql.parameters.")
+                           ? "ignored: invalid parameter name; \"edit-config -p\" takes the name "
+                             "without postgresql.parameters"
+                           : "ignored: invalid parameter name");
         return;
     }
     if (parameter_is_dcs_only(name))

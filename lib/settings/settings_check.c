@@ -48,13 +48,22 @@ static void warn_unusable_data_dir(struct text *report, const char *data_dir)
         text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, err.text);
 }
 
-/* Reports parameters that PostgreSQL 17 would reject, as far as the built-in catalog shows. */
+/* Reports parameters that PostgreSQL 17 would reject, as far as the built-in catalog shows, and one
+ * that defeats synchronous_mode. */
 static void warn_invalid_parameters(struct text *report, const struct settings *settings,
                                     const struct config *config)
 {
     struct parameters parameters;
     const struct parameter_node node = { .primary = true };
     parameters_build(settings, config, &node, &parameters, report);
+    for (size_t i = 0; i < parameters.n && settings->synchronous_mode != SYNC_OFF; i++) {
+        const char *level = parameters_weak_commit_level(parameters.item[i].value);
+        if (level != NULL && strcmp(parameters.item[i].name, "synchronous_commit") == 0)
+            text_addf(report,
+                      "postgresql.parameters: synchronous_commit: with %s, a failover can lose "
+                      "commits despite synchronous_mode; remove it, or set it to on\n",
+                      level);
+    }
     parameters_done(&parameters);
 }
 

@@ -166,6 +166,18 @@ START_TEST(who_it_is)
 }
 END_TEST
 
+START_TEST(commits_that_do_not_wait)
+{
+#define DCS(mode, level)                                                                           \
+    "bootstrap: {dcs: {synchronous_mode: " mode ",\n"                                              \
+    "  postgresql: {parameters: {synchronous_commit: " level "}}}}\n"
+    ck_assert(reported(DCS("true", "local"), "synchronous_commit: with local"));
+    ck_assert(reported(DCS("quorum", "false"), "synchronous_commit: with off"));
+    ck_assert(!reported(DCS("true", "remote_apply"), "synchronous_commit"));
+    ck_assert(!reported(DCS("false", "local"), "synchronous_commit"));
+}
+END_TEST
+
 /* One file may serve all nodes: what it is checked for says what it is. */
 START_TEST(what_a_node_is)
 {
@@ -242,6 +254,7 @@ int main(void)
     tcase_add_test(tc, who_it_is);
     tcase_add_test(tc, parameters_of_the_file);
     tcase_add_test(tc, what_a_node_is);
+    tcase_add_test(tc, commits_that_do_not_wait);
     tcase_add_test(tc, sections_of_methods);
     suite_add_tcase(suite, tc);
     return suite_run(suite);

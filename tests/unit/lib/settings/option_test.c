@@ -312,6 +312,30 @@ START_TEST(names_unknown_keys)
 }
 END_TEST
 
+START_TEST(names_the_place_of_a_parameter)
+{
+    static const struct {
+        const char *tree, *place;
+    } rows[] = {
+        { "{\"work_mem\":1}", "postgresql.parameters (pgvigilctl edit-config -p work_mem=VALUE)" },
+        { "{\"postgresql\":{\"Max_Connections\":1}}", "-p max_connections=VALUE" },
+        { "{\"postgresql.parameters.jit\":1}", "-p jit=VALUE" },
+        { "{\"parameters\":{\"jit\":1}}", "belong in postgresql.parameters" },
+        { "{\"restore_command\":1}", "-s postgresql.recovery_conf.restore_command=VALUE" },
+        { "{\"postgresql\":{\"port\":1}}", "postgresql.listen" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        json_t *tree = json_loads(rows[i].tree, 0, NULL);
+        struct text warnings = text_new(10000);
+        option_check_unknown(option_table(), tree, OPTION_DCS, "config", &warnings);
+        ck_assert_msg(strstr(text_str(&warnings), rows[i].place) != NULL, "%s",
+                      text_str(&warnings));
+        json_decref(tree);
+        text_done(&warnings);
+    }
+}
+END_TEST
+
 #define COUNT(rows) (int)(sizeof(rows) / sizeof((rows)[0]))
 
 int main(void)
@@ -324,6 +348,7 @@ int main(void)
     tcase_add_test(tc, defaults);
     tcase_add_loop_test(tc, takes_or_refuses, 0, COUNT(values));
     tcase_add_test(tc, names_unknown_keys);
+    tcase_add_test(tc, names_the_place_of_a_parameter);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }
