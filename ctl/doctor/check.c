@@ -143,3 +143,17 @@ const json_t *check_require_primary_details(struct check *check)
     check_add_finding(check, unknown, "the primary has not read the cluster's settings from etcd");
     return NULL;
 }
+
+const json_t *check_require_measurement(struct check *check, const json_t *member)
+{
+    enum { CURRENT_S = 60 };
+    const json_t *details = check_require_details(check, member);
+    int64_t age_s = json_int_at_path(details, "storage_age_seconds");
+    if (age_s <= CURRENT_S)
+        return details;
+    check_add_finding(check,
+                      (struct finding){ LEVEL_UNKNOWN, "not-checked", name_of(member),
+                                        "Check that its volumes are mounted and respond." },
+                      "%s last measured its storage %" PRId64 " s ago", name_of(member), age_s);
+    return NULL;
+}

@@ -33,6 +33,8 @@ bool check_require_response(struct check *check, const json_t *member);
 bool check_require_running(struct check *check, const json_t *member);
 const json_t *check_require_details(struct check *check, const json_t *member);
 const json_t *check_require_primary_details(struct check *check);
+/* The same for a recent measurement of its storage. A disk that hangs leaves the last one in place. */
+const json_t *check_require_measurement(struct check *check, const json_t *member);
 
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);

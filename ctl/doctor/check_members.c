@@ -300,7 +300,8 @@ void check_pause(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member) {
         paused |= json_true_at_path(member, "status.pause");
-        known |= json_at_path(member, "status.details.settings") != NULL;
+        known |= json_at_path(member, "status.details.settings") != NULL &&
+                 json_true_at_path(member, "status.details.etcd.reachable");
     }
     if (paused)
         check_add_finding(
@@ -313,6 +314,11 @@ void check_pause(struct check *check)
                           (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
                                             "Run doctor again when etcd is available." },
                           "the cluster's settings could not be read");
+    else if (json_true_at_path(check->survey, "etcd.pause_unreadable"))
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
+                                            "Correct /config with \"pgvigilctl edit-config\"." },
+                          "the setting pause cannot be read");
     text_add(&check->summary, "the cluster is not paused");
 }
 

@@ -12,6 +12,24 @@ static const char add_sync_standby[] =
     "Start a standby or repair its replication; it becomes synchronous when it has caught up, "
     "unless it is tagged nosync.";
 
+/* A standby's own value applies once it is promoted. */
+static void check_commit_level(struct check *check, const json_t *member)
+{
+    const char *level = json_text_at_path(member, "status.details.synchronous_commit");
+    if (level[0] == '\0')
+        return;
+    check_add_finding(
+        check,
+        (struct finding){
+            LEVEL_WARNING, "commits-not-synchronous", name_of(member),
+            json_true_at(check->survey, "kubernetes")
+                ? "Remove synchronous_commit from the Helm value postgresql.parameters, or run ALTER SYSTEM RESET synchronous_commit. If you accept the loss, set synchronousMode=off."
+                : "Run \"pgvigilctl edit-config -p synchronous_commit=on\", and remove any other value from the member's own files and with ALTER SYSTEM RESET. If you accept the loss, turn synchronous_mode off." },
+        "synchronous_commit is %s on %s, so its commits %s not wait until a standby has flushed "
+        "them, and a failover can lose them",
+        level, name_of(member), member == check->primary ? "do" : "as primary would");
+}
+
 void check_sync_standby(struct check *check)
 {
     const json_t *details = check_require_primary_details(check);
@@ -39,6 +57,10 @@ void check_sync_standby(struct check *check)
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;
     }
+    check_commit_level(check, check->primary);
+    for (size_t i = 0; i < json_array_size(check->members); i++)
+        if (json_array_get(check->members, i) != check->primary)
+            check_commit_level(check, json_array_get(check->members, i));
     int64_t n = 0, wanted = json_int_at_path(details, "settings.synchronous_node_count");
     size_t i;
     json_t *link;
@@ -162,4 +184,10 @@ void check_lag(struct check *check)
     else
         text_addf(&check->summary, "all standbys are streaming; the largest replay lag is %s",
                   size_text(most, size));
+    if (is_standby_leader(check->primary))
+        text_add(
+            &check->summary,
+            text_equal(json_text_at_path(check->primary, "status.replication_state"), "streaming")
+                ? "; the lag behind the remote is not known"
+                : "; whether the remote's archive still grows is not known");
 }

@@ -52,7 +52,7 @@ void check_disk(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        const json_t *details = check_require_details(check, member);
+        const json_t *details = check_require_measurement(check, member);
         int64_t percent = details != NULL ? check_volumes(check, member, details) : 100;
         lowest = percent < lowest ? percent : lowest;
         if (json_int_at_path(details, "old_data_directories") > 0)
@@ -104,7 +104,8 @@ void check_archive(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         if (details != NULL && !json_true_at(member, "witness"))
-            pending += json_int_at_path(check_require_details(check, member), "archive_pending");
+            pending +=
+                json_int_at_path(check_require_measurement(check, member), "archive_pending");
     text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
     if (json_int_at_path(details, "archive_lag_seconds") > 0)
         text_addf(&check->summary, ", for up to %" PRId64 " s",
@@ -142,7 +143,8 @@ void check_slots(struct check *check)
     json_array_foreach (check->members, i, member) {
         if (json_true_at(member, "witness") || !check_require_running(check, member))
             continue;
-        int64_t retained = check_member_slots(check, member, check_require_details(check, member));
+        int64_t retained =
+            check_member_slots(check, member, check_require_measurement(check, member));
         most = retained > most ? retained : most;
     }
     text_addf(&check->summary, "no slot retains more than %s of WAL", size_text(most, size));

@@ -193,8 +193,10 @@ static void read_key(const struct request *request, const char *key, const struc
     else if (strcmp(key, KEY_PROBLEMS) == 0)
         json_object_set(request->target, "controller", value);
     else if (strcmp(key, KEY_CONFIG) == 0)
-        json_object_set_new(request->target, "pause",
-                            json_boolean(settings_read_pause(value) == SETTINGS_PAUSE_ON));
+        json_object_update_new(
+            request->target,
+            json_pack("{s:b,s:b}", "pause", settings_read_pause(value) == SETTINGS_PAUSE_ON,
+                      "pause_unreadable", settings_read_pause(value) == SETTINGS_PAUSE_UNKNOWN));
 }
 
 static void on_keys(void *arg, const struct etcd_range_result *result)

@@ -5,8 +5,8 @@
  *   scope, now     the cluster's name; seconds since 1970
  *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`
  *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else
- *                  `leader`, `pause` and `controller` (cluster/problems.h); `endpoints`:
- *                  [{url, error} or {url, cluster, has_leader, learner, alarms}]
+ *                  `leader`, `pause`, `pause_unreadable` and `controller` (cluster/problems.h);
+ *                  `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]
  *   certificates   [{kind, member, where} with {not_before, not_after}, {plaintext} or {error}]
  *
  * The report is what `doctor -f json` prints; see docs/reference/cli.md. */

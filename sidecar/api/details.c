@@ -115,6 +115,9 @@ static void add_storage_details(json_t *details, const struct details_input *inp
     for (size_t i = 0; i < usage->n_slots; i++)
         json_array_append_new(slots, json_pack("{s:s,s:I}", "name", usage->slots[i].name,
                                                "retained", (json_int_t)usage->slots[i].retained));
+    if (usage->measured_at.ms != 0)
+        json_object_set_new(details, "storage_age_seconds",
+                            json_integer(mono_diff(input->now, usage->measured_at) / 1000));
     json_object_set_new(details, "volumes", volumes);
     json_object_set_new(details, "slots", slots);
     json_object_set_new(details, "old_data_directories", json_integer(usage->set_aside));
@@ -197,6 +200,9 @@ json_t *details_status(const struct details_input *input)
         json_object_set_new(details, "replication", replication_json(view));
     if (state->postgres.queryable && state->postgres.subscriptions > 0)
         json_object_set_new(details, "subscriptions", json_integer(state->postgres.subscriptions));
+    if (state->postgres.weak_commit_level != NULL)
+        json_object_set_new(details, "synchronous_commit",
+                            json_string(state->postgres.weak_commit_level));
     if (state->postgres.crashes > 0)
         json_object_set_new(details, "seconds_since_crash",
                             json_integer(mono_diff(input->now, state->postgres.crashed_at) / 1000));

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/keys.h"
+#include "settings/parameters.h"
 #include "sidecar/core/upgrade/log_names.h"
 #include "sidecar/report/certificate_meter.h"
 #include "sidecar/report/member_key.h"
@@ -191,6 +192,9 @@ static void fill_postgres(struct snapshot *shot)
         .collations = null_if_empty(facts->collations),
         .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
         .sync_wait_ms = facts->sync_wait_ms,
+        /* The probe cannot ask for it, because its own session overrides it. */
+        .weak_commit_level = parameters_weak_commit_level(
+            postgres_configured_value(shot->spec.postgres, "synchronous_commit")),
         .subscriptions = facts->subscriptions,
         .crashes = facts->crashes,
         .crashed_at = facts->crashed_at,

@@ -4,6 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/instant.h"
+
 #include "base/limits.h"
 #include "base/volume.h"
 
@@ -15,6 +17,7 @@ struct slot_usage {
 
 struct storage_usage {
     struct volume data, wal, etcd;
+    struct mono measured_at;  /* `data`, `wal` and `slots`; 0: never */
     unsigned set_aside;       /* old data directories */
     uint64_t archive_pending; /* number of files */
     uint64_t archive_lag_s;   /* age of the oldest file in pg_wal that awaits archiving */

@@ -222,6 +222,7 @@ static void on_volumes_measured(void *arg)
     retention->upkeep.work = source_free(retention->upkeep.work);
     retention->usage =
         (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
+    retention->usage.measured_at = loop_now(server->loop);
     check_space(retention, job);
     alarm_clear(server->alarms, ALARM_SLOT_RETENTION);
     if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {

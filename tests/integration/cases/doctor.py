@@ -59,6 +59,19 @@ def wait_healthy(node, *options):
     return wait_report(node, lambda report: report.status == "ok", *options)
 
 
+@case("doctor-synchronous-commit")
+def synchronous_commit(context):
+    """A level that defeats synchronous mode is reported, from the settings or from ALTER SYSTEM."""
+    cluster = context.up(ttl=5, dcs={"postgresql": {"parameters": {"synchronous_commit": "local"}}})
+    primary, standby = roles(cluster)
+    wait_problems(primary, {("sync-standby", "commits-not-synchronous", node.name) for node in (primary, standby)})
+    primary.ctl("edit-config", "--force", "-p", "synchronous_commit=null")
+    wait_healthy(primary)
+    primary.sql("alter system set synchronous_commit = off")
+    primary.sql("select pg_reload_conf()")
+    wait_problems(primary, {("sync-standby", "commits-not-synchronous", primary.name)})
+
+
 @case("doctor-degraded", short=True)
 def degraded(context):
     """Healthy from every member; then a pending restart, pause, paused replay and a dead standby."""
