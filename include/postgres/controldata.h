@@ -38,7 +38,8 @@ struct controldata {
     int64_t max_wal_senders;
     int64_t max_prepared_transactions;
     int64_t max_locks_per_transaction;
-    int version; /* pg_control version number, such as 1300; informational */
+    bool wal_minimal; /* wal_level was minimal, which pg_resetwal also records; no standby starts */
+    int version;      /* pg_control version number, such as 1300; informational */
 };
 
 /* Parses pg_controldata's output. Fails with ERR_PROTOCOL, naming the missing or invalid line. */

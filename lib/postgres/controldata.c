@@ -139,6 +139,9 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
     if (parser.code == ERR_OK && control.segment_size == 0)
         set_invalid_value(&parser, "Bytes per WAL segment", "0");
     read_max_settings(&parser, &control);
+    char level[VALUE_MAX];
+    control.wal_minimal =
+        find_value(output, "wal_level setting", level) && strcmp(level, "minimal") == 0;
     if (parser.code == ERR_OK)
         *ret = control;
     return parser.code;

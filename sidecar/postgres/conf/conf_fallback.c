@@ -72,6 +72,18 @@ static void hide_hba_option(char *reason)
         memmove(token, context, strlen(context) + 1);
 }
 
+/* Every start is as a standby first, which PostgreSQL refuses for such data. That also keeps it from
+ * leading: its position is ahead of a sound standby's, although it may lack commits. */
+static void raise_wal_was_reset(const struct pg_conf *conf, const char *reason)
+{
+    alarm_raise(conf->server->alarms, ALARM_START_FAILED,
+                "PostgreSQL cannot start this data as a standby, because pg_resetwal has run on it "
+                "or it had wal_level=minimal. If another member has sound data, let that one lead "
+                "and run \"pgvigilctl reinit %s\". If this is the only copy, follow "
+                "docs/operate/recovery.md#after-pg_resetwal. The error: %s",
+                conf->server->config->name, reason);
+}
+
 static void handle_start_failure(void *arg)
 {
     struct pg_conf *conf = arg;
@@ -89,8 +101,12 @@ static void handle_start_failure(void *arg)
     fallback->failed = false;
     fallback->retrying = true;
     source_disarm(fallback->failure_text_timer);
-    alarm_raise(conf->server->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
     pg_server_changed(conf->server);
+    if (conf->found->control_known && conf->found->control.wal_minimal && conf->role.standby) {
+        raise_wal_was_reset(conf, reason);
+        return; /* other settings would not help */
+    }
+    alarm_raise(conf->server->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
     /* Do not revert settings that changed after the start began: they have not been tried. The
      * saved settings in a restored backup belong to another cluster. */
     if (!json_equal(attempt, wanted) || conf->found->dir.restoring)
