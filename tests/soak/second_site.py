@@ -108,7 +108,7 @@ class Following:
 
     def _has_commit(self, node: Node) -> bool:
         try:
-            return bool(query(node, "select from unreplicated where id = %s", self.row))
+            return bool(query(node, "select 1 from unreplicated where id = %s", self.row))
         except psycopg2.Error:
             return False
 
