@@ -6,11 +6,11 @@ import time
 from typing import Any
 
 import rows_gap
-from clusters import PatroniCluster, now, wait_ready
+from clusters import PatroniCluster, now, synchronous_on, wait_ready
 from load import Template
 from phases import repair
 from rows_idle import meter, use_peer_authentication
-from rows_loaded import managed_takeover
+from rows_loaded import AWAY_S, managed_takeover
 from rows_other import managers
 from samples import Row, at_most, median
 from writers import Writers
@@ -107,6 +107,21 @@ def wait_settled(cluster: Any) -> Any:
     return primary
 
 
+def lose_and_return(cluster: Any, old: Any, new: Any) -> tuple[float, float]:
+    """Under light writes, a lost node needs no rewind unless it is given a commit of its own."""
+    new.cut_wal(old)
+    old.sql("create table lonely (); drop table lonely", options="-c synchronous_commit=local")
+    old.cut()
+    old.kill()
+    new.heal()
+    cluster.wait_leader(120, other_than=old)
+    time.sleep(AWAY_S)
+    old.start()
+    returned = now()
+    wait_for(f"{old} is the synchronous standby", lambda: synchronous_on([old]), 600, 0.1)
+    return returned, now()
+
+
 def takeover(bench: Any, fault: str, _number: int) -> tuple[float, dict[str, Any]]:
     cluster = bench.cluster
     old = wait_settled(cluster)
@@ -115,7 +130,8 @@ def takeover(bench: Any, fault: str, _number: int) -> tuple[float, dict[str, Any
         node.sql("checkpoint", timeout=600)
     with Writers(cluster) as writers:
         writers.wait("writes", lambda: len(writers.acks) > 50, 60)
-        cause = managed_takeover(cluster, fault, old)
+        cause = (functools.partial(lose_and_return, cluster, old, new) if fault == "lost"
+                 else managed_takeover(cluster, fault, old))
         began, wall = now(), time.time()
         available, synchronous = cause()
         time.sleep(rows_gap.LATER)

@@ -125,6 +125,7 @@ def retry_only_failed(context):
     cluster = context.make(edit=use_file)
     cluster.start()
     primary = cluster.wait_healthy()
+    context.load()
     databases = [{"name": "right", "extensions": ["citext"]}, {"name": "wrong", "extensions": ["citxet"]}]
     write(cluster, FILE, json.dumps({"databases": databases}))
     wait_for("the alarm", lambda: "citxet" in alarm(primary), 60, 0.2)
