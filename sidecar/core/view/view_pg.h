@@ -95,6 +95,7 @@ struct walsender {
     /* a requested stop ended with exit status 0, which is known before clean_stop */              \
     FIELD(bool, stopped_as_asked)                                                                  \
     FIELD(bool, was_primary) /* the control file shows that it last ran as primary */              \
+    FIELD(bool, wal_reset)   /* it shows wal_level=minimal, as after pg_resetwal */                \
     /* pg_rewind was interrupted, so only a clone can repair the data */                           \
     FIELD(bool, rewinding)                                                                         \
     /* recovery of a new cluster's restored backup is unfinished */                                \

@@ -72,7 +72,7 @@ static void hide_hba_option(char *reason)
         memmove(token, context, strlen(context) + 1);
 }
 
-/* Every start is as a standby first, which PostgreSQL refuses for such data. That also keeps it from
+/* PostgreSQL refuses to start such data as a standby. That also keeps it from
  * leading: its position is ahead of a sound standby's, although it may lack commits. */
 static void raise_wal_was_reset(const struct pg_conf *conf, const char *reason)
 {

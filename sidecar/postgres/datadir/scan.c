@@ -459,6 +459,7 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->position = controldata_wal_position(&scan->state.result.control);
     pg->down.clean_stop = scan->state.result.last_run.clean_stop;
     pg->down.was_primary = scan->state.result.last_run.was_primary;
+    pg->down.wal_reset = scan->state.result.control.wal_minimal;
     pg->held = scan->state.result.last_run.held;
     pg->down.at_checkpoint = scan->state.result.control.checkpoint == pg->position;
     pg->down.just_promoted = scan->state.result.control.checkpoint_tli != pg->timeline.tli;

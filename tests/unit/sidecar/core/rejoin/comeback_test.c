@@ -591,6 +591,19 @@ START_TEST(alarm_does_not_change_during_a_takeover)
 }
 END_TEST
 
+START_TEST(last_leader_resumes_after_pg_resetwal_only_as_a_single_instance)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_stopped_leader(&view);
+    ck_assert(rule_resume_as_primary(&view, &decision));
+    view.pg.down.wal_reset = true;
+    ck_assert(!rule_resume_as_primary(&view, &decision));
+    view.dcs.n_peers = 0;
+    ck_assert(rule_resume_as_primary(&view, &decision));
+}
+END_TEST
+
 START_TEST(last_leader_does_not_resume_a_cluster_that_etcd_does_not_know)
 {
     struct view view;
@@ -677,6 +690,7 @@ int main(void)
     tcase_add_test(tests, alarm_proposes_a_failover_only_if_the_leader_would_yield);
     tcase_add_test(tests, alarm_does_not_change_during_a_takeover);
     tcase_add_test(tests, last_leader_does_not_resume_a_cluster_that_etcd_does_not_know);
+    tcase_add_test(tests, last_leader_resumes_after_pg_resetwal_only_as_a_single_instance);
     tcase_add_test(tests, only_a_starting_rival_that_sends_wal_delays_an_open_standby);
     tcase_add_loop_test(tests, starting_rival_is_timed_only_during_a_race, 0, 3);
     tcase_add_test(tests, last_leader_waits_for_its_old_key_but_not_for_a_lost_member);
