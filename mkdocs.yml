@@ -38,6 +38,7 @@ nav:
       - index.md
       - getting-started.md
       - concepts.md
+      - questions.md
       - guarantees.md
   - Install:
       - install/compose.md
