@@ -30,6 +30,16 @@ static void check_commit_level(struct check *check, const json_t *member)
         level, name_of(member), member == check->primary ? "do" : "as primary would");
 }
 
+static void check_commit_levels(struct check *check)
+{
+    size_t i;
+    json_t *member;
+    check_commit_level(check, check->primary); /* the first finding is the summary */
+    json_array_foreach (check->members, i, member)
+        if (member != check->primary)
+            check_commit_level(check, member);
+}
+
 void check_sync_standby(struct check *check)
 {
     const json_t *details = check_require_primary_details(check);
@@ -57,10 +67,7 @@ void check_sync_standby(struct check *check)
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;
     }
-    check_commit_level(check, check->primary);
-    for (size_t i = 0; i < json_array_size(check->members); i++)
-        if (json_array_get(check->members, i) != check->primary)
-            check_commit_level(check, json_array_get(check->members, i));
+    check_commit_levels(check);
     int64_t n = 0, wanted = json_int_at_path(details, "settings.synchronous_node_count");
     size_t i;
     json_t *link;

@@ -146,7 +146,8 @@ def main() -> int:
     results: list[bool] = []
     trials: list[Trial] = []
     deadline = time.monotonic() + 60 * options.minutes if options.minutes else float("inf")
-    seeds, interrupted = itertools.islice(seeds_from(options.seed, options.conditions), options.seeds), threading.Event()
+    seeds = itertools.islice(seeds_from(options.seed, options.conditions), options.seeds)
+    interrupted = threading.Event()
 
     def run_lane(lane: lanes.Lane) -> None:
         for seed in seeds:

@@ -63,7 +63,7 @@ class Fork:
     def __str__(self) -> str:
         return (f"{self.primary} {'is lost' if self.node_lost else 'crashes'}, cut off from {self.behind}"
                 + (f"; {self.ahead} is ahead and {self.fate}" if self.ahead else "")
-                + (f"; the fork is {self.place} of a segment".replace("anywhere of", "anywhere in") if self.place else "")
+                + (f"; its place in the segment: {self.place}" if self.place else "")
                 + ("; it archives that segment first" if self.archives_discarded else ""))
 
     def _choose_ahead(self) -> Node | None:

@@ -1,4 +1,4 @@
-"""What a schedule can contain: faults (forks.py, faults.py, data_faults.py, second_site.py) and actions (actions.py)."""
+"""What a schedule contains: faults (forks.py, faults.py, data_faults.py, second_site.py) and actions (actions.py)."""
 import contextlib
 import dataclasses
 import random

@@ -64,6 +64,7 @@ def synchronous_commit(context):
     """A level that defeats synchronous mode is reported, from the settings or from ALTER SYSTEM."""
     cluster = context.up(ttl=5, dcs={"postgresql": {"parameters": {"synchronous_commit": "local",
                                                                  "allow_alter_system": "on"}}})
+    context.load()
     primary, standby = roles(cluster)
     wait_problems(primary, {("sync-standby", "commits-not-synchronous", node.name) for node in (primary, standby)})
     primary.ctl("edit-config", "--force", "-p", "synchronous_commit=null")

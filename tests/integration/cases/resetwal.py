@@ -25,7 +25,8 @@ def only_copy(context):
     primary.sql("create table kept as select generate_series(1, 100)")
     lose_both_and_reset(context, primary, standby)
     primary.ctl("pause", "--wait")
-    primary.exec("sh", "-ec", f"rm -f {PGDATA}/standby.signal; {BIN}/postgres --single -D {PGDATA} template1 </dev/null")
+    primary.exec("rm", "-f", f"{PGDATA}/standby.signal")
+    primary.exec(f"{BIN}/postgres", "--single", "-D", PGDATA, "template1", stdin="")
     primary.ctl("resume")
     assert context.cluster.wait_leader(90) is primary
     assert primary.sql("select count(*) from kept") == [(100,)]

@@ -4,7 +4,7 @@
 
 #include "tests/unit/support/suite.h"
 
-enum { STATES = SITE_WISH_MAX * SITE_RECORD_MAX * 2 * 2 };
+enum { STATES = (int)SITE_WISH_MAX * (int)SITE_RECORD_MAX * 2 * 2 };
 
 static struct site_facts state(int n)
 {
