@@ -180,14 +180,18 @@ class Fork:
             round_.caught_up_with = self.ahead.name
 
     def start_site(self, successor: Node | None) -> None:
-        """Once the archive shows the fork, PostgreSQL alone would replay nothing that was discarded."""
-        if successor and self.site.configuration.site_restores and self.dice.random() < 0.8:
+        """At once, or when the archive has the new history file, or also the new timeline's first segment. Only then
+        does PostgreSQL alone replay nothing that was discarded: it takes a missing segment from the old timeline."""
+        waits_for = self.dice.choice(["nothing", "history", "segment", "segment"])
+        if successor and self.site.configuration.site_restores and waits_for != "nothing":
             with if_possible():
                 (segment,), = query(successor, "select pg_walfile_name(pg_current_wal_lsn())")
                 second_site.await_archived(self.site, f"{segment[:8]}.history", 20)
-                self.site.round.site_slept = len(self.down) == len(self.site.second_site) and not self.second_crash
+                if waits_for == "segment":
+                    second_site.archive_segment(self.site, successor, 20)
+                    self.site.round.site_slept = len(self.down) == len(self.site.second_site) and not self.second_crash
         second_site.bring_up(self.site, self.dice)
-        self.site.log(f"{self.down} started")
+        self.site.log(f"{self.down} started, after waiting for {waits_for} in the archive")
 
     def check_site_follows(self, successor: Node) -> None:
         """While the lost host is still away."""

@@ -154,7 +154,7 @@ def bring_up(site: Site, dice: random.Random) -> None:
             site.start(node)
 
 
-@kind("site down", targets=CLUSTER, weight=3, lasts=True, holds="site power", needs=lambda c: c.standby_cluster)
+@kind("site down", targets=CLUSTER, lasts=True, holds="site power", needs=lambda c: c.standby_cluster)
 def site_down(site: Site, _: Node, dice: random.Random) -> Iterator[str]:
     yield take_down(dice.sample(site.second_site, dice.choice([1, 2, 2])), dice)
     bring_up(site, dice)
