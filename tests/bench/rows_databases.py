@@ -62,8 +62,8 @@ def row(samples: Any, who: str, n: int, fault: str) -> Row:
         few = samples.values(f"databases{FEW}-crash")
         return bool(few) and median(values) <= 2 * median(few)
     goals = [(f"median ≤ 2 × that with {FEW}", within_twice_the_few)] if (who, n, fault) == ("", MANY, "crash") else []
-    return Row(f"{who}databases{n}-{fault}", f"{MANAGERS[who]}, {n} databases: {FAULTS[fault]} to a synchronous standby",
-               "s", RUNS, goals)
+    what = f"{MANAGERS[who]}, {n} databases: {FAULTS[fault]} to a synchronous standby"
+    return Row(f"{who}databases{n}-{fault}", what, "s", RUNS, goals)
 
 
 def rest_row(who: str) -> Row:

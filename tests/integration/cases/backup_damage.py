@@ -90,7 +90,7 @@ def two_repositories(context):
 
 @case("backup-invalid-page")
 def invalid_page(context):
-    """A backup with an invalid page is restored, and holds no expiry as the oldest one. pgBackRest 2.60 refuses both."""
+    """A backup with an invalid page is restored, and holds no expiry as the oldest. pgBackRest 2.60 refuses both."""
     cluster = context.make(shared=True)
     primary, _ = begin(context, {**VOLUME, "repo1-retention-full": "2"})
     backup.wait_backups(primary, ["full"])
