@@ -111,4 +111,5 @@ def draw_configuration(seed: int) -> Configuration:
     if members > 3 or last == "delayed" or tls or upgrade:
         return dataclasses.replace(drawn, site_source="none")
     # A standby that reads the archive before its promotion leaves little of it to be discarded.
-    return dataclasses.replace(drawn, archive="push") if drawn.site_restores and drawn.archive == "none" else drawn
+    pushes = drawn.site_restores and drawn.archive != "backups"
+    return dataclasses.replace(drawn, archive="push") if pushes else drawn

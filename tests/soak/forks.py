@@ -49,7 +49,8 @@ class Fork:
         self.place = dice.choice(PLACES) if site.second_site else ""
         # The members of the standby cluster that are down from before the fork until the remote has a new primary.
         self.down = dice.sample(site.second_site, dice.choice([0, 0, 1, 2, 2])) if site.second_site else []
-        self.archives_discarded = site.configuration.site_restores and dice.random() < 0.8
+        share = 0.8 if site.configuration.archive == "push" else 0.4  # other successors fetch that segment
+        self.archives_discarded = site.configuration.site_restores and dice.random() < share
         self.streaming_site = [node for node in site.second_site if site.configuration.site_streams and not self.down]
         self.ahead = self._choose_ahead() if shape < 0.8 else None
         spared: list[Node | None] = [*site.second_site] if self.ahead in site.second_site else [self.ahead]
