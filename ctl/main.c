@@ -67,6 +67,8 @@ static const struct {
       "Stop the primary cleanly and make this a standby cluster" },
     { "promote-cluster", ctl_cmd_promote_cluster, "[--accept-loss] [--timeout S]",
       "Promote the leader of a standby cluster once it has all available WAL" },
+    { "dismiss", ctl_cmd_dismiss, "timeline NUMBER | member NAME [--undo]",
+      "Give up a timeline or a member that a standby cluster waits for", true },
     { "show-config", ctl_cmd_show_config, "", "Show the dynamic configuration" },
     { "edit-config", ctl_cmd_edit_config,
       "[-s KEY=VALUE]… [-p PARAMETER=VALUE]… [--apply FILE] [--replace FILE] [-q]",

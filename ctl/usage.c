@@ -178,7 +178,7 @@ static const struct ctl_option {
     { "exclusive", "restore", FLAG(exclusive) },
     { "cancel", "restore", FLAG(cancel) },
     { "finish", "restore", FLAG(finish) },
-    { "undo", "restore", FLAG(undo) },
+    { "undo", "restore dismiss", FLAG(undo) },
 };
 
 enum {

@@ -26,6 +26,7 @@
     X(BOOTSTRAP_FAILED, "bootstrap-failed")                                                        \
     X(TRANSFER_STALLED, "transfer-stalled")                                                        \
     X(OPERATION_FAILED, "operation-failed")                                                        \
+    X(TIMELINE_CONFLICT, "timeline-conflict")                                                      \
     X(REINIT_REQUIRED, "reinit-required")                                                          \
     X(REPLAY_STALLED, "replay-stalled")                                                            \
     X(PROMOTION_BLOCKED, "promotion-blocked")                                                      \

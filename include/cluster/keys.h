@@ -21,6 +21,7 @@
 #define KEY_TIMELINE "pgvigil/timeline"   /* the timeline that follows the last row of /history */
 #define KEY_REMOTE "pgvigil/remote"       /* standby_cluster, until the promotion is complete */
 #define KEY_RECEIVER "pgvigil/receiver"   /* a client that stored WAL after a skipped timeline */
+#define KEY_BRANCHES "pgvigil/branches"   /* timelines in a standby cluster's archive */
 #define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */
 #define KEY_WITNESS "pgvigil/witness/"    /* + witness name */
 #define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */
@@ -29,6 +30,9 @@
 #define KEY_OPERATIONS "pgvigil/operations/"        /* + ID of an operation */
 #define ARCHIVE_LEDGER_KEY "pgvigil/archive"
 #define ARCHIVE_REPORT_PREFIX "pgvigil/archived/" /* + member name */
+
+/* In the value of KEY_REMOTE: the members that the promotion does not wait for. */
+#define REMOTE_DISMISSED "dismissed"
 
 /* Written by the controller. */
 #define KEY_EXPECTED "pgvigil/expected" /* why the cluster is not meant to start empty */

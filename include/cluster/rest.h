@@ -23,6 +23,7 @@
 #define REST_UPGRADE REST_PGVIGIL "/upgrade"
 #define REST_RESTORE REST_PGVIGIL "/restore"
 #define REST_ACCEPT REST_PGVIGIL "/accept"
+#define REST_DISMISS REST_PGVIGIL "/dismiss"
 #define REST_ACCEPT_LOSS REST_PGVIGIL "/accept-loss"
 #define REST_BACKUP REST_PGVIGIL "/backup"
 #define REST_ETCD REST_PGVIGIL "/etcd"

@@ -1,17 +1,22 @@
 #include "sidecar/act/remote_key.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/branches_json.h"
 #include "cluster/keys.h"
 #include "settings/repair.h"
 #include "settings/standby_cluster.h"
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
 enum { ATTEMPT_MS = 2000, RETRY_MS = 500 };
@@ -110,23 +115,72 @@ static void on_written(void *arg, enum err_code code, const struct err *err, int
     struct remote_key *remote = arg;
     (void)revision;
     if (code != ERR_OK)
-        log_debug("etcd: could not update %s: %s", KEY_REMOTE, err->text);
+        log_debug("etcd: could not update a key of the standby cluster: %s", err->text);
     remote->txn = dcs_txn_free(remote->txn);
+}
+
+static struct dcs_txn *begin_write(struct remote_key *remote, const char *unchanged,
+                                   int64_t revision)
+{
+    remote->txn = dcs_txn_new(remote->loop, remote->etcd, remote->cluster);
+    dcs_txn_expect(remote->txn, unchanged, ETCD_MOD_REVISION, revision);
+    return remote->txn;
+}
+
+static bool write_copy(struct remote_key *remote, const struct view *view)
+{
+    bool obsolete = remote->merged != NULL && promotion_is_done(view);
+    if (remote->wanted == NULL && !obsolete)
+        return false;
+    struct dcs_txn *txn = begin_write(remote, KEY_CONFIG, remote->config_revision);
+    if (obsolete)
+        dcs_txn_delete(txn, KEY_REMOTE);
+    else
+        dcs_txn_put(txn, KEY_REMOTE, remote->wanted, 0);
+    return true;
+}
+
+/* Only a clone or a rewind writes a data ID otherwise, so the first member would have none. */
+static bool register_member(struct remote_key *remote, const struct view *view)
+{
+    char key[sizeof(KEY_DATA) + LIMIT_NAME], id[LIMIT_NAME];
+    (void)snprintf(key, sizeof(key), KEY_DATA "%s", view->self);
+    bool has_data = view->dcs.initialize != 0 && view->pg.system_id == view->dcs.initialize;
+    if (!view->policy.standby_cluster || !has_data || cluster_value(remote->cluster, key) != NULL)
+        return false;
+    (void)snprintf(id, sizeof(id), "%016" PRIx64, (uint64_t)clock_wall().ms);
+    dcs_txn_put(begin_write(remote, key, 0), key, id, 0);
+    return true;
+}
+
+static bool write_finding(struct remote_key *remote, const struct view *view)
+{
+    const struct branch_mark *finding = &view->archive.finding;
+    struct cluster_key key = { .mod_revision = 0 };
+    if (finding->tli == 0 || !is_running_standby_leader(view))
+        return false;
+    struct branch_marks branches = view->dcs.branches;
+    auto_text struct text value = text_new(LIMIT_FILE);
+    branch_marks_put(&branches, *finding);
+    branch_marks_write(&value, &branches);
+    (void)cluster_get(remote->cluster, KEY_BRANCHES, &key);
+    dcs_txn_put(begin_write(remote, KEY_BRANCHES, key.mod_revision), KEY_BRANCHES, text_str(&value),
+                0);
+    if (finding->dismissed)
+        log_info(
+            "archive: dismissing timeline %u as a promoted copy's, because timeline %u keeps growing",
+            finding->tli, view->pg.timeline.tli);
+    return true;
 }
 
 void remote_key_update(struct remote_key *remote, const struct view *view)
 {
     recompute_if_keys_changed(remote);
-    bool obsolete = remote->merged != NULL && promotion_is_done(view);
-    if ((remote->wanted == NULL && !obsolete) || remote->txn != NULL || !view->dcs.loaded ||
-        !view->dcs.reachable || mono_before(view->now, remote->not_before))
+    if (remote->txn != NULL || !view->dcs.loaded || !view->dcs.reachable ||
+        mono_before(view->now, remote->not_before))
+        return;
+    if (!write_copy(remote, view) && !register_member(remote, view) && !write_finding(remote, view))
         return;
     remote->not_before = mono_add(view->now, RETRY_MS);
-    remote->txn = dcs_txn_new(remote->loop, remote->etcd, remote->cluster);
-    dcs_txn_expect(remote->txn, KEY_CONFIG, ETCD_MOD_REVISION, remote->config_revision);
-    if (obsolete)
-        dcs_txn_delete(remote->txn, KEY_REMOTE);
-    else
-        dcs_txn_put(remote->txn, KEY_REMOTE, remote->wanted, 0);
     dcs_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);
 }

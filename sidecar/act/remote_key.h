@@ -1,6 +1,11 @@
 #pragma once
-/* The etcd key pgvigil/remote copies the standby_cluster section of /config, and outlasts its
- * removal until the cluster has a primary (core/operations/promotion.h). Every data member maintains it. */
+/* The keys that a standby cluster writes beside its plans.
+ *
+ * pgvigil/remote copies the standby_cluster section of /config, and outlasts its removal until the
+ * cluster has a primary (core/operations/promotion.h). Every data member maintains it. The members that
+ * a promotion has dismissed are stored there too, and so end with it.
+ *
+ * Each member also registers with a data ID, and the leader adds its findings to pgvigil/branches. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
 #include "sidecar/core/view/view.h"
@@ -17,5 +22,5 @@ struct remote_key *remote_key_free(struct remote_key *remote);
 bool remote_key_restore_standby_section(struct remote_key *remote, const struct view *view,
                                         struct cluster_key *config);
 
-/* Writes or deletes pgvigil/remote as needed. Called in every cycle, after the decision. */
+/* Writes or deletes those keys as needed. Called in every cycle, after the decision. */
 void remote_key_update(struct remote_key *remote, const struct view *view);

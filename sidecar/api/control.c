@@ -462,6 +462,22 @@ static struct reply for_leader(const struct api_state *state, const struct reque
     return reply_text(503, "this member is not the leader; send the request to the leader");
 }
 
+static struct reply validate_dismiss(const struct api_state *state, const struct request *request)
+{
+    static const char *const keys[] = { "timeline", "member", "undo", NULL };
+    const json_t *body = request->json, *undo = json_object_get(body, "undo");
+    json_int_t tli = json_int_at(body, "timeline");
+    struct reply refusal;
+    if (has_unknown_key(request, keys, &refusal))
+        return refusal;
+    bool names_one = json_object_size(body) == (undo != NULL ? 2 : 1);
+    if (!names_one || !(json_string_at(body, "member") != NULL || (tli > 0 && tli <= UINT32_MAX)))
+        return reply_text(400, "expected either a timeline's number or a member's name");
+    if (undo != NULL && !json_is_boolean(undo))
+        return reply_text(400, "undo must be true or false");
+    return for_leader(state, request, API_DISMISS);
+}
+
 struct reply api_pgvigil_post(const struct api_state *state, const struct request *request)
 {
     static const char *const accept[] = { "dead", "force", "revert_upgrade", NULL };
@@ -469,6 +485,8 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
     struct reply refusal;
     if (strcmp(request->path, REST_ACCEPT_LOSS) == 0)
         return validate_accept_loss(state, request);
+    if (strcmp(request->path, REST_DISMISS) == 0)
+        return validate_dismiss(state, request);
     if (strcmp(request->path, REST_ACCEPT) == 0)
         return has_unknown_key(request, accept, &refusal) ? refusal
                                                           : reply_with_control_request(API_ACCEPT);

@@ -28,6 +28,7 @@
     X(FAILSAFE, "failsafe")           /* a primary asks to be acknowledged (L6) */                 \
     X(ACCEPT, "accept")               /* trust a new or restored etcd (S6) */                      \
     X(ACCEPT_LOSS, "accept loss")     /* promote without further WAL (I2) */                       \
+    X(DISMISS, "dismiss")             /* a timeline or a member of a standby cluster */            \
     X(ETCD_RECOVER, "recover quorum") /* rebuild etcd's lost quorum (E4) */                        \
     X(RELOCATE, "relocate")           /* confirm a changed address (E7) */                         \
     X(BACKUP, "backup")               /* POST /pgvigil/backup */                                   \

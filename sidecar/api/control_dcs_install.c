@@ -7,6 +7,7 @@ void control_dcs_install(struct control_dcs *control_dcs, struct api_control *co
     control->ops[API_CONFIG_PATCH] =
         (struct api_op){ .run = control_config_patch, .arg = control_dcs };
     control->ops[API_CONFIG_PUT] = (struct api_op){ .run = control_config_put, .arg = control_dcs };
+    control->ops[API_DISMISS] = (struct api_op){ .run = control_dismiss, .arg = control_dcs };
     control->ops[API_MEMBER_REMOVE] =
         (struct api_op){ .run = control_member_remove, .arg = control_dcs };
     control->ops[API_SWITCHOVER] = (struct api_op){ .run = control_switchover, .arg = control_dcs };

@@ -79,9 +79,10 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
                   dcs_op_written_fn *written);
 void control_dcs_notify_changed(struct control_dcs *control);
 
-/* control_config.c, control_member.c, control_switchover.c */
+/* control_config.c, control_dismiss.c, control_member.c, control_switchover.c */
 api_op_fn control_config_patch;
 api_op_fn control_config_put;
+api_op_fn control_dismiss;
 api_op_fn control_member_remove;
 api_op_fn control_switchover;
 api_op_fn control_switchover_cancel;

@@ -46,6 +46,7 @@ static const struct {
     { "pause", rule_pause },
     { "data-unknown", rule_data_unknown },
     { "watchdog-failed", rule_watchdog_failed },
+    { "archive-histories", rule_archive_histories },
     { "read-wal", rule_read_wal },
     { "release-without-data", rule_release_without_data },
     { "restart-in-place", rule_restart_in_place },

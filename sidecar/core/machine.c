@@ -89,8 +89,10 @@ static void update_memory(struct machine *machine)
     stall_update_memory(view);
     gate_update_memory(view);
     upgrade_update_memory(view, run_current_action(&machine->run));
-    if (view->guard.tree_alive)
+    if (view->guard.tree_alive) {
         view->memory.may_resume = FACT_UNKNOWN;
+        view->memory.archive_asked = false;
+    }
 }
 
 static void update_requests(struct machine *machine, struct effects *effects)
@@ -309,6 +311,8 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED;
     if (has_all_wal)
         machine->view->memory.rewinder[0] = '\0';
+    if (effects->ended.kind == STEP_FETCH_HISTORIES && effects->ended.step != OUTCOME_NONE)
+        machine->view->memory.archive_asked = true;
     const struct step *step = &run->plan.steps[run->at];
     if (effects->start_step && step->kind == STEP_CATCH_UP)
         run->memory.catching_up =

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "cluster/branches_json.h"
 #include "cluster/claims_json.h"
 #include "cluster/history.h"
 #include "cluster/keys.h"
@@ -317,6 +318,27 @@ static void read_reserved_timeline(const struct etcd_table *table, struct dcs_vi
     (void)text_copy(view->reserved_by, LIMIT_NAME, json_string_or_empty(json, "member"));
 }
 
+/* Timelines are numbered again after a major upgrade, which rewrites /initialize. */
+static void read_branches(const struct etcd_table *table, struct dcs_view *view)
+{
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_BRANCHES);
+    const struct etcd_entry *initialize = etcd_table_find(table, KEY_INITIALIZE);
+    if (entry != NULL && initialize != NULL && entry->mod_revision > initialize->mod_revision)
+        view->branches = branch_marks_from_json(entry->value);
+}
+
+static void read_dismissed_members(const struct etcd_table *table, struct dcs_view *view)
+{
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_REMOTE);
+    auto_json json_t *json = entry != NULL ? json_parse_or_null(entry->value, entry->len) : NULL;
+    const json_t *names = json_object_get(json, REMOTE_DISMISSED);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        if (name != NULL && strlen(name) < LIMIT_NAME)
+            names_add(&view->dismissed, name);
+    }
+}
+
 /* A record that is older than /initialize describes another cluster. A restore can also give
  * an empty cluster its first data. */
 static void read_upgrade(const struct etcd_table *table, struct dcs_view *view)
@@ -360,6 +382,8 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_history(table, view);
     read_reserved_timeline(table, view);
     read_upgrade(table, view);
+    read_branches(table, view);
+    read_dismissed_members(table, view);
 
     const struct etcd_entry *config = etcd_table_find(table, KEY_CONFIG);
     view->config_exists = config != NULL;

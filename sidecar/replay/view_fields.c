@@ -91,6 +91,12 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(uint32_t, tli)                                                                           \
     LIST(struct timeline_entry, entries, LIMIT_TIMELINES, n)                                       \
     FIELD(bool, targeted)
+#define BRANCH_MARK_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(uint32_t, tli)                                                                           \
+    FIELD(lsn_t, begin)                                                                            \
+    FIELD(lsn_t, from)                                                                             \
+    FIELD(bool, dismissed)
+#define BRANCH_MARKS_FIELDS(FIELD, TEXT, LIST) LIST(struct branch_mark, marks, BRANCH_MARKS_MAX, n)
 #define TAG_FIELDS(FIELD, TEXT, LIST)                                                              \
     TEXT(name, LIMIT_NAME)                                                                         \
     TEXT(value, LIMIT_NAME)
@@ -225,6 +231,12 @@ DESCRIBE_STRUCT(TIMELINE_ENTRY_FIELDS);
 #define PARENT timeline
 DESCRIBE_STRUCT(TIMELINE_FIELDS);
 #undef PARENT
+#define PARENT branch_mark
+DESCRIBE_STRUCT(BRANCH_MARK_FIELDS);
+#undef PARENT
+#define PARENT branch_marks
+DESCRIBE_STRUCT(BRANCH_MARKS_FIELDS);
+#undef PARENT
 #define PARENT tag
 DESCRIBE_STRUCT(TAG_FIELDS);
 #undef PARENT
@@ -296,6 +308,9 @@ DESCRIBE_STRUCT(POOLERS_VIEW_FIELDS);
 #undef PARENT
 #define PARENT remote_view
 DESCRIBE_STRUCT(REMOTE_VIEW_FIELDS);
+#undef PARENT
+#define PARENT archive_view
+DESCRIBE_STRUCT(ARCHIVE_VIEW_FIELDS);
 #undef PARENT
 #define PARENT drain_view
 DESCRIBE_STRUCT(DRAIN_VIEW_FIELDS);

@@ -4,6 +4,7 @@
 
 #include "sidecar/core/election/vote.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/site_archive.h"
 
 void put_name(char to[LIMIT_NAME], int node)
 {
@@ -439,6 +440,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
     view->policy.standby_cluster = node->cache.config.setting[SETTING_STANDBY_CLUSTER];
+    view->policy.remote_archive = view->policy.standby_cluster && site_archive_is_modelled(sim);
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
     const int64_t *setting = node->cache.config.setting;
     view->policy.sync_strict = view->policy.sync_on && sim->strict != setting[SETTING_OTHER_STRICT];

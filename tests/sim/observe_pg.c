@@ -4,6 +4,7 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/senders.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/site_archive.h"
 
 enum { SEARCH_EVERY_MS = 1000, FIRST_SEARCH_MS = 200 };
 
@@ -301,5 +302,6 @@ void observe_pg(struct sim *sim, int i)
     bool skips_archive = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
     view->pending_reload =
         node->pending_reload || (skips_archive && !node->archive.access.bypassed);
+    site_archive_fill_view(sim, i, view);
     view->slots_differ = node->slots_known != sim->n && pg->state == PG_UP && !pg->in_recovery;
 }

@@ -6,6 +6,7 @@
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/site_archive.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
 
@@ -518,10 +519,19 @@ static enum outcome read_flush(struct sim *sim, int i, const struct step *step)
 static enum outcome reload(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
-    sim->node[i].pending_reload = false;
+    sim->node[i].pending_reload = sim->node[i].archive_due = false;
     sim->pg[i].without_archive &= sim->node[i].archive.access.bypassed;
     if (sim->pg[i].state == PG_UP || sim->pg[i].state == PG_STARTING)
         pg_reload(sim, i);
+    return DONE;
+}
+
+static enum outcome change_histories(struct sim *sim, int i, const struct step *step)
+{
+    if (step->kind == STEP_FETCH_HISTORIES)
+        site_archive_fetch_histories(sim, i);
+    else
+        sim->node[i].copy_forks_at = LSN_NONE;
     return DONE;
 }
 
@@ -577,6 +587,8 @@ static const struct {
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
     [STEP_CHECK_WAL_PAST_FORK] = { seek_end, 5, 100 },
+    [STEP_FETCH_HISTORIES] = { change_histories, 5, 2000 },
+    [STEP_REJECT_HISTORY] = { change_histories, 2, 20 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_CHECK_ARCHIVE] = { nothing, 1, 500 },
     [STEP_LIST_TIMELINES] = { nothing, 1, 4000 },
@@ -668,6 +680,8 @@ bool step_postgres(struct sim *sim, int i, const struct step *step)
         .fn = on_op, .host = i, .proc = PROC_SIDECAR, .arg = { node->runner.op }
     };
     sim_at(sim, takes, &event);
+    if (step->kind == STEP_START_STANDBY)
+        node->archive_due = step->defers_archive && node->view.policy.remote_archive;
     if (step->kind == STEP_BASE_BACKUP || step->kind == STEP_INITDB)
         node->tool = node->runner.op;
     if (step->kind == STEP_REWIND) {

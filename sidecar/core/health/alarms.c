@@ -6,6 +6,7 @@
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
 
@@ -23,6 +24,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
         alarm_clear(alarms, ALARM_OPERATION_FAILED);
     if (restore_kept_data_was_moved_back(view))
         alarm_raise(alarms, ALARM_OPERATION_FAILED, RESTORE_MOVED_BACK);
+    conflict_raise_alarm(alarms, view);
     promotion_raise_alarm(alarms, view);
     damage_raise_alarm(alarms, view, decision);
     stall_raise_alarm(alarms, view);

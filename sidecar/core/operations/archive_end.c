@@ -77,12 +77,11 @@ static enum archive_verdict verdict_for_later_timeline(const struct archive_end 
     return search->absent > 0 ? ARCHIVE_HAS_GAP : ARCHIVE_HAS_MORE;
 }
 
-/* Handles the fetch of a later timeline's history file. Skips a timeline that forked before the
- * current position, as after a test promotion, because recovery cannot follow it. */
+/* Handles the fetch of a later timeline's history file. Skips a timeline that recovery does not follow:
+ * one that is dismissed, or that forked before the current position (core/rejoin/conflict.h). */
 static enum archive_verdict handle_history_result(struct archive_end *search,
                                                   const struct fetch *fetch)
 {
-    const struct timeline_entry *fork = &fetch->fork;
     unsigned absent_max = search->after_skipped ? ABSENT_AFTER_SKIPPED_MAX : ABSENT_HISTORIES_MAX;
     if (fetch->outcome == FETCH_NOTHING)
         return search->remote_confirmed || ++search->absent >= absent_max
@@ -91,9 +90,11 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
     search->after_skipped = fetch->outcome == FETCH_SKIPPED;
     if (search->after_skipped)
         return try_next_history_file(search);
-    if (fork->tli == 0)
+    if (fetch->history.n == 0)
         return ARCHIVE_FAILS;
-    if (fork->tli != search->timeline.tli || fork->switch_at < search->position)
+    const struct timeline_entry *fork = &fetch->history.entries[fetch->history.n - 1];
+    if (fork->tli != search->timeline.tli || fork->switch_at < search->position ||
+        branch_marks_dismissal(&search->branches, &fetch->history, UINT64_MAX) != NULL)
         return try_next_history_file(search);
     if (fork->switch_at > search->position)
         return verdict_for_later_timeline(search);

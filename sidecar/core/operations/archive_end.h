@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "cluster/archive.h"
+#include "cluster/branches.h"
 #include "cluster/lsn.h"
 #include "cluster/timeline.h"
 #include "sidecar/core/operations/fetch.h"
@@ -34,6 +35,7 @@ struct archive_end {
     /* This standby streams, so the unused end of its current segment may differ from the archived
      * file. */
     bool streams;
+    struct branch_marks branches;
 
     enum archive_stage stage;
     uint64_t missing;   /* the first segment that the archive lacks */
@@ -43,7 +45,7 @@ struct archive_end {
     bool after_skipped; /* the last history file was empty, so a later timeline exists */
 };
 
-/* Returns the name of the file to fetch next. To begin a search, set the first five fields of
+/* Returns the name of the file to fetch next. To begin a search, set the first six fields of
  * `search` and zero the others. */
 const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
 /* Advances the search by one result of restore_command. ARCHIVE_UNCHECKED: fetch another file. */

@@ -13,8 +13,9 @@ enum fetch_outcome {
 
 struct fetch {
     enum fetch_outcome outcome;
-    int status;                 /* FETCH_NOTHING: the command's exit status */
-    struct timeline_entry fork; /* the last entry of a fetched history file; tli 0: not parsed */
+    int status;              /* FETCH_NOTHING: the command's exit status */
+    struct timeline history; /* of a history file; tli 0: not parsed. A skipped one has no entry */
+    uint32_t restored;       /* the last timeline in it that a restore in place began; 0: none */
     /* Some commands also deliver the partial segments of pg_receivewal, which end in zeros. */
     uint64_t data_end;  /* the offset after the last byte that is not zero */
     bool contradicts;   /* this member has the file, and differs in such a byte */

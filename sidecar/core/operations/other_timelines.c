@@ -62,6 +62,11 @@ void other_timelines_remember(struct view *view)
     remember_disputed_leader(view);
 }
 
+static bool is_dismissed(const struct view *view, const char *name)
+{
+    return names_has(&view->dcs.dismissed, name);
+}
+
 /* Only a remote primary shows that this leader is not the diverged member. Prefers a member that is
  * present, because it can take over. */
 const char *other_timelines_member(const struct view *view)
@@ -69,22 +74,48 @@ const char *other_timelines_member(const struct view *view)
     const struct names *later = &view->memory.promotion.later_members;
     bool confirmed = view->drain.remote == REMOTE_IS_PRIMARY;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        bool differs = member->disputes || (!confirmed && names_has(later, member->name));
+        if (view->dcs.peers[i].has_key && differs && !is_dismissed(view, member->name))
+            return member->name;
+    }
+    for (size_t i = 0; !confirmed && i < later->n; i++)
+        if (!is_dismissed(view, later->name[i]))
+            return later->name[i];
+    return NULL;
+}
+
+/* A stopped server's key shows at most a timeline, and a new sidecar's not even that. */
+static bool has_reported(const struct peer *peer)
+{
+    const struct member *member = &peer->member;
+    bool has_no_data =
+        member->role == MEMBER_ROLE_UNINITIALIZED || member->state == MEMBER_CREATING_REPLICA;
+    return peer->has_key && (has_no_data || (view_peer_is_running(peer) && member->timeline != 0));
+}
+
+/* Every member of a standby cluster has a data ID, which outlasts its key (act/remote_key.h). */
+const char *other_timelines_unreported(const struct view *view)
+{
+    for (size_t i = 0; view->drain.remote != REMOTE_IS_PRIMARY && i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (peer->has_key &&
-            (peer->member.disputes || (!confirmed && names_has(later, peer->member.name))))
+        if (!has_reported(peer) && !is_dismissed(view, peer->member.name))
             return peer->member.name;
     }
-    return confirmed || later->n == 0 ? NULL : later->name[0];
+    return NULL;
 }
 
 /* A member on an earlier timeline may have to search its WAL before it can dispute, and a diverged
- * one with the same number must first see this leader. The wait is limited, because either may just
- * as well be broken or delayed. */
+ * one with the same number must first see this leader. One that has just started shows its WAL only as
+ * it replays it. The wait is limited, because each may just as well be broken or delayed. */
 static bool may_yet_dispute(const struct view *view, const struct peer *peer)
 {
-    uint32_t tli = timeline_of_data(&peer->member), own = view->pg.timeline.tli;
-    return peer->has_key && tli != 0 && (tli < own || (tli == own && peer->member.unproven)) &&
-           view->drain.remote != REMOTE_IS_PRIMARY &&
+    const struct member *member = &peer->member;
+    uint32_t tli = timeline_of_data(member), own = view->pg.timeline.tli;
+    if (!peer->has_key || tli == 0 || is_dismissed(view, member->name))
+        return false;
+    bool follows = !member->unproven && (member->streaming || member->tags.nostream);
+    return (tli < own || (tli == own && !follows)) && view->drain.remote != REMOTE_IS_PRIMARY &&
            !mono_true_for(view->memory.promotion.waits_since, view->now, DISPUTE_MS);
 }
 

@@ -7,5 +7,7 @@
 void other_timelines_remember(struct view *view);
 /* Returns such a member, which may be absent, or NULL. */
 const char *other_timelines_member(const struct view *view);
+/* Returns a registered member whose WAL is not known, or NULL. */
+const char *other_timelines_unreported(const struct view *view);
 /* Could a member soon turn out to be one? */
 bool other_timelines_are_uncompared(const struct view *view);

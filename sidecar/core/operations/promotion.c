@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/operations/other_timelines.h"
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -57,6 +58,11 @@ static const char *archive_obstacle(const struct view *view)
     };
     if (!view->policy.remote_archive || view->drain.remote == REMOTE_IS_PRIMARY)
         return NULL;
+    /* Recovery has yet to leave a timeline that ends in a partial record, or to reach its fork. */
+    lsn_t fork = timeline_divergence(&view->archive.timeline, &view->pg.timeline);
+    if (view->drain.archive == ARCHIVE_ENDS && fork != LSN_NONE && fork < view->pg.position &&
+        !history_has_diverged(view, HISTORY_OF_ARCHIVE))
+        return obstacles[ARCHIVE_HAS_MORE];
     return obstacles[view->drain.archive];
 }
 
@@ -89,7 +95,8 @@ static const char *member_ahead(const struct view *view)
     if (other != NULL)
         return other;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (has_more_wal(view, &view->dcs.peers[i]))
+        if (has_more_wal(view, &view->dcs.peers[i]) &&
+            !names_has(&view->dcs.dismissed, view->dcs.peers[i].member.name))
             return view->dcs.peers[i].member.name;
     return NULL;
 }
@@ -115,18 +122,35 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision)
 {
     const char *obstacle = source_obstacle(view);
     const char *ahead = member_ahead(view);
+    const char *absent = other_timelines_unreported(view);
+    if (conflict_of(view).kind != CONFLICT_NONE)
+        return set_decision(
+            decision, ACT_WAIT,
+            "standby leader; the promotion waits: timeline %u is in conflict; see the alarm timeline-conflict",
+            conflict_of(view).tli);
     if (obstacle != NULL)
         return set_decision(decision, ACT_WAIT, "standby leader; the promotion waits: %s",
                             obstacle);
     if (ahead != NULL)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; the promotion waits: %s has more WAL", ahead);
+    if (absent != NULL)
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; the promotion waits: %s has not reported its WAL",
+                            absent);
     if (other_timelines_are_uncompared(view))
         return set_decision(
             decision, ACT_WAIT,
             "standby leader; the promotion waits: a member may be on another timeline");
     return set_decision(decision, ACT_WAIT,
                         "standby leader; all WAL has arrived for the promotion");
+}
+
+static bool has_all_wal(const struct view *view)
+{
+    bool of_sources = source_obstacle(view) == NULL && conflict_of(view).kind == CONFLICT_NONE;
+    return of_sources && member_ahead(view) == NULL && other_timelines_unreported(view) == NULL &&
+           !other_timelines_are_uncompared(view);
 }
 
 bool promotion_wait_is_over(const struct view *view)
@@ -198,16 +222,43 @@ bool promotion_update_memory(struct view *view)
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
     other_timelines_remember(view);
-    mono_track_since(&memory->waits_since, promotion_is_waiting_for_wal(view), view->now);
+    /* A member that returns gets the whole time to compare its WAL. */
+    mono_track_since(&memory->waits_since,
+                     promotion_is_waiting_for_wal(view) && other_timelines_unreported(view) == NULL,
+                     view->now);
     if (!promotion_is_waiting_for_wal(view) || !view->no_time_jump || promotion_wait_is_over(view))
         return false;
-    if (!view->requests.accept_loss &&
-        (source_obstacle(view) != NULL || member_ahead(view) != NULL ||
-         other_timelines_are_uncompared(view)))
+    if (!view->requests.accept_loss && !has_all_wal(view))
         return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);
     return true;
+}
+
+static void raise_alarm_for_member(struct alarms *alarms, const struct view *view)
+{
+    const char *ahead = member_ahead(view), *absent = other_timelines_unreported(view);
+    if (other_timelines_member(view) != NULL)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has another timeline. Either member may be "
+            "the diverged one, so check this one's rows. If they are right, run \"pgvigilctl dismiss member %s\". "
+            "Otherwise stop this sidecar while the other runs, and run "
+            "\"pgvigilctl failover --candidate %s\" unless it takes over",
+            ahead, ahead, ahead);
+    else if (ahead != NULL)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has more WAL. Run \"pgvigilctl "
+            "switchover --candidate %s\" or, to give up that WAL, \"pgvigilctl dismiss member %s\"",
+            ahead, ahead, ahead);
+    else if (absent != NULL)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has not reported its WAL, and may have "
+            "more than this member. Start it or, to give up what only it has, run "
+            "\"pgvigilctl dismiss member %s\"",
+            absent, absent);
 }
 
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
@@ -223,7 +274,13 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
     if (!promotion_is_waiting_for_wal(view) || view->drain.stalled_ms <= BLOCKED_MS)
         return;
     const char *obstacle = source_obstacle(view);
-    const char *ahead = member_ahead(view);
+    char conflict[ALARM_TEXT_MAX];
+    if (conflict_of(view).kind != CONFLICT_NONE) {
+        conflict_describe(view, conflict);
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "the standby cluster is not promoted, because %s", conflict);
+        return;
+    }
     if (obstacle != NULL && view->pg.held)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
@@ -236,20 +293,8 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
                     "the standby cluster is not promoted, because %s. See the server log, and "
                     "check that replay is not paused; to give up the missing WAL, %s",
                     obstacle, give_up);
-    else if (other_timelines_member(view) != NULL)
-        alarm_raise(
-            alarms, ALARM_PROMOTION_BLOCKED,
-            "the standby cluster is not promoted, because %s has another timeline. Either member may be "
-            "the diverged one, so check this one's rows. If they are right, run \"pgvigilctl reinit %s\" "
-            "or, to wait for no more WAL, %s. Otherwise stop this sidecar while the other runs, and run "
-            "\"pgvigilctl failover --candidate %s\" unless it takes over",
-            ahead, ahead, give_up, ahead);
-    else if (ahead != NULL)
-        alarm_raise(
-            alarms, ALARM_PROMOTION_BLOCKED,
-            "the standby cluster is not promoted, because %s has more WAL. Run \"pgvigilctl "
-            "switchover --candidate %s\" or, to give up that WAL, %s",
-            ahead, ahead, give_up);
+    else
+        raise_alarm_for_member(alarms, view);
 }
 
 /* --- the records --- */

@@ -2,12 +2,13 @@
 
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/superseded.h"
 
 static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
 {
-    if (view->policy.promoting)
+    if (view->policy.promoting && conflict_of(view).kind == CONFLICT_NONE)
         return "the standby cluster is being promoted; set standby_cluster again to copy the remote";
     if (remote_can_be_copied(view, basebackup)) /* a standby leader deletes /sync by itself */
         return view->dcs.leader_exists && !view_distrusts_dcs(view) ? NULL
@@ -39,6 +40,8 @@ void reinit_request(struct view *view, bool from_leader)
     struct admin_requests *requests = &view->requests;
     requests->reinit_was_up =
         view->guard.tree_alive || (requests->reinit && requests->reinit_was_up);
+    requests->reinit_keeps_data = conflict_of(view).kind != CONFLICT_NONE ||
+                                  (requests->reinit && requests->reinit_keeps_data);
     requests->reinit = true;
     requests->reinit_canceled[0] = '\0';
     requests->from_leader = from_leader;
@@ -46,6 +49,26 @@ void reinit_request(struct view *view, bool from_leader)
     requests->reinit_trusted = !view_distrusts_dcs(view);
     requests->reinit_unsearched = view->memory.search_stuck ? view->dcs.leader_create_revision : 0;
     requests->reinit_emptied = false;
+}
+
+bool reinit_moves_data_aside(const struct view *view)
+{
+    return view->requests.reinit_keeps_data && !view->requests.reinit_emptied && !view->pg.no_space;
+}
+
+/* Without space, the old data can only survive on a member that has all of it. */
+static bool cannot_keep_data(const struct view *view)
+{
+    if (!view->requests.reinit_keeps_data || view->requests.reinit_emptied || !view->pg.no_space)
+        return false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        bool sound = view->dcs.peers[i].has_key && member->streaming && !member->damaged;
+        if (sound && member->timeline == view->pg.timeline.tli &&
+            member->receive_lsn >= view->pg.standby.replayed)
+            return false;
+    }
+    return true;
 }
 
 /* In a pause, nothing else would start the server that the request has stopped. */
@@ -71,6 +94,8 @@ static const char *reason_to_cancel(const struct view *view)
         return "the data directory has been filled in another way";
     if (view_other_leads(view))
         return objection_to_copying_leader(view);
+    if (cannot_keep_data(view))
+        return "there is no space to keep the old data, and no other member has it; enlarge the volume or add a member";
     if (remote_reinit_is_due(view))
         return NULL;
     if (requests->from_remote)

@@ -231,6 +231,8 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
 /* These steps are complete as soon as their operation succeeds. They are listed explicitly so that
  * the compiler reports a step kind that is missing from the switch. */
 #define STEPS_WITHOUT_CONDITION(X)                                                                 \
+    X(FETCH_HISTORIES)                                                                             \
+    X(REJECT_HISTORY)                                                                              \
     X(CREATE_INITIALIZE)                                                                           \
     X(WRITE_INITIALIZE)                                                                            \
     X(CLAIM)                                                                                       \

@@ -6,6 +6,7 @@
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
@@ -161,7 +162,8 @@ static struct gate gate_for_standby_restart(const struct view *view)
     bool unread = view->pg.dir == DATA_DIR_UNKNOWN;
     if (unread && mono_diff(view->now, view->pg.state_since) < SCAN_MS)
         return (struct gate){ GATE_PENDING, "the data directory is being read" };
-    if (unread || admission_needs_search(view) || (admission_holds(view) && !view->pg.held))
+    bool begins_hold = admission_holds(view) && !view->pg.held;
+    if (unread || admission_needs_search(view) || begins_hold || archive_start_rejects(view) != 0)
         return (struct gate){ GATE_YIELDS, "the WAL must be compared with a later timeline first" };
     return open_gate;
 }
@@ -219,6 +221,7 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
         return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
+    used = later(used, view->archive.newest);
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
     bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);

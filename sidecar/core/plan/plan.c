@@ -402,6 +402,7 @@ static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
+        add_fetch_histories(plan);
         struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         start->holds = divergence_holds_restart(plan->view);
         start->defers_archive = admission_defers_archive(plan->view);

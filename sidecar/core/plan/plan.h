@@ -83,6 +83,9 @@
     /* fails with ERR_CONFLICT if the archive has WAL from after the shutdown checkpoint (V2) */   \
     X(CHECK_ARCHIVE, "check the archive")                                                          \
     X(LIST_TIMELINES, "list archived timelines") /* before the promotion chooses one (V3) */       \
+    /* puts the later histories in a standby cluster's archive into pg_wal */                      \
+    X(FETCH_HISTORIES, "fetch timeline histories")                                                 \
+    X(REJECT_HISTORY, "remove timeline history") /* from pg_wal: step.timeline's and later ones */ \
     X(CHECK_WAL_PAST_FORK, "find end of WAL")    /* searches for a record at or after step.lsn */  \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
     X(INSTALL_NEW_CLUSTER, "move initdb into place") /* renames it, or removes its marker file */  \

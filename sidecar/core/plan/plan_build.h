@@ -42,6 +42,7 @@ typedef void plan_fn(struct plan_builder *plan);
 
 /* Defined in plan_rejoin.c. */
 plan_fn plan_start_standby, plan_clone, plan_reclone, plan_read_wal, plan_rewind;
+plan_fn add_fetch_histories;
 /* Defined in plan_sync.c. */
 plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off, add_delete_sync_keys;
 /* Defined in plan_upgrade.c. */

@@ -1,6 +1,7 @@
 /* Plans that bring a member back as a standby (docs/internals/design/rejoin.md). */
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -48,6 +49,13 @@ void plan_start_standby(struct plan_builder *plan)
     add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
 }
 
+/* An archive that does not respond never prevents a start. */
+void add_fetch_histories(struct plan_builder *plan)
+{
+    if (archive_start_applies(plan->view))
+        add_optional_step(plan, STEP_FETCH_HISTORIES, READ_ARCHIVE_MS);
+}
+
 /* Starts the standby after a clone or a rewind. decision->peer is the leader. */
 static void add_start_as_standby(struct plan_builder *plan)
 {
@@ -62,6 +70,7 @@ static void add_clone(struct plan_builder *plan)
     add_step_for_member(
         plan, STEP_BASE_BACKUP, UNBOUNDED,
         is_remote_primary_name(plan->decision->peer) ? REMOTE_NAME : view_clone_source(plan->view));
+    add_fetch_histories(plan);
     add_start_as_standby(plan);
 }
 
@@ -83,7 +92,10 @@ void plan_reclone(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     bool keeps_data = plan->decision->keeps_data;
-    bool has_server = !remote_is_wal_source(view) || view->policy.remote_streams;
+    /* A timeline conflict arises only while no host responds as a primary. */
+    bool restores = view->requests.reinit && view->requests.reinit_keeps_data &&
+                    view->policy.remote_restores && !view->requests.from_leader;
+    bool has_server = !remote_is_wal_source(view) || (view->policy.remote_streams && !restores);
     /* In strict mode commits may block from here on, so the clone must be able to start. */
     if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
         add_reach_leader(plan);
@@ -137,6 +149,12 @@ void plan_read_wal(struct plan_builder *plan)
         break;
     case WAL_CHECK_ARCHIVE:
         add_step(plan, STEP_CHECK_ARCHIVE, READ_ARCHIVE_MS);
+        break;
+    case WAL_FETCH_HISTORIES:
+        add_optional_step(plan, STEP_FETCH_HISTORIES, READ_ARCHIVE_MS);
+        break;
+    case WAL_REJECT_HISTORY:
+        add_step(plan, STEP_REJECT_HISTORY, READ_WAL_MS)->timeline = archive_start_rejects(view);
         break;
     }
 }

@@ -13,10 +13,12 @@ struct source_server {
 static struct source_server find_source(const struct view *view)
 {
     const struct remote_view *remote = &view->remote;
-    if (remote_is_wal_source(view) && remote->system_id == view->pg.system_id)
-        return (struct source_server){ remote->timeline.tli,
-                                       view->policy.remote_streams ? &remote->timeline : NULL,
-                                       true };
+    enum history_source followed = history_followed(view);
+    if (followed == HISTORY_OF_REMOTE && remote->system_id == view->pg.system_id)
+        return (struct source_server){ remote->timeline.tli, &remote->timeline, true };
+    /* A held server's files cannot be compared with an archive. */
+    if (followed == HISTORY_OF_ARCHIVE && view->pg.held && is_running_standby_leader(view))
+        return (struct source_server){ view->archive.timeline.tli, NULL, true };
     if (!view_leader_is_primary(view))
         return (struct source_server){ .tli = 0 };
     const struct member *leader = &view_peer(view, view->dcs.leader)->member;

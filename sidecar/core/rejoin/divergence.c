@@ -22,11 +22,11 @@ enum history_verdict divergence_in_pause(const struct view *view)
 static bool has_diverged_without_leader(const struct view *view)
 {
     return history_has_diverged(view, HISTORY_OF_ETCD) ||
-           history_has_diverged(view, HISTORY_OF_REMOTE) ||
-           history_has_diverged(view, HISTORY_OF_ARCHIVE);
+           history_has_diverged(view, HISTORY_OF_REMOTE);
 }
 
-/* A base backup must replay until it is consistent, on whichever timeline. */
+/* A base backup must replay until it is consistent, on whichever timeline. Only a server can end a
+ * hold, so an archive causes none (archive_start.h). */
 bool divergence_holds_restart(const struct view *view)
 {
     enum history_verdict verdict = history_compare(view, HISTORY_OF_LEADER);
@@ -37,5 +37,6 @@ bool divergence_holds_restart(const struct view *view)
 bool divergence_bars_own_restart(const struct view *view)
 {
     bool past_leader = view_other_leads(view) && view->memory.replay.stall == REPLAY_STALL_DIVERGED;
-    return past_leader || has_diverged_without_leader(view);
+    return past_leader || has_diverged_without_leader(view) ||
+           history_has_diverged(view, HISTORY_OF_ARCHIVE);
 }

@@ -106,8 +106,8 @@ static const struct timeline *history_of_remote(const struct view *view)
 
 static const struct timeline *history_of_archive(const struct view *view)
 {
-    bool reads = is_running_standby_leader(view) && !view->policy.remote_streams;
-    return reads && view->remote.system_id == view->pg.system_id ? &view->remote.timeline : NULL;
+    bool reads = view->policy.remote_archive && view_standby_is_running(view);
+    return reads ? &view->archive.timeline : NULL;
 }
 
 /* Judges a member whose WAL position is past the point where the source's timeline forked. That is

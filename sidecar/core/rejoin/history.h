@@ -10,9 +10,10 @@
  *   repair any other server   the one followed  if it is held, its files instead
  *   report that in a pause    the leader        DIVERGED, or a doubt about its files
  *   run crash recovery        the one followed  DIVERGED, because recovery writes WAL
- *   restart it held           all               unreplayed WAL too: a needless hold loses nothing
+ *   restart it held           all but archive   unreplayed WAL too: a needless hold loses nothing
  *   end its own restarts      all               DIVERGED; the leader's lasts until replay resumes
  *   report a stall            the leader        DIVERGED, from a running leader in a trusted etcd
+ *   report a conflict         the archive       DIVERGED; it may be a copy's, so nothing is repaired
  *   bar it from leading       etcd              DIVERGED, because no leader is left to ask */
 #include <stdbool.h>
 
@@ -23,7 +24,7 @@
 enum history_source {
     HISTORY_OF_LEADER,
     HISTORY_OF_REMOTE,  /* a standby cluster's remote primary, once this member cannot follow it */
-    HISTORY_OF_ARCHIVE, /* a standby cluster's restore_command */
+    HISTORY_OF_ARCHIVE, /* the newest that a standby cluster's restore_command delivers */
     HISTORY_OF_ETCD,    /* /history, which outlasts the leader */
 };
 

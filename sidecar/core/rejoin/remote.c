@@ -97,7 +97,8 @@ const char *remote_repair_objection(const struct view *view)
 
 bool remote_is_usable(const struct view *view, bool basebackup)
 {
-    return view->policy.standby_cluster && !view->policy.promoting &&
+    bool for_conflict = view->requests.reinit && view->requests.reinit_keeps_data;
+    return view->policy.standby_cluster && (!view->policy.promoting || for_conflict) &&
            remote_can_be_copied(view, basebackup);
 }
 

@@ -35,7 +35,7 @@ bool remote_reuses_timeline_number(const struct view *view);
 bool remote_must_confirm_leader(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
-/* The same, and the cluster is not being promoted. */
+/* The same, and the cluster is not being promoted, unless that waits for the copy (conflict.h). */
 bool remote_is_usable(const struct view *view, bool basebackup);
 /* Why this member's data must not be rewound or replaced from the remote, or NULL (I2). */
 const char *remote_repair_objection(const struct view *view);

@@ -103,6 +103,7 @@ rule_fn rule_reload;
 /* A standby cluster (rules_remote.c). */
 rule_fn rule_demote_cluster;
 rule_fn rule_follow_remote;
+rule_fn rule_archive_histories;
 rule_fn rule_standby_leader;
 rule_fn decide_reused_timeline_number; /* a helper for rules that wait, not a rule itself */
 

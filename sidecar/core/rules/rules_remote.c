@@ -1,6 +1,9 @@
 /* Rules for a standby cluster: its demotion, and the member that follows the remote. */
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/archive_start.h"
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
@@ -55,8 +58,10 @@ static bool decide_repair(const struct view *view, struct decision *decision)
 {
     if (!may_rewind_or_clone(view))
         return false;
-    if (remote_reinit_is_due(view))
+    if (remote_reinit_is_due(view)) {
+        decision->keeps_data = reinit_moves_data_aside(view);
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
+    }
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
     if (view->pg.down.rewinding || divergence_to_repair(view) == HISTORY_DIVERGED)
@@ -119,6 +124,19 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     return applies;
 }
 
+bool rule_archive_histories(const struct view *view, struct decision *decision)
+{
+    uint32_t rejected = archive_start_rejects(view);
+    if (archive_start_asks(view))
+        return set_decision(decision, read_wal_to(WAL_FETCH_HISTORIES, decision),
+                            "asking the archive for later timelines before the start");
+    return rejected != 0 &&
+           set_decision(
+               decision, read_wal_to(WAL_REJECT_HISTORY, decision),
+               "timeline %u is dismissed or may lack WAL of this member, so the start does not aim at it",
+               rejected);
+}
+
 /* --- the standby leader --- */
 
 static const char *maintenance_reason(const struct view *view)
@@ -177,6 +195,8 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
             view, decision,
             "it crashed as a primary or has diverged, and its files may not fit the remote's later timeline");
     if (decide_reused_timeline_number(view, decision))
+        return true;
+    if (conflict_decide_wait(view, decision))
         return true;
     if (divergence_to_repair(view) == HISTORY_DIVERGED)
         return decide_needs_reinit(

@@ -89,6 +89,17 @@ struct remote_view {
     VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
 };
 
+/* What a standby cluster's archive has shown (core/rejoin/archive_survey.h). */
+#define ARCHIVE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
+    /* the newest history that is later than this member's and not dismissed; tli 0: none */       \
+    FIELD(struct timeline, timeline)                                                               \
+    FIELD(bool, restored)              /* a restore in place has begun it */                       \
+    FIELD(uint32_t, newest)            /* the highest number in use there, dismissed or not */     \
+    FIELD(struct branch_mark, finding) /* to be added to pgvigil/branches; tli 0: none */
+struct archive_view {
+    VIEW_MEMBERS(ARCHIVE_VIEW_FIELDS)
+};
+
 #define POOLERS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
     FIELD(unsigned, registered)                                                                    \
     FIELD(int64_t, paused) /* ID of the pause that all poolers have acknowledged; 0: none */
@@ -103,9 +114,10 @@ struct poolers_view {
     FIELD(int64_t, start_timeout_ms)                                                               \
     FIELD(bool, reload)                                                                            \
     FIELD(bool, reinit)                                                                            \
-    FIELD(bool, from_leader)    /* the reinit ignores members tagged clonefrom */                  \
-    FIELD(bool, from_remote)    /* the reinit was requested to copy a standby cluster's remote */  \
-    FIELD(bool, reinit_trusted) /* etcd was trusted when the reinit was requested (S6) */          \
+    FIELD(bool, from_leader) /* the reinit ignores members tagged clonefrom */                     \
+    FIELD(bool, from_remote) /* the reinit was requested to copy a standby cluster's remote */     \
+    FIELD(bool, reinit_keeps_data) /* it was requested for a timeline conflict */                  \
+    FIELD(bool, reinit_trusted)    /* etcd was trusted when the reinit was requested (S6) */       \
     /* the leader key's revision, if the reinit was requested during search_stuck (H2); else 0 */  \
     FIELD(int64_t, reinit_unsearched)                                                              \
     FIELD(bool, reinit_was_up)  /* the server was running then */                                  \
@@ -221,6 +233,7 @@ struct catch_up_memory {
     /* V2, until the next start. True: the archive has no later WAL. False: it has, or the */      \
     /* start as primary has failed. */                                                             \
     FIELD(enum fact, may_resume)                                                                   \
+    FIELD(bool, archive_asked) /* for its later histories, since the server last ran */            \
     /* since when a peer has been starting while this standby races; 0: none is */                 \
     FIELD(struct mono, rival_starts_since)                                                         \
     FIELD(struct mono, dcs_away_at) /* etcd was last unreachable; 0: never */                      \
@@ -262,6 +275,7 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
     FIELD(struct dcs_view, dcs, "store")                                                           \
     FIELD(struct poolers_view, poolers)                                                            \
     FIELD(struct remote_view, remote)                                                              \
+    FIELD(struct archive_view, archive)                                                            \
     FIELD(struct drain_view, drain)                                                                \
     FIELD(struct upgrade_view, upgrade)                                                            \
     FIELD(struct policy, policy)                                                                   \

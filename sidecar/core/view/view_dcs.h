@@ -6,6 +6,7 @@
 
 #include "base/instant.h"
 #include "base/limits.h"
+#include "cluster/branches.h"
 #include "cluster/lease.h"
 #include "cluster/member.h"
 #include "cluster/sync_state.h"
@@ -106,6 +107,9 @@ struct failover_request {
     FIELD(bool, confirmed_exists) /* pgvigil/confirmed exists (S7) */                              \
     FIELD(struct timeline, confirmed)                                                              \
     FIELD(lsn_t, confirmed_lsn)                                                                    \
+    FIELD(struct branch_marks, branches)                                                           \
+    FIELD(struct names,                                                                            \
+          dismissed) /* members that a standby cluster's promotion does not wait for */            \
     FIELD(struct upgrade, upgrade)                                                                 \
     FIELD(int64_t, survey_revision) /* of pgvigil/upgrade-survey; 0: absent */                     \
     FIELD(int, survey_major)                                                                       \

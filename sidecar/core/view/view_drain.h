@@ -43,7 +43,7 @@ struct drain_view {
 #define PROMOTION_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                 \
     /* create_revision of the leader key under which the wait for WAL ended; 0: none */            \
     FIELD(int64_t, cleared_for)                                                                    \
-    FIELD(struct mono, waits_since) /* 0: no promotion waits for WAL */                            \
+    FIELD(struct mono, waits_since) /* a promotion waits, and all members have reported */         \
     FIELD(bool, complete)           /* the wait ended with proof that no archive has more WAL */   \
     /* The latest timeline that this standby leader lacks, and the members seen on another. */     \
     FIELD(uint32_t, later_timeline)                                                                \

@@ -288,6 +288,20 @@ static bool leaves_restart_to_sidecar(const struct conf_input *input)
             parameters_get(input->parameters, "restart_after_crash") == NULL);
 }
 
+/* PostgreSQL has no setting for "the latest timeline except this one". */
+static void override_restore_command(struct text *conf, const struct conf_input *input)
+{
+    const char *command = parameters_get(input->parameters, "restore_command");
+    if (input->bypass_archive || input->role->without_archive) {
+        conf_add_setting(conf, "restore_command", "");
+    } else if (input->hidden_history != 0 && command != NULL && command[0] != '\0') {
+        auto_text struct text hiding =
+            text_newf(CONF_FILE_MAX, "case %%f in %08X.history) exit 1;; esac; %s",
+                      input->hidden_history, command);
+        conf_add_setting(conf, "restore_command", text_str(&hiding));
+    }
+}
+
 static void add_standby_settings(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
@@ -324,8 +338,7 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
      * reload or promotion ends the wait. */
     if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
-    if (input->bypass_archive || role->without_archive)
-        conf_add_setting(conf, "restore_command", "");
+    override_restore_command(conf, input);
     if (leaves_restart_to_sidecar(input))
         conf_add_setting(conf, "restart_after_crash", "off");
     if (role->cancel_blocking_queries) {

@@ -62,6 +62,7 @@ struct conf_input {
     const char *hostaddr;    /* the upstream's IP addresses, as in conf_target */
     const char *remote_slot; /* standby_cluster.primary_slot_name; NULL: none */
     bool bypass_archive;     /* a standby runs without restore_command */
+    uint32_t hidden_history; /* see conf_hide_history */
     bool diverged;           /* it runs past the fork without a hold (W3) */
     /* This standby, or a standby that streams from it, keeps logical slots. */
     bool slot_feedback;

@@ -98,6 +98,14 @@ void conf_set_archive(struct pg_conf *conf, struct archive_access archive)
     conf->archive = archive;
 }
 
+void conf_hide_history(struct pg_conf *conf, uint32_t tli)
+{
+    if (conf->hidden_history == tli)
+        return;
+    conf->hidden_history = tli;
+    conf_compare_with_disk(conf);
+}
+
 void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync)
 {
     conf->slot_feedback = feedback;

@@ -18,6 +18,7 @@ enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 70000, FETCH_MS = 60000, DOUBLINGS_MA
 struct drain {
     const struct pg_server *server;
     const struct scan_result *found;
+    struct archive_survey *survey;
     struct tool_call *tool;
     struct archive_fetch *fetch;
     struct mono fetch_deadline;
@@ -155,6 +156,7 @@ static void on_fetched(void *arg, const struct fetch *fetch)
     if (!mono_before(loop_now(drain->server->loop), drain->fetch_deadline) &&
         drain->timeouts < DOUBLINGS_MAX)
         drain->timeouts++;
+    archive_survey_note(drain->survey, fetch);
     enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
@@ -173,6 +175,7 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
             .segment_size = drain->found->control.segment_size,
             .remote_confirmed = drain->seen.remote == REMOTE_IS_STANDBY,
             .streams = view->pg.standby.streaming,
+            .branches = view->dcs.branches,
         };
     drain->searching = true;
     drain->fetch_deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts);
@@ -249,10 +252,11 @@ void drain_update(struct drain *drain, struct view *view)
         continue_checks(drain, view);
 }
 
-struct drain *drain_new(const struct pg_server *server, const struct scan_result *found)
+struct drain *drain_new(const struct pg_server *server, const struct scan_result *found,
+                        struct archive_survey *survey)
 {
     struct drain *drain = mem_struct(struct drain);
-    *drain = (struct drain){ .server = server, .found = found };
+    *drain = (struct drain){ .server = server, .found = found, .survey = survey };
     return drain;
 }
 

@@ -2,11 +2,14 @@
 /* Checks that a standby leader has all WAL before its promotion (core/operations/promotion.h). It asks the
  * remote for its WAL position, and then searches for the end of the archive
  * (core/operations/archive_end.h). */
+#include "sidecar/core/rejoin/archive_survey.h"
 #include "sidecar/postgres/datadir/scan.h"
 
 struct drain;
 
-struct drain *drain_new(const struct pg_server *server, const struct scan_result *found);
+/* The histories that it fetches go to `survey`. */
+struct drain *drain_new(const struct pg_server *server, const struct scan_result *found,
+                        struct archive_survey *survey);
 void drain_free(struct drain *drain);
 
 /* Once per cycle, after view->pg is filled. Sets view->drain. */

@@ -7,13 +7,10 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/restore_mark.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
-#include "sidecar/postgres/datadir/datadir.h"
+#include "sidecar/postgres/remote/archive_watch.h"
 #include "sidecar/postgres/remote/drain.h"
-#include "sidecar/postgres/storage/archive_fetch.h"
-#include "sidecar/postgres/storage/wal_files.h"
 
 enum {
     QUERY_INTERVAL_MS = 5000,
@@ -24,11 +21,10 @@ struct remote_watch {
     const struct pg_server *server;
     struct pg_conf *conf;
     struct upstream *upstream;
+    struct archive_watch *archive;
     struct drain *drain;
     bool leads;
     struct tool_call *tool;
-    struct source *work;
-    struct archive_fetch *fetch;
     struct mono queried_at;
     struct remote_view partial, result;
 };
@@ -98,83 +94,8 @@ static void on_identified(void *arg, const struct tool_result *result)
     query_remote(watch, command, on_history);
 }
 
-struct history_job {
-    struct remote_watch *watch;
-    struct pg_paths paths;
-    uint32_t own;
-    struct remote_view found;
-};
-
-/* Recovery keeps the archive's newest history file in pg_wal, even if it cannot follow it. Only the
- * mark of a restore in place shows that it is the source's, and not that of a copy. */
-static void read_archived_history(void *arg)
-{
-    struct history_job *job = arg;
-    uint32_t newest;
-    if (timelines_newest(job->paths.data, &newest, NULL) != ERR_OK)
-        return;
-    auto_free char *text = newest > job->own ? datadir_history_file(&job->paths, newest) : NULL;
-    if (text != NULL && restore_mark_find(text).timeline > job->own)
-        (void)timeline_parse(newest, text, &job->found.timeline, NULL);
-}
-
-static void on_archived_history(void *arg)
-{
-    auto_free struct history_job *job = arg;
-    job->watch->work = source_free(job->watch->work);
-    job->watch->result = job->found;
-}
-
-static void on_next_history(void *arg, const struct fetch *fetch)
-{
-    struct remote_watch *watch = arg;
-    if (fetch->outcome != FETCH_BROKEN && fetch->outcome != FETCH_NOTHING)
-        watch->result = watch->partial;
-    watch->fetch = archive_fetch_free(watch->fetch);
-}
-
-/* A held server fetches no history file itself (W3). Its files cannot be compared with an archive,
- * so only the number of the next timeline is reported. */
-static void look_for_next_timeline(struct remote_watch *watch, const struct view *view)
-{
-    char name[WAL_NAME_MAX];
-    const struct wal_file next = { view->pg.timeline.tli + 1, WAL_HISTORY };
-    const char *command = watch->server->settings->standby.restore_command;
-    if (command == NULL || watch->fetch != NULL || tools_busy(watch->server->tools))
-        return;
-    watch->partial = (struct remote_view){ view->pg.system_id, { .tli = next.tli } };
-    watch->fetch = archive_fetch_start(&(struct archive_fetch_spec){
-        .server = watch->server,
-        .purpose = "held",
-        .command = command,
-        .name = wal_file_name(next, 1, name),
-        .deadline = mono_add(view->now, QUERY_TIMEOUT_MS),
-        .done = on_next_history,
-        .arg = watch,
-    });
-}
-
-static void watch_archive(struct remote_watch *watch, const struct view *view)
-{
-    if (watch->work != NULL || mono_diff(view->now, watch->queried_at) < QUERY_INTERVAL_MS)
-        return;
-    watch->queried_at = view->now;
-    if (view->pg.held) {
-        look_for_next_timeline(watch, view);
-        return;
-    }
-    struct history_job *job = mem_struct(struct history_job);
-    *job = (struct history_job){
-        watch, watch->server->paths, view->pg.timeline.tli, { view->pg.system_id }
-    };
-    watch->work =
-        loop_work(watch->server->loop, read_archived_history, on_archived_history, free, job);
-}
-
 static void reset_watch(struct remote_watch *watch)
 {
-    watch->fetch = archive_fetch_free(watch->fetch);
-    watch->work = source_free(watch->work);
     watch->tool = tool_call_free(watch->tool);
     watch->result.system_id = 0;
     watch->result.timeline.tli = watch->result.timeline.n = 0;
@@ -191,15 +112,14 @@ void remote_watch_update(struct remote_watch *watch, struct view *view)
         reset_watch(watch);
         conf_compare_with_disk(watch->conf);
     }
-    if (is_running_standby_leader(view) && !view->policy.remote_streams)
-        watch_archive(watch, view);
-    else if (!remote_history_is_needed(view) && !remote_must_confirm_leader(view))
+    if (!remote_history_is_needed(view) && !remote_must_confirm_leader(view))
         reset_watch(watch);
     else if (watch->tool == NULL && !tools_busy(watch->server->tools) &&
              (watch->queried_at.ms == 0 ||
               mono_diff(view->now, watch->queried_at) >= QUERY_INTERVAL_MS))
         query_remote(watch, "IDENTIFY_SYSTEM", on_identified);
     view->remote = watch->result;
+    archive_watch_update(watch->archive, view);
     drain_update(watch->drain, view);
 }
 
@@ -208,19 +128,25 @@ bool remote_watch_is_standby_leader(const struct remote_watch *watch)
     return watch->leads;
 }
 
+struct archive_survey *remote_watch_survey(const struct remote_watch *watch)
+{
+    return archive_watch_survey(watch->archive);
+}
+
 struct remote_watch *remote_watch_new(const struct pg_server *server, struct pg_conf *conf,
                                       struct upstream *upstream, const struct scan_result *found)
 {
     struct remote_watch *watch = mem_struct(struct remote_watch);
-    *watch = (struct remote_watch){ server, conf, upstream, drain_new(server, found) };
+    struct archive_watch *archive = archive_watch_new(server, conf, found);
+    *watch = (struct remote_watch){ server, conf, upstream, archive,
+                                    drain_new(server, found, archive_watch_survey(archive)) };
     return watch;
 }
 
 void remote_watch_free(struct remote_watch *watch)
 {
     tool_call_free(watch->tool);
-    source_free(watch->work);
-    archive_fetch_free(watch->fetch);
     drain_free(watch->drain);
+    archive_watch_free(watch->archive);
     free(watch);
 }

@@ -32,7 +32,10 @@ static void after_size_query(struct pg_op *op, const struct tool_result *result)
 void pg_check_disk_space(struct pg_op *op)
 {
     const struct conf_target source = pg_server_file_reader_target(op->server, "pgvigil_clone");
-    op_psql(op, source, "SELECT pg_tablespace_size('pg_default')", after_size_query);
+    if (op->host[0] == '\0') /* an archive */
+        after_size_query(op, &(struct tool_result){ .exit_code = 1 });
+    else
+        op_psql(op, source, "SELECT pg_tablespace_size('pg_default')", after_size_query);
 }
 
 void pg_move_data_aside(struct pg_op *op)

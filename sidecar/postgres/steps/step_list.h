@@ -50,3 +50,8 @@ struct upgrade_survey;
 op_fn pg_prepare_upgrade, pg_run_upgrade, pg_move_upgrade_files;
 void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey,
                      const struct view *view);
+
+/* step_histories.c */
+struct archive_survey;
+void pg_plan_histories(struct pg_op *op, struct archive_survey *survey, const struct view *view);
+op_fn pg_fetch_histories, pg_reject_history;

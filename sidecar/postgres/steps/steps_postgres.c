@@ -122,6 +122,8 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
         pg_plan_upgrade(op, &op->steps->postgres->survey, view);
     if (op->step.kind == STEP_CHECK_WAL_PAST_FORK)
         pg_plan_fork_search(op, admission_history(view));
+    if (op->step.kind == STEP_FETCH_HISTORIES)
+        pg_plan_histories(op, remote_watch_survey(op->steps->postgres->remote), view);
     if (op->step.kind == STEP_SLOTS)
         pg_plan_slots(op, op->steps->postgres->slots, view->now);
 }
@@ -247,6 +249,8 @@ static const struct {
     [STEP_READ_WAL] = { .begin = pg_verify_local_wal, .writes = true },
     [STEP_CHECK_ARCHIVE] = { .begin = pg_check_archive, .writes = true },
     [STEP_CHECK_WAL_PAST_FORK] = { .begin = pg_check_wal_past_fork, .writes = true },
+    [STEP_FETCH_HISTORIES] = { .begin = pg_fetch_histories, .writes = true },
+    [STEP_REJECT_HISTORY] = { .begin = pg_reject_history, .writes = true },
     [STEP_PREPARE_UPGRADE] = { .begin = pg_prepare_upgrade, .writes = true },
     [STEP_PG_UPGRADE] = { .begin = pg_run_upgrade, .writes = true },
     [STEP_RESTORE] = { .begin = pg_run_upgrade, .writes = true },

@@ -2,11 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cluster/restore_mark.h"
 #include "sidecar/postgres/storage/spool.h"
 
 /* PostgreSQL empties this directory at each start, and backups omit it. */
@@ -18,6 +20,7 @@ enum { FATAL_STATUS = 126 }; /* as in recovery: the command was killed, or not e
 struct job {
     struct archive_fetch *owner; /* only for the loop's thread */
     char directory[LIMIT_PATH], delivered[LIMIT_PATH], status[LIMIT_PATH], local[LIMIT_PATH];
+    bool keeps_history;
     bool clean; /* the files of an earlier run are gone */
     struct fetch result;
 };
@@ -79,14 +82,26 @@ struct fetch archive_examine(const char *delivered, const char *local)
     if (fetch.outcome == FETCH_BROKEN || !text_equal(strrchr(local, '.'), ".history"))
         return fetch;
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
-    struct timeline history;
+    const char *slash = strrchr(local, '/');
+    uint32_t tli = (uint32_t)strtoul(slash != NULL ? slash + 1 : local, NULL, 16);
     if (file_read(delivered, &text, NULL) != ERR_OK)
         return (struct fetch){ .outcome = FETCH_BROKEN };
-    if (timeline_parse(UINT32_MAX, text_str(&text), &history, NULL) == ERR_OK && history.n > 0)
-        fetch.fork = history.entries[history.n - 1];
-    else if (text_starts_with(text_str(&text), "# Reserved"))
+    (void)timeline_parse(tli, text_str(&text), &fetch.history, NULL);
+    fetch.restored = restore_mark_find(text_str(&text)).timeline;
+    if (fetch.history.n == 0 && text_starts_with(text_str(&text), "# Reserved"))
         fetch.outcome = FETCH_SKIPPED;
+    else if (fetch.history.n == 0)
+        fetch.history.tli = 0;
     return fetch;
+}
+
+static enum err_code keep_history(const struct job *job)
+{
+    auto_text struct text text = text_new(TIMELINE_FILE_MAX);
+    enum err_code code = file_read(job->delivered, &text, NULL);
+    return code == ERR_OK
+               ? file_replace(job->local, text_str(&text), text.len, MODE_OF_PGDATA, NULL)
+               : code;
 }
 
 static void remove_files(void *arg)
@@ -108,6 +123,8 @@ static void examine_files(void *arg)
         job->result = archive_examine(job->delivered, job->local);
     else if (status < FATAL_STATUS)
         job->result = (struct fetch){ .outcome = FETCH_NOTHING, .status = status };
+    if (job->keeps_history && job->result.history.tli != 0 && keep_history(job) != ERR_OK)
+        job->result = (struct fetch){ .outcome = FETCH_BROKEN };
     remove_files(job);
 }
 
@@ -174,7 +191,9 @@ struct archive_fetch *archive_fetch_start(const struct archive_fetch_spec *spec)
     auto_text struct text status =
         text_newf(LIMIT_PATH, DELIVERED ".status", spec->purpose, spec->name);
     struct archive_fetch *fetch = mem_struct(struct archive_fetch);
-    *fetch = (struct archive_fetch){ *spec, { .owner = fetch }, text_new(LIMIT_FILE) };
+    *fetch = (struct archive_fetch){ *spec,
+                                     { .owner = fetch, .keeps_history = spec->keeps_history },
+                                     text_new(LIMIT_FILE) };
     path_join(fetch->job.directory, paths->data, DIRECTORY);
     path_join(fetch->job.delivered, paths->data, text_str(&delivered));
     path_join(fetch->job.status, paths->data, text_str(&status));

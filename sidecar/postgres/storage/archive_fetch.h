@@ -12,6 +12,7 @@ struct archive_fetch_spec {
     const char *purpose; /* a word that no concurrent fetch has */
     const char *command, *name;
     bool spooled;         /* this member's copy is in the spool instead of pg_wal */
+    bool keeps_history;   /* a valid history file is put into pg_wal */
     struct mono deadline; /* for the guard; a session has ARCHIVE_QUERY_MS */
     void (*done)(void *arg, const struct fetch *fetch);
     void *arg;

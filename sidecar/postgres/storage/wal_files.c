@@ -156,6 +156,19 @@ enum err_code timelines_newest(const char *data, uint32_t *ret_tli, struct err *
     return ERR_OK;
 }
 
+enum err_code timelines_remove_from(const char *data, uint32_t first, struct err *err)
+{
+    char path[LIMIT_PATH];
+    uint32_t tli = 0;
+    enum err_code code = timelines_newest(data, &tli, err);
+    while (code == ERR_OK && tli >= first && tli > 1) {
+        code = file_remove(wal_history_path(path, data, tli), err);
+        if (code == ERR_OK)
+            code = timelines_newest(data, &tli, err);
+    }
+    return code;
+}
+
 static bool is_reservation_file(const char *path)
 {
     auto_text struct text text = text_new(2 * sizeof(reserved));

@@ -41,6 +41,8 @@ enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret
 enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign, struct err *err);
 /* Returns the highest timeline that has a history file in pg_wal, or 0. */
 enum err_code timelines_newest(const char *data, uint32_t *ret_tli, struct err *err);
+/* Removes the history files of timeline `first` and the later ones, newest first. */
+enum err_code timelines_remove_from(const char *data, uint32_t first, struct err *err);
 /* Before a start, removes the reservations of a promotion that did not happen. PostgreSQL would
  * treat a reserved timeline as the latest, and refuse to start. */
 enum err_code timelines_release_unused(const char *data, struct err *err);

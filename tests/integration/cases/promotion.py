@@ -2,7 +2,7 @@
 import json
 import signal
 
-from lab.cluster import wait_for
+from lab.cluster import BIN, wait_for
 from lab.proc import SIDECAR
 from scenarios.members import other_than, wait_alarm
 from scenarios.promotion import (
@@ -49,7 +49,8 @@ def slow_archive(context):
 
 @case("promote-interrupted")
 def interrupted(context):
-    """standby_cluster, with a replay delay, is removed. Both sidecars restart and the leader's node dies meanwhile."""
+    """standby_cluster, with a replay delay, is removed. Both sidecars restart and the leader's node dies meanwhile.
+    The dismissal of that member does not end the wait for the archive."""
     remote, leader, other = follow_remote(context, restore_command=RESTORE, recovery_min_apply_delay="1h")
     touch(remote, "fail")
     archive_backlog(context, remote, 3)
@@ -61,6 +62,7 @@ def interrupted(context):
     leader.kill()
     other = other_than(context.cluster, leader)
     assert standby_leader([other]) is other
+    other.ctl("dismiss", "member", leader.name, "--force")
     remote.exec("rm", "/shared/fail")
     assert_complete(context, wait_primary([other]))
 
@@ -157,3 +159,23 @@ def asynchronous_cut_off(context):
     standby.exec("rm", "/shared/fail")
     wait_for("the promotion", lambda: answers(standby, "/primary"), 60, 0.2)
     assert_complete(context, standby)
+
+
+@case("promote-absent-member")
+def absent_member(context):
+    """The member with the most WAL is down, and the leader has never seen it so. The promotion waits for it."""
+    remote, ahead, behind = follow_remote(context)
+    behind.stop()
+    context.writer.wait_writes(30)
+    context.writer.stop()
+    wait_rows(context.writer, [ahead])
+    remote.exec("sh", "-c", f"{BIN}/pg_ctl -D /tmp/old -m immediate stop")
+    ahead.kill()
+    behind.start()
+    assert standby_leader([behind]) is behind
+    remove_standby_cluster(behind)
+    wait_alarm(behind, "promotion-blocked", f"pgvigilctl dismiss member {ahead.name}")
+    ahead.start()
+    wait_alarm(behind, "promotion-blocked", f"pgvigilctl switchover --candidate {ahead.name}")
+    behind.ctl("switchover", "--force", "--candidate", ahead.name)
+    assert_complete(context, wait_primary([ahead]))

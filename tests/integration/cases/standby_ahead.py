@@ -308,12 +308,11 @@ def archive_only_site(context):
     wait_archived(cluster, write_segments(new, 1) | {"00000002.history"})
     wait_for("PostgreSQL's refusal", lambda: "forked off current database" in leader.logs(), 60, 0.5)
     leader.ctl("restart", leader.name, "--force")
-    assert leader.sql("show recovery_target_timeline") == [("current",)]
     crash_and_return(other)
-    wait_for("the alarm", lambda: any("reinit-required" in node.alarms() for node in b), 60, 0.5)
+    wait_for("the alarm", lambda: any("timeline-conflict" in node.alarms() for node in b), 60, 0.5)
     for node in b:
         assert wait_for("the first probe", lambda n=node: n.rest("/patroni")[1].get("timeline"), 30, 0.2) == 1
-        context.incomparable[node] = "is held on a discarded timeline"
+        context.incomparable[node] = "is on a discarded timeline"
     old.start()
     wait_following(old, new)
     assert not context.writer.missing(old)

@@ -90,6 +90,8 @@ static void fill_dcs(struct dcs_view *dcs)
     text_copy(dcs->sync.leader, LIMIT_NAME, "a");
     fill_names(&dcs->sync.standbys);
     fill_names(&dcs->failsafe);
+    fill_names(&dcs->dismissed);
+    dcs->branches.n = BRANCH_MARKS_MAX;
     fill_timeline(&dcs->history);
     memset(dcs->holder.name, 0, LIMIT_NAME);
     text_copy(dcs->holder.name, LIMIT_NAME, "a");
@@ -148,6 +150,7 @@ static struct view *full_view(void)
     memset(view->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
     memset(view->upgrade.answer, 0, RESTORE_ANSWER_MAX);
     memset(view->upgrade.files.stop, 0, RESTORE_STOP_MAX);
+    fill_timeline(&view->archive.timeline);
     fill_pg(&view->pg);
     fill_dcs(&view->dcs);
     fill_memory(&view->memory);

@@ -78,8 +78,9 @@ static struct fetch fetch_from(const struct archive *archive, const struct archi
     if (lists(archive->same, name))
         return (struct fetch){ .outcome = FETCH_SAME };
     if (lists(archive->new, name))
-        return (struct fetch){ FETCH_NEW, .fork = { .tli = archive->fork != LSN_NONE,
-                                                    .switch_at = archive->fork } };
+        return (struct fetch){ FETCH_NEW, .history = { search->timeline.tli + 1 + search->tried,
+                                                       archive->fork != LSN_NONE,
+                                                       { { 1, archive->fork } } } };
     return (struct fetch){ FETCH_NOTHING, .status = lists(archive->failing, name) ? 2 : 1 };
 }
 
@@ -134,7 +135,7 @@ END_TEST
 /* Every later timeline descends from another one than ours, so recovery can follow none. */
 START_TEST(skips_a_bounded_number_of_unrelated_timelines)
 {
-    const struct fetch unrelated = { FETCH_NEW, .fork = { .tli = 2, .switch_at = POSITION + 8 } };
+    const struct fetch unrelated = { FETCH_NEW, .history = { 4, 1, { { 2, POSITION + 8 } } } };
     char name[WAL_NAME_MAX];
     struct archive_end search = new_search(&archives[0]);
     search.timeline.tli = 3;

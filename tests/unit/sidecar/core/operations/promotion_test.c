@@ -28,6 +28,7 @@ static void promoting(bool streams, bool archive)
     view.policy.standby_cluster = view.policy.promoting = true;
     view.policy.remote_streams = streams;
     view.policy.remote_archive = archive;
+    view_edit_peer(&view, "b")->member.streaming = true;
 }
 
 static bool is_blocked(void)
@@ -98,6 +99,68 @@ START_TEST(waits_for_a_member_with_more_wal)
     DECIDES(&view, "switchover", ACT_HANDOVER);
     view.dcs.failover.exists = false;
     view.pg.position++;
+    other->streaming = true;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+enum absence { KEY_EXPIRED, NEW_SIDECAR, SERVER_DOWN, ABSENCE_MAX };
+
+static void make_absent(struct peer *peer, enum absence absence)
+{
+    peer->has_key = absence != KEY_EXPIRED;
+    peer->member.state = absence == SERVER_DOWN ? MEMBER_STOPPED : MEMBER_STARTING;
+    peer->member.streaming = false;
+    peer->member.timeline = 0;
+    peer->member.data_timeline = absence == SERVER_DOWN;
+}
+
+START_TEST(waits_for_an_absent_member_until_it_is_dismissed)
+{
+    struct alarms alarms = { 0 };
+    promoting(false, true);
+    make_absent(view_edit_peer(&view, "b"), (enum absence)_i);
+    view.drain.archive = ARCHIVE_ENDS;
+    ck_assert(!promotion_update_memory(&view) && !is_blocked());
+    view.now.ms += view.drain.stalled_ms = 3600000;
+    ck_assert(!promotion_update_memory(&view));
+    promotion_raise_alarm(&alarms, &view);
+    ck_assert(strstr(alarms.message[ALARM_PROMOTION_BLOCKED], "pgvigilctl dismiss member b"));
+    names_add(&view.dcs.dismissed, "b");
+    view.drain.archive = ARCHIVE_HAS_MORE;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.archive = ARCHIVE_ENDS;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(neither_an_empty_member_nor_one_that_a_primary_overrules_is_waited_for)
+{
+    promoting(true, false);
+    struct peer *peer = view_edit_peer(&view, "b");
+    make_absent(peer, NEW_SIDECAR);
+    peer->member.role = MEMBER_ROLE_UNINITIALIZED;
+    view.drain.remote = REMOTE_UNREACHABLE;
+    ck_assert(promotion_update_memory(&view));
+    promoting(true, false);
+    make_absent(peer, KEY_EXPIRED);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+/* A server that has just started shows its WAL only as it replays it. */
+START_TEST(a_member_that_returns_late_gets_time_to_stream)
+{
+    promoting(true, false);
+    struct peer *peer = view_edit_peer(&view, "b");
+    view.drain.remote = REMOTE_UNREACHABLE;
+    peer->has_key = peer->member.streaming = false;
+    ck_assert(!promotion_update_memory(&view));
+    view.now.ms += 60000;
+    peer->has_key = true;
+    ck_assert(!promotion_update_memory(&view));
+    view.now.ms += 10000;
     ck_assert(promotion_update_memory(&view));
 }
 END_TEST
@@ -122,7 +185,7 @@ START_TEST(a_later_timeline_outlasts_its_members_restart)
     ck_assert(!promotion_update_memory(&view));
     view.drain.stalled_ms = 60000;
     ck_assert(is_blocked());
-    view.requests.accept_loss = true;
+    names_add(&view.dcs.dismissed, "b");
     ck_assert(promotion_update_memory(&view));
 }
 END_TEST
@@ -186,7 +249,12 @@ START_TEST(an_unproven_member_with_the_same_number_gets_time_to_dispute)
     promoting(true, false);
     view.drain.remote = REMOTE_UNREACHABLE;
     struct member *other = &view_edit_peer(&view, "b")->member;
-    *other = (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .unproven = _i != 0 };
+    *other = (struct member){ .name = "b",
+                              .state = MEMBER_RUNNING,
+                              .role = MEMBER_ROLE_REPLICA,
+                              .timeline = view.pg.timeline.tli,
+                              .streaming = true,
+                              .unproven = _i != 0 };
     ck_assert_int_eq(promotion_update_memory(&view), _i == 0);
     other->disputes = _i == 2;
     view.memory.promotion.waits_since = mono_add(view.now, -10000);
@@ -200,6 +268,7 @@ START_TEST(evidence_ends_the_wait_for_a_later_timeline)
     struct member *other = &stopped_on_later_timeline()->member;
     if (_i == 0) {
         view.pg.timeline.tli++;
+        other->streaming = true;
     } else if (_i == 1) {
         *other =
             (struct member){ .name = "b", .timeline = view.pg.timeline.tli, .streaming = true };
@@ -365,6 +434,7 @@ START_TEST(the_alarm_names_the_member_with_more_wal)
     promoting(false, true);
     view.drain.archive = ARCHIVE_ENDS;
     view.drain.stalled_ms = 60000;
+    view.drain.idle_ms = 60000;
     view_edit_peer(&view, "b")->member.receive_lsn = view.pg.position + 1;
     promotion_raise_alarm(&alarms, &view);
     ck_assert(alarm_active(&alarms, ALARM_PROMOTION_BLOCKED));
@@ -422,6 +492,9 @@ int main(void)
     tcase_add_test(tests, waits_for_what_the_remote_has);
     tcase_add_test(tests, a_lost_remote_is_not_waited_for);
     tcase_add_test(tests, waits_for_a_member_with_more_wal);
+    tcase_add_loop_test(tests, waits_for_an_absent_member_until_it_is_dismissed, 0, ABSENCE_MAX);
+    tcase_add_test(tests, neither_an_empty_member_nor_one_that_a_primary_overrules_is_waited_for);
+    tcase_add_test(tests, a_member_that_returns_late_gets_time_to_stream);
     tcase_add_loop_test(tests, a_later_timeline_outlasts_its_members_restart, 0, 3);
     tcase_add_test(tests, neither_a_brief_stream_nor_another_members_repair_is_evidence);
     tcase_add_test(tests, only_a_primary_settles_a_dispute);

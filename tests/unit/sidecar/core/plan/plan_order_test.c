@@ -59,7 +59,7 @@ static void every_plan(plan_fn *fn, void *arg)
         view_of_leader(&view);
         vary(&view, bits);
         decision.stage = stages[bits % 4];
-        decision.purpose = (enum wal_purpose)(bits % (WAL_CHECK_ARCHIVE + 1));
+        decision.purpose = (enum wal_purpose)(bits % (WAL_REJECT_HISTORY + 1));
         for (int action = 0; action < ACT_MAX; action++) {
             decision.action = (enum action)action;
             view.policy.standby_cluster = action == ACT_DEMOTE_CLUSTER;

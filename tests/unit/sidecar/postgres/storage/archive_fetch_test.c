@@ -19,8 +19,11 @@ static const struct {
     { "F", "a__", "abc", { FETCH_NEW, .data_end = 1 } },
     { "F", "abc", "a__", { FETCH_NEW, .data_end = 3, .contradicts = true } },
     { "F", "abc", "a", { FETCH_NEW, .data_end = 3, .contradicts = true } },
-    { "2.history", "# Reserved\n", NULL, { FETCH_SKIPPED, .data_end = 11 } },
-    { "2.history", "1\t0/10\tx\n", NULL, { FETCH_NEW, .fork = { 1, 16 }, .data_end = 9 } },
+    { "2.history", "# Reserved\n", NULL, { FETCH_SKIPPED, .history = { 2 }, .data_end = 11 } },
+    { "2.history",
+      "1\t0/10\tx\n",
+      NULL,
+      { FETCH_NEW, .history = { 2, 1, { { 1, 16 } } }, .data_end = 9 } },
 };
 
 static const char *put_file(const char *name, const char *content)
@@ -45,8 +48,7 @@ START_TEST(only_data_that_this_member_lacks_contradicts_it)
     ck_assert_int_eq(fetch.outcome, expected->outcome);
     ck_assert_uint_eq(fetch.data_end, expected->data_end);
     ck_assert(fetch.contradicts == expected->contradicts);
-    ck_assert(fetch.fork.tli == expected->fork.tli &&
-              fetch.fork.switch_at == expected->fork.switch_at);
+    ck_assert(timeline_equal(&fetch.history, &expected->history));
     ck_assert_int_eq(archive_examine(".", "F").outcome, FETCH_BROKEN);
     ck_assert_int_eq(dir_remove(directory, NULL), ERR_OK);
 }

@@ -1,0 +1,54 @@
+/* dismiss: gives up a timeline in a standby cluster's archive, or a member that its promotion waits for. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cluster/rest.h"
+#include "ctl/ctl.h"
+
+enum { DISMISS_TIMEOUT_MS = 20000 };
+
+/* Returns NULL if the arguments name neither. */
+static json_t *request_body(const struct ctl_args *args)
+{
+    char *end;
+    if (args->n_names != 2)
+        return NULL;
+    if (text_equal(args->names[0], "member"))
+        return json_pack("{s:s,s:b}", "member", args->names[1], "undo", args->undo);
+    long long tli = strtoll(args->names[1], &end, 10);
+    if (!text_equal(args->names[0], "timeline") || *end != '\0' || tli <= 0 || tli > UINT32_MAX)
+        return NULL;
+    return json_pack("{s:I,s:b}", "timeline", (json_int_t)tli, "undo", args->undo);
+}
+
+int ctl_cmd_dismiss(struct ctl *ctl)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    const struct ctl_args *args = &ctl->args;
+    auto_json json_t *body = request_body(args);
+    if (body == NULL) {
+        ctl_fail("expected \"dismiss timeline NUMBER\" or \"dismiss member NAME\"");
+        return CTL_USAGE;
+    }
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
+        return CTL_FAILED;
+    const json_t *leader = ctl_cluster_leader(&cluster);
+    if (leader == NULL)
+        return ctl_fail("the cluster has no leader; run \"pgvigilctl doctor\"");
+    if (!args->undo &&
+        !ctl_confirm(
+            ctl,
+            "Are you sure you want to dismiss %s %s? A promotion gives up the commits that only it has.",
+            args->names[0], args->names[1]))
+        return ctl_fail("Aborted dismissal");
+    auto_answer struct ctl_answer answer =
+        ctl_member_request(ctl, "POST", leader, REST_DISMISS, body, DISMISS_TIMEOUT_MS);
+    if (answer.code != ERR_OK)
+        return ctl_fail("%s: %s", answer.url, answer.error);
+    if (answer.status == 501)
+        return ctl_fail("the leader runs a version without this command; finish the upgrade first");
+    if (answer.status != 200)
+        return ctl_fail("status %d: %s", answer.status, answer.body);
+    printf("Success: %s\n", answer.body);
+    return CTL_OK;
+}

@@ -1,0 +1,36 @@
+#include "sidecar/core/rejoin/archive_start.h"
+
+#include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/remote.h"
+
+bool archive_start_applies(const struct view *view)
+{
+    return view->policy.remote_archive && remote_is_wal_source(view);
+}
+
+/* A demoted primary has no WAL past its checkpoint, and starts with restore_command. */
+static bool is_stopped_standby(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    bool foreign = view->dcs.initialize != 0 && view->dcs.initialize != pg->system_id;
+    bool usable = pg->dir == DATA_DIR_VALID && !pg->down.rewinding && !foreign;
+    return !view->guard.tree_alive && usable && !pg->held &&
+           (!pg->down.was_primary || pg->in_backup);
+}
+
+bool archive_start_asks(const struct view *view)
+{
+    return archive_start_applies(view) && is_stopped_standby(view) && !view->memory.archive_asked;
+}
+
+/* It applies under another leader too, or that member would be held when it leads again. If a server
+ * has that history, the comparison is with the server's. */
+uint32_t archive_start_rejects(const struct view *view)
+{
+    const struct timeline *later = &view->pg.down.later_history;
+    if (!view->policy.remote_archive || !is_stopped_standby(view) || view->pg.down.on_later_history)
+        return 0;
+    bool dismissed = branch_marks_dismissal(&view->dcs.branches, later, UINT64_MAX) != NULL;
+    bool passed = admission_history(view) == later && admission_holds(view);
+    return dismissed || passed ? later->tli : 0;
+}

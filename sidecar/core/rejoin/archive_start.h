@@ -1,0 +1,14 @@
+#pragma once
+/* Chooses the timeline at which a member of a standby cluster with an archive starts (W3).
+ *
+ * It starts without restore_command, so recovery aims at the newest history in pg_wal. The archive's
+ * later histories are put there first. The newest is then searched like any other, and removed again
+ * unless it contains the local WAL. A hold could not be used instead, because only a server can end one. */
+#include "sidecar/core/view/view.h"
+
+/* Would this member read the archive once it starts? */
+bool archive_start_applies(const struct view *view);
+/* It is stopped, and has yet to ask for the later histories. */
+bool archive_start_asks(const struct view *view);
+/* Returns the timeline whose history must leave the stopped server's pg_wal, or 0. */
+uint32_t archive_start_rejects(const struct view *view);

@@ -1,0 +1,77 @@
+#pragma once
+/* Makes a standby cluster's archive a source of history for the judge (history.h). It keeps the later
+ * histories that restore_command has delivered, and watches which timelines grow. That command fails
+ * alike for a missing file and a missing archive, so nothing is forgotten because of a failure.
+ *
+ * Growth tells a source from a promoted copy: a failover ends the source's former timeline, and the
+ * promotion of a copy does not. */
+#include "cluster/archive.h"
+#include "sidecar/core/operations/fetch.h"
+#include "sidecar/core/view/view.h"
+
+enum {
+    SURVEY_HISTORIES_MAX = 64,
+    SURVEY_LEFT_MAX = 2, /* the last timelines that this member has left */
+};
+
+struct archived_history {
+    struct timeline timeline; /* without entries: its number was skipped */
+    uint32_t restored;
+};
+
+/* The search for the end of a timeline that this member has left. */
+struct left_timeline {
+    struct branch_mark branch;
+    uint64_t next, skip;    /* the segment after the last one found, and how far to look past it */
+    bool at_end;            /* `next` was missing */
+    struct mono arrived_at; /* a missing segment was first delivered after all; 0: never */
+    bool grows;
+};
+
+/* Zero it to begin. */
+struct archive_survey {
+    uint32_t own; /* this member's timeline, when it was last known */
+    size_t n;
+
+    bool in_round;
+    struct mono due;
+    uint32_t next_history; /* 0: this round has read them */
+    bool lost_newest;      /* the last round did not get the newest history again */
+    size_t next_left;
+    struct left_timeline left[SURVEY_LEFT_MAX];
+
+    /* The branch that this member has diverged from, and the growth of its own timeline since. */
+    struct branch_mark rival;
+    struct mono rival_since;
+    struct wall rival_since_wall;
+    lsn_t grows_from;
+
+    struct archived_history later[SURVEY_HISTORIES_MAX]; /* ascending */
+};
+
+struct survey_facts {
+    uint64_t segment_size; /* 0: not known */
+    struct wall now;
+    struct wall last_commit; /* that this member has replayed, by the source's clock */
+};
+
+/* What PostgreSQL must not see, because recovery aims at the newest history that it finds. */
+struct survey_effects {
+    uint32_t hidden; /* restore_command must not deliver this history; 0: none */
+    bool removes_it; /* nor may pg_wal have it, and the running server does not need it */
+};
+
+void archive_survey_reset(struct archive_survey *survey);
+/* Takes the result of any fetch, by whichever module. */
+void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
+/* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. */
+struct survey_effects archive_survey_update(struct archive_survey *survey,
+                                            const struct survey_facts *facts, struct view *view);
+
+/* A running member that follows the remote asks in rounds. A promotion has its own search. */
+bool archive_survey_runs(const struct view *view);
+/* Returns false if no file is to be fetched now. */
+bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,
+                              struct wal_file *ret_file);
+void archive_survey_handle_fetch(struct archive_survey *survey, const struct fetch *fetch,
+                                 struct mono now);

@@ -1,0 +1,138 @@
+#include "sidecar/core/rejoin/conflict.h"
+
+#include <stdio.h>
+
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rules/rules.h"
+
+static bool remote_primary_decides(const struct view *view)
+{
+    return view->drain.remote == REMOTE_IS_PRIMARY ||
+           (view->remote.system_id != 0 && view->remote.system_id == view->pg.system_id);
+}
+
+/* Returns the index of the first entry in the local history whose timeline goes on, or its length. */
+static uint32_t first_growing_entry(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    uint32_t i = 0;
+    for (; view->dcs.branches.n > 0 && i < own->n; i++) {
+        const struct branch_mark left = branch_left_by(own, own->entries[i].tli);
+        const struct branch_mark *mark = branch_marks_find(&view->dcs.branches, &left);
+        if (mark != NULL && !mark->dismissed)
+            return i;
+    }
+    return own->n;
+}
+
+struct conflict conflict_of(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline, *later = &view->archive.timeline;
+    if (!view->policy.remote_archive || !is_running_standby_leader(view) ||
+        remote_primary_decides(view))
+        return (struct conflict){ CONFLICT_NONE };
+    const struct branch_mark *dismissed =
+        branch_marks_dismissal(&view->dcs.branches, own, view->pg.position);
+    uint32_t left = first_growing_entry(view);
+    if (dismissed != NULL)
+        return (struct conflict){ CONFLICT_ON_DISMISSED, dismissed->tli, dismissed->from };
+    if (left < own->n)
+        return (struct conflict){ CONFLICT_LEFT_GROWS, own->entries[left].tli,
+                                  own->entries[left].switch_at };
+    if (history_has_diverged(view, HISTORY_OF_ARCHIVE))
+        return (struct conflict){ CONFLICT_FORKED, later->tli, timeline_divergence(later, own) };
+    return (struct conflict){ CONFLICT_NONE };
+}
+
+/* The timeline that this member has followed in place of the first that goes on, or else its own. */
+static uint32_t followed_instead(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    uint32_t next = first_growing_entry(view) + 1;
+    return next < own->n ? own->entries[next].tli : own->tli;
+}
+
+void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
+{
+    const struct conflict conflict = conflict_of(view);
+    char fork[LSN_TEXT_MAX], repair[LIMIT_REASON];
+    lsn_format(conflict.fork, fork);
+    (void)snprintf(
+        repair, sizeof(repair), "%srun \"pgvigilctl reinit %s\", which keeps the old data",
+        view->policy.remote_restores
+            ? ""
+            : "give standby_cluster a host that responds or a replica method with no_leader, and ",
+        view->self);
+    if (conflict.kind == CONFLICT_FORKED)
+        (void)snprintf(
+            ret_text, ALARM_TEXT_MAX,
+            "the archive has timeline %u, which lacks the WAL that this member has replayed after %s. If the "
+            "source has failed over or was restored, this cluster lacks every commit since: %s. If a copy was "
+            "promoted and has archived there, run \"pgvigilctl dismiss timeline %u\"",
+            conflict.tli, fork, repair, conflict.tli);
+    else if (conflict.kind == CONFLICT_LEFT_GROWS)
+        (void)snprintf(
+            ret_text, ALARM_TEXT_MAX,
+            "timeline %u goes on growing in the archive, although this member has left it at %s. If it has "
+            "followed a promoted copy, run \"pgvigilctl dismiss timeline %u\", and then %s. If the source has "
+            "failed over, stop its former primary, and run \"pgvigilctl dismiss timeline %u\"",
+            conflict.tli, fork, followed_instead(view), repair, conflict.tli);
+    else
+        (void)snprintf(
+            ret_text, ALARM_TEXT_MAX,
+            "this member has followed timeline %u, which is dismissed. To return to the source's, "
+            "%s. If it is the source's, run \"pgvigilctl dismiss timeline %u --undo\"",
+            conflict.tli, repair, conflict.tli);
+}
+
+/* A stream that works shows the source's timeline, and its growth will dismiss the other. */
+static bool is_reported(const struct view *view)
+{
+    bool has_no_stream = !view->policy.remote_streams || view->pg.standby.follow_stuck;
+    return conflict_of(view).kind != CONFLICT_NONE && (has_no_stream || view->policy.promoting);
+}
+
+void conflict_raise_alarm(struct alarms *alarms, const struct view *view)
+{
+    char text[ALARM_TEXT_MAX];
+    if (!is_reported(view))
+        return;
+    conflict_describe(view, text);
+    alarm_raise(alarms, ALARM_TIMELINE_CONFLICT, "%s", text);
+}
+
+/* A copy is hardly ever restored in place, so that mark speaks for the source. */
+bool conflict_decide_wait(const struct view *view, struct decision *decision)
+{
+    const struct conflict conflict = conflict_of(view);
+    if (!is_reported(view))
+        return false;
+    decision->needs_reinit = conflict.kind == CONFLICT_FORKED && view->archive.restored;
+    if (decision->needs_reinit)
+        return set_decision(
+            decision, ACT_WAIT,
+            "standby leader; the local timeline has diverged from that of the source, which "
+            "was restored in place; run \"pgvigilctl reinit %s\"",
+            view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        "standby leader; it is in conflict with timeline %u; see the alarm timeline-conflict",
+        conflict.tli);
+}
+
+/* This member's own timeline is accepted without a conflict, as after a test promotion. */
+struct branch_mark conflict_branch_to_dismiss(const struct view *view, uint32_t tli)
+{
+    const struct timeline *own = &view->pg.timeline, *later = &view->archive.timeline;
+    uint32_t left = first_growing_entry(view);
+    struct branch_mark branch = { .tli = 0 };
+    if (tli == later->tli && history_has_diverged(view, HISTORY_OF_ARCHIVE))
+        branch = branch_beyond(later, own);
+    else if (left < own->n && tli == own->entries[left].tli)
+        branch = branch_left_by(own, tli);
+    else if (own->n > 0 && tli == followed_instead(view))
+        branch = branch_of_timeline(own, tli);
+    branch.dismissed = true;
+    return branch;
+}

@@ -1,0 +1,243 @@
+"""A standby cluster whose only source is an archive, which a failover or a promoted copy gives another timeline."""
+import signal
+
+from lab.cluster import BIN, DATA, wait_for
+from lab.proc import SIDECAR
+from scenarios import evidence
+from scenarios.archive import ARCHIVE, archived, wait_archived, write_segments
+from scenarios.members import wait_alarm, wait_renewals
+from scenarios.promotion import remove_standby_cluster, wait_primary
+from scenarios.rejoin import PGDATA, catch_up
+from scenarios.standby_cluster import SITE_B, answers, put_in_site_b, standby_leader, wait_site
+
+from . import case
+
+LOCAL = "-c synchronous_commit=local"
+CONFLICT = "timeline-conflict"
+RESTORE = "while [ -e /shared/silent ]; do sleep 0.2; done; cp /shared/%f %p 2>/dev/null"
+COPY = f"""set -e
+cp -a /shared/base /tmp/copy; cd /tmp; mkdir copied; chmod 700 copy; touch copy/recovery.signal
+printf '%s\\n' "listen_addresses = ''" "unix_socket_directories = '/tmp'" "restore_command = 'cp /shared/%f %p'" \\
+    "archive_mode = on" "archive_command = 'cp %p /tmp/copied/%f'" "max_prepared_transactions = 10" \\
+    "max_connections = 200" "max_wal_senders = 40" "max_worker_processes = 16" "hot_standby = off" >copy/postgresql.conf
+echo 'local all all trust' >copy/pg_hba.conf
+{BIN}/pg_ctl -D copy -l copy.log -w start
+until {BIN}/psql -h /tmp -U postgres -c 'create table of_copy ()' 2>/dev/null; do sleep 0.2; done
+{BIN}/pg_ctl -D copy -w stop
+"""
+
+
+def sites(context):
+    """Returns the source's primary and standby, and the standby cluster's leader and other member."""
+    def edit(node, config):
+        if node.name in SITE_B:
+            put_in_site_b(node, config, {"restore_command": RESTORE, "create_replica_methods": ["copy"]})
+            config["bootstrap"]["dcs"]["postgresql"] = {}
+            config["postgresql"]["copy"] = {"command": f"cp -aT /shared/base {PGDATA}", "no_params": True, "no_leader": 1}
+    cluster = context.make(data=4, ttl=5, shared=True, edit=edit, dcs={
+        "synchronous_mode_strict": True, "postgresql": {"parameters": {
+            "archive_mode": "on", "archive_command": ARCHIVE, "autovacuum": "off"}}})
+    cluster.start(cluster.voters)
+    primary = cluster.wait_healthy()
+    context.load().stop()
+    primary.sql("create table t (n int)", timeout=60)
+    primary.exec("env", "PGPASSWORD=demo-superuser", f"{BIN}/pg_basebackup", "-h", "/tmp", "-U", "postgres",
+                 "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
+    site = cluster.data[2:]
+    cluster.start(site)
+    standby, = (node for node in cluster.data[:2] if node is not primary)
+    return primary, standby, *wait_site(site, "in archive recovery")
+
+
+def commit_and_archive(primary, rows=1):
+    primary.sql("insert into t select generate_series(1, %s)", rows, options=LOCAL, timeout=60)
+    wait_archived(primary.cluster, write_segments(primary, 1))
+
+
+def wait_same_rows(context, primary, *nodes):
+    rows = primary.sql("select count(*) from t")
+    for node in nodes:
+        wait_for(f"{rows} rows on {node}", lambda n=node: n.sql("select count(*) from t") == rows, 90, 0.3)
+        assert not context.writer.missing(node)
+        context.incomparable[node] = "gets only archived WAL, and its rows were counted"
+
+
+def archive_discarded_segment(old, new):
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("create table discarded ()", options=LOCAL)
+    wait_archived(old.cluster, write_segments(old, 1))
+
+
+def fail_over(old, new):
+    old.kill()
+    wait_for("the promotion", lambda: answers(new, "/primary"), 60, 0.2)
+    new.heal()
+    commit_and_archive(new, 500)
+    wait_for("the history", lambda: any(name.endswith(".history") for name in archived(new.cluster)), 30, 0.3)
+
+
+def promote_copy(cluster):
+    """A restored copy is promoted at the archive's end. Its files reach the archive with publish_copy()."""
+    cluster.witness.exec("sh", "-c", COPY, timeout=120)
+
+
+def publish_copy(cluster):
+    cluster.witness.exec("sh", "-ec", "cd /tmp/copied; for f in 00000002*; do cp $f /shared/tmp; mv /shared/tmp /shared/$f; done")
+
+
+def pass_fork_of_copy(context, primary, site):
+    commit_and_archive(primary)
+    promote_copy(context.cluster)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, *site)
+    publish_copy(context.cluster)
+
+
+def wait_no_conflict(node):
+    wait_for("the end of the alarm", lambda: CONFLICT not in node.alarms(), 30, 0.3)
+
+
+def assert_blocked(leader, command):
+    wait_alarm(leader, "promotion-blocked", command)
+    assert leader.sql("select pg_is_in_recovery()") == [(True,)]
+
+
+@case("archive-site-stopped")
+def stopped(context):
+    """The site is down while its source fails over and discards an archived segment. It follows the successor."""
+    old, new, leader, other = sites(context)
+    commit_and_archive(old)
+    wait_same_rows(context, old, leader, other)
+    other.stop()
+    leader.stop()
+    archive_discarded_segment(old, new)
+    fail_over(old, new)
+    context.cluster.start([leader, other])
+    wait_same_rows(context, new, leader, other)
+    leader, other = wait_site([leader, other], "in archive recovery")
+    for node in (leader, other):
+        assert node.sql("select to_regclass('discarded')") == [(None,)] and CONFLICT not in node.alarms()
+
+    leader.exec("touch", "/shared/silent")
+    leader.ctl("restart", leader.name, "--force", timeout=120)
+    leader.exec("rm", "/shared/silent")
+    commit_and_archive(new)
+    wait_same_rows(context, new, leader, other)
+
+
+@case("archive-site-diverged")
+def diverged(context):
+    """The site has replayed that segment. Its promotion waits, and the alarms' commands give it the source's rows."""
+    old, new, leader, other = sites(context)
+    archive_discarded_segment(old, new)
+    wait_for("the discarded commit", lambda: other.sql("select count(*) from discarded"), 60, 0.3)
+    fail_over(old, new)
+    wait_alarm(leader, CONFLICT, f"pgvigilctl reinit {leader.name}")
+    assert "pgvigilctl dismiss timeline 2" in leader.alarms()[CONFLICT]
+    remove_standby_cluster(leader)
+    assert_blocked(leader, f"pgvigilctl reinit {leader.name}")
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
+    assert leader.exec("sh", "-c", f"ls {DATA}/pg/data.old-*/PG_VERSION") and not evidence.planned(leader, "remove data")
+    wait_alarm(other, "reinit-required", f"pgvigilctl reinit {other.name}")
+    leader.ctl("reinit", other.name, "--force", timeout=60)
+    assert wait_primary([leader, other]) is leader
+    wait_same_rows(context, new, leader, other)
+
+
+@case("archive-site-copy")
+def copy(context):
+    """A copy's timeline is dismissed by command. That lasts through restarts and a failover of the source."""
+    old, new, *site = sites(context)
+    leader = site[0]
+    assert "in no conflict" in leader.ctl("dismiss", "timeline", "2", "--force", ok=False)
+    pass_fork_of_copy(context, old, site)
+    wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")
+    commit_and_archive(old)
+    wait_same_rows(context, old, *site)
+    leader.ctl("restart", leader.name, "--force")
+    leader = standby_leader(site)
+    wait_alarm(leader, CONFLICT)
+    leader.ctl("dismiss", "timeline", "2", "--force")
+    wait_no_conflict(leader)
+    leader.ctl("dismiss", "timeline", "2", "--undo")
+    wait_alarm(leader, CONFLICT)
+    leader.ctl("dismiss", "timeline", "2", "--force")
+    for node in site:
+        node.kill()
+    context.cluster.start(site)
+    leader, _ = wait_site(site, "in archive recovery")
+    commit_and_archive(old)
+    wait_same_rows(context, old, *site)
+    assert not any(node.alarms() for node in site)
+
+    new.exec("cp", "/shared/00000002.history", f"{PGDATA}/pg_wal/")  # as its own restore_command would
+    old.ctl("edit-config", "--force", "-p", "restore_command=cp /shared/%f %p")
+    wait_for("the reload", lambda: new.sql("show restore_command") != [("",)], 30, 0.3)
+    old.ctl("switchover", "--force", "--candidate", new.name)
+    commit_and_archive(new)
+    wait_same_rows(context, new, *site)
+    assert leader.rest("/patroni")[1]["timeline"] == 3 and not leader.alarms()
+
+
+@case("archive-site-copy-promotion")
+def copy_during_promotion(context):
+    """The promotion finds the copy's timeline. After its dismissal, the archive is still read to its end."""
+    primary, _, leader, other = sites(context)
+    pass_fork_of_copy(context, primary, [leader, other])
+    remove_standby_cluster(leader)
+    assert_blocked(leader, "pgvigilctl dismiss timeline 2")
+    leader.exec("touch", "/shared/silent")
+    commit_and_archive(primary, 500)
+    leader.ctl("dismiss", "timeline", "2", "--force")
+    wait_renewals(leader, 2)
+    leader.exec("rm", "/shared/silent")
+    assert wait_primary([leader, other]) is leader
+    wait_same_rows(context, primary, leader, other)
+    wait_for("the other member's stream", lambda: other.rest("/patroni")[1].get("timeline") == 3, 60, 0.3)
+
+
+@case("archive-site-copy-outgrown")
+def copy_outgrown(context):
+    """The source goes on writing, which dismisses the copy's timeline."""
+    primary, _, *site = sites(context)
+    leader = site[0]
+    pass_fork_of_copy(context, primary, site)
+    wait_alarm(leader, CONFLICT)
+
+    def outgrown():
+        commit_and_archive(primary)
+        wait_same_rows(context, primary, *site)
+        return CONFLICT not in leader.alarms()
+    wait_for("the dismissal", outgrown, 180, 10)
+    assert leader.signal(SIDECAR, signal.SIGKILL)
+    leader, _ = wait_site(site, "in archive recovery")
+    leader.ctl("promote-cluster", "--force", timeout=120)
+    wait_same_rows(context, primary, *site)
+
+
+@case("archive-site-followed-copy")
+def followed_copy(context):
+    """The site starts after a copy was promoted, and follows it. The source's growth raises the alarm."""
+    primary, _, leader, other = sites(context)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    other.stop()
+    leader.stop()
+    promote_copy(context.cluster)
+    publish_copy(context.cluster)
+    leader.start()
+    wait_for("the copy's commit", lambda: leader.sql("select count(*) from of_copy"), 60, 0.3)
+
+    def grows():
+        commit_and_archive(primary)
+        return CONFLICT in leader.alarms()
+    wait_for("the alarm", grows, 120, 7)
+    assert leader.signal(SIDECAR, signal.SIGKILL)
+    wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")
+    wait_for("the dismissal", lambda: leader.ctl("dismiss", "timeline", "2", "--force"), 60, 1)
+    wait_alarm(leader, CONFLICT, "which is dismissed")
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
+    other.start()
+    wait_same_rows(context, primary, leader, other)
+    assert not any(node.sql("select to_regclass('of_copy')")[0][0] or CONFLICT in node.alarms() for node in (leader, other))

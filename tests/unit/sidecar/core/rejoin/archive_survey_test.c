@@ -1,0 +1,217 @@
+#include "sidecar/core/rejoin/archive_survey.h"
+
+#include "sidecar/core/rejoin/remote.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+enum { SEGMENT = 1 << 24, PASSED = VIEW_LSN - 8, AHEAD = VIEW_LSN + 8, TIMELINES = 8 };
+
+static struct view view;
+static struct archive_survey survey;
+static struct survey_facts facts;
+static struct survey_effects effects;
+static struct archive {
+    lsn_t forks[TIMELINES]; /* where each timeline leaves the first; LSN_NONE: it has no history */
+    uint64_t end;           /* the first segment of timeline 1 that is missing */
+    bool down, hangs;
+    unsigned fetches;
+} archive;
+
+static void setup(void)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.policy.remote_archive = view.policy.remote_restores = true;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = view.guard.has_deadline = false;
+    view.pg.in_recovery = true;
+    view.pg.n_walsenders = 0;
+    view.pg.standby.replayed = view.pg.position;
+    copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
+    archive_survey_reset(&survey);
+    archive = (struct archive){ .end = VIEW_LSN / SEGMENT };
+    facts = (struct survey_facts){ .segment_size = SEGMENT, .now = { VIEW_NOW_MS } };
+}
+
+static struct fetch fetch(struct wal_file file)
+{
+    archive.fetches++;
+    if (archive.hangs)
+        return (struct fetch){ .outcome = FETCH_BROKEN };
+    if (!archive.down && file.segment == WAL_HISTORY && archive.forks[file.tli] != LSN_NONE)
+        return (struct fetch){ FETCH_NEW,
+                               .history = { file.tli, 1, { { 1, archive.forks[file.tli] } } } };
+    bool has = !archive.down && file.tli == 1 && file.segment < archive.end;
+    return (struct fetch){ has ? FETCH_NEW : FETCH_NOTHING, .data_end = has };
+}
+
+static void run_for(int seconds)
+{
+    struct wal_file file;
+    for (int i = 0; i < seconds; i++) {
+        view.now.ms += 1000;
+        facts.now.ms += 1000;
+        (void)archive_survey_update(&survey, &facts, &view);
+        while (archive_survey_runs(&view) && archive_survey_next_file(&survey, &view, &file)) {
+            const struct fetch result = fetch(file);
+            archive_survey_handle_fetch(&survey, &result, view.now);
+        }
+        effects = archive_survey_update(&survey, &facts, &view);
+    }
+}
+
+static void dismiss(uint32_t tli)
+{
+    branch_marks_put(&view.dcs.branches,
+                     (struct branch_mark){ tli, archive.forks[tli], archive.forks[tli], true });
+}
+
+static void replay_segments(unsigned n)
+{
+    view.pg.position = view.pg.standby.replayed += (lsn_t)n * SEGMENT;
+}
+
+START_TEST(an_ordinary_archive_is_asked_for_one_file_in_each_round)
+{
+    run_for(60);
+    ck_assert_uint_eq(archive.fetches, 6);
+    ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 &&
+              effects.hidden == 0);
+    archive = (struct archive){ .hangs = true };
+    run_for(60);
+    ck_assert_uint_eq(archive.fetches, 1);
+}
+END_TEST
+
+START_TEST(a_history_outlasts_the_archives_failure)
+{
+    archive.forks[2] = archive.forks[3] = PASSED;
+    run_for(1);
+    archive.down = true;
+    run_for(60);
+    ck_assert(view.archive.timeline.tli == 3 && view.archive.newest == 3);
+    view.pg.timeline = view.archive.timeline;
+    run_for(1);
+    ck_assert(view.archive.timeline.tli == 0 && view.archive.newest == 0);
+}
+END_TEST
+
+START_TEST(a_dismissed_history_is_hidden_until_a_later_one_needs_it)
+{
+    archive.forks[2] = PASSED;
+    dismiss(2);
+    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view).hidden, 2);
+    run_for(1);
+    ck_assert(view.archive.timeline.tli == 0 && effects.hidden == 2 && effects.removes_it);
+    view.policy.promoting = true;
+    run_for(1);
+    ck_assert(!effects.removes_it && view.archive.newest == 2);
+    view.policy.promoting = false;
+    archive.forks[3] = AHEAD;
+    run_for(10);
+    ck_assert(view.archive.timeline.tli == 3 && effects.hidden == 0);
+    archive.forks[4] = PASSED;
+    dismiss(4);
+    run_for(10);
+    ck_assert(view.archive.timeline.tli == 3 && effects.hidden == 4 && effects.removes_it);
+    view.remote.timeline.tli = 4;
+    run_for(1);
+    ck_assert_uint_eq(effects.hidden, 0);
+}
+END_TEST
+
+START_TEST(the_source_can_use_a_dismissed_number_again)
+{
+    archive.forks[2] = archive.forks[3] = PASSED;
+    dismiss(2);
+    dismiss(3);
+    run_for(1);
+    archive = (struct archive){ .forks[2] = AHEAD };
+    run_for(20);
+    ck_assert(view.archive.timeline.tli == 2 && effects.hidden == 3);
+}
+END_TEST
+
+START_TEST(only_lasting_growth_with_a_new_commit_dismisses_a_timeline)
+{
+    archive.forks[2] = PASSED;
+    run_for(30);
+    replay_segments(20); /* the former primary's backlog, on a clock that is ahead */
+    facts.last_commit.ms = facts.now.ms + 3600000;
+    run_for(600);
+    replay_segments(1);
+    run_for(600);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+    facts.last_commit.ms = VIEW_NOW_MS; /* a slow archiver, or a delayed replay */
+    replay_segments(5);
+    run_for(600);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+    facts.last_commit = facts.now;
+    run_for(1);
+    ck_assert(view.archive.finding.tli == 2 && view.archive.finding.dismissed);
+    dismiss(2);
+    run_for(1);
+    ck_assert(branch_marks_undo(&view.dcs.branches, 2));
+    run_for(600);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+}
+END_TEST
+
+START_TEST(a_timeline_that_was_left_is_reported_if_it_goes_on)
+{
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    archive.end += 10000;
+    archive.down = true;
+    run_for(30);
+    archive.down = false;
+    run_for(600);
+    ck_assert(view.archive.finding.tli == 0 && archive.fetches < 400);
+    archive.end++;
+    run_for(10);
+    ck_assert(view.archive.finding.tli == 1 && view.archive.finding.from == PASSED);
+    ck_assert(!view.archive.finding.dismissed);
+    branch_marks_put(&view.dcs.branches, view.archive.finding);
+    run_for(1);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+}
+END_TEST
+
+START_TEST(late_segments_of_a_former_primary_are_no_growth)
+{
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    run_for(60);
+    archive.end += 3;
+    run_for(10);
+    archive.end += 3;
+    run_for(600);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+}
+END_TEST
+
+START_TEST(only_the_newest_histories_are_kept)
+{
+    for (uint32_t tli = 2 * SURVEY_HISTORIES_MAX; tli > 1; tli--)
+        archive_survey_note(&survey,
+                            &(struct fetch){ FETCH_NEW, .history = { tli, 1, { { 1, PASSED } } } });
+    archive_survey_note(&survey, &(struct fetch){ FETCH_SKIPPED, .history = { 1000 } });
+    (void)archive_survey_update(&survey, &facts, &view);
+    ck_assert(view.archive.timeline.tli == 2 * SURVEY_HISTORIES_MAX && view.archive.newest == 1000);
+    ck_assert_uint_eq(survey.n, SURVEY_HISTORIES_MAX);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("archive_survey");
+    TCase *tests = tcase_create("archive_survey");
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, an_ordinary_archive_is_asked_for_one_file_in_each_round);
+    tcase_add_test(tests, a_history_outlasts_the_archives_failure);
+    tcase_add_test(tests, a_dismissed_history_is_hidden_until_a_later_one_needs_it);
+    tcase_add_test(tests, the_source_can_use_a_dismissed_number_again);
+    tcase_add_test(tests, only_lasting_growth_with_a_new_commit_dismisses_a_timeline);
+    tcase_add_test(tests, a_timeline_that_was_left_is_reported_if_it_goes_on);
+    tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
+    tcase_add_test(tests, only_the_newest_histories_are_kept);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}

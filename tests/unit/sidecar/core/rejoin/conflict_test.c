@@ -1,0 +1,177 @@
+#include "sidecar/core/rejoin/conflict.h"
+
+#include <string.h>
+
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/divergence.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static const struct timeline forked = { 2, 1, { { 1, VIEW_LSN - 8 } } };
+static struct view view;
+
+static void setup(void)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.policy.remote_archive = view.policy.remote_restores = true;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = view.guard.has_deadline = false;
+    view.pg.in_recovery = true;
+    view.pg.n_walsenders = 0;
+    view.pg.standby.replayed = view.pg.position;
+    copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
+    view_edit_peer(&view, "b")->member.streaming = true;
+    view.archive = (struct archive_view){ forked, .newest = 2 };
+}
+
+static bool alarm_says(const char *words)
+{
+    struct alarms alarms = { 0 };
+    conflict_raise_alarm(&alarms, &view);
+    return strstr(alarms.message[ALARM_TIMELINE_CONFLICT], words) != NULL;
+}
+
+static void begin_promotion(void)
+{
+    view.policy.promoting = true;
+    view.drain.archive = ARCHIVE_ENDS;
+}
+
+START_TEST(a_fork_that_was_passed_has_two_explanations)
+{
+    ck_assert(alarm_says("pgvigilctl reinit a") && alarm_says("pgvigilctl dismiss timeline 2"));
+    ck_assert(!DECIDES(&view, "standby-leader", ACT_WAIT).needs_reinit);
+    ck_assert(divergence_bars_own_restart(&view) && !divergence_holds_restart(&view));
+    view.archive.restored = true;
+    ck_assert(DECIDES(&view, "standby-leader", ACT_WAIT).needs_reinit);
+    view.policy.remote_restores = false;
+    ck_assert(alarm_says("no_leader"));
+}
+END_TEST
+
+START_TEST(an_ordinary_failover_of_the_source_is_no_conflict)
+{
+    view.archive.timeline.entries[0].switch_at = VIEW_LSN;
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 0);
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 1).tli, 0);
+    begin_promotion();
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(a_remote_primary_or_its_stream_overrules_the_archive)
+{
+    view.policy.remote_streams = view.pg.standby.streaming = true;
+    ck_assert(!alarm_says("timeline"));
+    view.pg.standby.streaming = false;
+    view.pg.standby.follow_stuck = true;
+    ck_assert(alarm_says("timeline"));
+    view.remote = (struct remote_view){ view.pg.system_id, view.pg.timeline };
+    ck_assert(!alarm_says("timeline"));
+}
+END_TEST
+
+START_TEST(the_promotion_waits_and_then_skips_the_number)
+{
+    struct alarms alarms = { 0 };
+    begin_promotion();
+    view.drain.stalled_ms = 60000;
+    ck_assert(!promotion_update_memory(&view));
+    promotion_raise_alarm(&alarms, &view);
+    ck_assert(strstr(alarms.message[ALARM_PROMOTION_BLOCKED], "dismiss timeline 2"));
+    view.archive.timeline = (struct timeline){ .tli = 0 };
+    view.drain.archive = ARCHIVE_HAS_MORE;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.archive = ARCHIVE_ENDS;
+    ck_assert(promotion_update_memory(&view));
+    ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .flush = LSN_NONE }), 2);
+}
+END_TEST
+
+START_TEST(a_partial_record_past_the_fork_does_not_hide_the_successor)
+{
+    begin_promotion();
+    view.pg.standby.replayed = forked.entries[0].switch_at;
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+    ck_assert(!promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(the_repair_keeps_the_old_data_and_works_during_a_promotion)
+{
+    begin_promotion();
+    view.policy.remote_streams = true; /* its host is lost */
+    ck_assert_ptr_null(reinit_objection(&view, true, false));
+    reinit_request(&view, false);
+    PLANS(&view, ACT_RECLONE,
+          "check free space:" REMOTE_NAME ", fast stop?, kill, archive pending WAL:" REMOTE_NAME
+          ", write data id, move data aside:" REMOTE_NAME ", base backup:" REMOTE_NAME
+          ", fetch timeline histories?, start standby:" REMOTE_NAME);
+    view.archive.timeline = (struct timeline){ .tli = 0 };
+    ck_assert_ptr_nonnull(reinit_objection(&view, true, false));
+}
+END_TEST
+
+START_TEST(without_space_the_old_data_must_survive_on_another_member)
+{
+    struct effects effects = { .cycle_now = false };
+    reinit_request(&view, false);
+    view.pg.no_space = true;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view_edit_peer(&view, "b")->member.receive_lsn--;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(effects.reinit_canceled && !view.requests.reinit);
+}
+END_TEST
+
+START_TEST(either_side_of_a_growing_fork_can_be_dismissed)
+{
+    view.archive = (struct archive_view){ .newest = 0 };
+    view.pg.timeline = (struct timeline){ 3, 2, { { 1, VIEW_LSN - 16 }, { 2, VIEW_LSN - 8 } } };
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+    branch_marks_put(&view.dcs.branches, branch_left_by(&view.pg.timeline, 1));
+    ck_assert(alarm_says("dismiss timeline 1") && alarm_says("dismiss timeline 2"));
+    begin_promotion();
+    ck_assert(!promotion_update_memory(&view));
+    const struct branch_marks growing = view.dcs.branches;
+    branch_marks_put(&view.dcs.branches, conflict_branch_to_dismiss(&view, 2));
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_ON_DISMISSED);
+    ck_assert(alarm_says("pgvigilctl reinit a") && alarm_says("dismiss timeline 2 --undo"));
+    view.dcs.branches = growing;
+    branch_marks_put(&view.dcs.branches, conflict_branch_to_dismiss(&view, 1));
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+}
+END_TEST
+
+START_TEST(a_held_leader_needs_a_new_copy_for_any_later_timeline)
+{
+    view.pg.held = true;
+    view.archive.timeline.entries[0].switch_at = VIEW_LSN;
+    ck_assert(DECIDES(&view, "standby-leader", ACT_WAIT).needs_reinit);
+    view.archive.timeline = (struct timeline){ .tli = 0 };
+    ck_assert(!DECIDES(&view, "standby-leader", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("conflict");
+    TCase *tests = tcase_create("conflict");
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, a_fork_that_was_passed_has_two_explanations);
+    tcase_add_test(tests, an_ordinary_failover_of_the_source_is_no_conflict);
+    tcase_add_test(tests, a_remote_primary_or_its_stream_overrules_the_archive);
+    tcase_add_test(tests, the_promotion_waits_and_then_skips_the_number);
+    tcase_add_test(tests, a_partial_record_past_the_fork_does_not_hide_the_successor);
+    tcase_add_test(tests, the_repair_keeps_the_old_data_and_works_during_a_promotion);
+    tcase_add_test(tests, without_space_the_old_data_must_survive_on_another_member);
+    tcase_add_test(tests, either_side_of_a_growing_fork_can_be_dismissed);
+    tcase_add_test(tests, a_held_leader_needs_a_new_copy_for_any_later_timeline);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
