@@ -337,6 +337,36 @@ def checkpoint(context):
     assert evidence.planned(third, "pg_rewind") and not old_directories(third) and not context.writer.missing(third)
 
 
+@case("ahead-restartpoint")
+def restartpoint(context):
+    """The third member is cut off together with the primary, and makes that restartpoint. It is rewound too."""
+    def edit(node, config):
+        if not node.witness:
+            del config["postgresql"]["parameters"]["max_wal_size"]
+    old, new, third = up_with_third(context, edit=edit, dcs={"postgresql": {"parameters": {"wal_keep_size": "16MB"}}})
+    context.writer.stop()
+    write_wal(old, 200)
+    catch_up(old, new)
+    catch_up(old, third)
+    first = third.exec("sh", "-c", f"ls {PGDATA}/pg_wal | sed -n 4p").strip()
+    for node in (old, third):
+        node.cut([new, context.cluster.witness])
+    old.sql("create table discarded ()", options=LOCAL)
+    old.sql("checkpoint", timeout=60)
+    wait_for("the promotion", lambda: new.rest("/primary")[0] == 200, 60, 0.2)
+
+    def recycled():
+        third.sql("checkpoint", timeout=60)
+        return first not in third.exec("ls", f"{PGDATA}/pg_wal")
+    wait_for("the restartpoint", recycled, 60, 1)
+    for node in (old, third):
+        node.heal()
+    for node in (old, third):
+        wait_following(node, new)
+        assert evidence.planned(node, "pg_rewind") and not old_directories(node) and not context.writer.missing(node)
+    wait_for("the release of the WAL", lambda: not third.exec("find", f"{PGDATA}/pg_wal", "-path", "*pgvigil_pins*"), 30, 0.5)
+
+
 def delayed_ahead(context):
     old, new, third = fork_after(context, "create table t as select 1 n", "1h")
     new.heal()

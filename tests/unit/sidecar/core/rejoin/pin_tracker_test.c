@@ -15,7 +15,7 @@ struct cycle {
     enum pin_action expected;
     enum server server;
     enum successor successor;
-    bool lease_low, needs_space, busy, no_rewind;
+    bool lease_low, needs_space, busy, no_rewind, no_etcd, new_leader, nostream, archive_site;
 };
 
 static const struct {
@@ -78,6 +78,28 @@ static const struct {
         { 1100, PIN_KEEP, STANDBY },
         { 1200, PIN_KEEP, STOPPED },
         { 1300, PIN_REMOVE, STANDBY } } },
+    { "a standby that is cut off with its primary pins until it is on the new leader's timeline",
+      { { 1000, PIN_REMOVE, STANDBY },
+        { 2000, PIN_CREATE, STANDBY, .no_etcd = true },
+        { 3000, PIN_CREATE, CUT_OFF_STANDBY, .no_etcd = true },
+        { 4000, PIN_KEEP, STANDBY, .no_etcd = true },
+        { 5000, PIN_KEEP, STANDBY, .new_leader = true },
+        { 6000, PIN_REMOVE, STANDBY } } },
+    { "a standby pins while the successor does not stream",
+      { { 1000, PIN_CREATE, STANDBY, NOT_STREAMING }, { 2000, PIN_REMOVE, STANDBY } } },
+    { "a full volume releases a standby's pins",
+      { { 1000, PIN_REMOVE, STANDBY },
+        { 2000, PIN_CREATE, CUT_OFF_STANDBY },
+        { 3000, PIN_REMOVE, CUT_OFF_STANDBY, .needs_space = true },
+        { 4000, PIN_KEEP, CUT_OFF_STANDBY, .needs_space = true } } },
+    { "a member that is tagged nostream has none",
+      { { 1000, PIN_KEEP, STANDBY, .nostream = true, .no_etcd = true },
+        { 2000, PIN_REMOVE, CUT_OFF_STANDBY, .nostream = true } } },
+    { "nor has the leader of a site that only reads an archive",
+      { { 1000, PIN_REMOVE, STANDBY },
+        { 2000, PIN_CREATE, CUT_OFF_STANDBY },
+        { 3000, PIN_REMOVE, CUT_OFF_STANDBY, .archive_site = true },
+        { 4000, PIN_KEEP, CUT_OFF_STANDBY, .archive_site = true, .no_etcd = true } } },
     { "a restart pins again",
       { { 1000, PIN_CREATE, .lease_low = true },
         { 1100, PIN_KEEP, STOPPED, .lease_low = true },
@@ -89,6 +111,26 @@ static const struct {
         { 2000, PIN_KEEP, .successor = LAGGING },
         { 3000, PIN_REMOVE } } },
 };
+
+static void add_members(const struct cycle *cycle, struct view *view)
+{
+    struct dcs_view *dcs = &view->dcs;
+    view->tags.nostream = cycle->nostream;
+    view->policy.standby_cluster = cycle->archive_site;
+    dcs->reachable = !cycle->no_etcd;
+    dcs->leader_exists = true;
+    copy_member_name(view->self, "n3");
+    copy_member_name(dcs->leader, cycle->archive_site ? "n3" : "n1");
+    view->lease.owns_key &= !view->pg.in_recovery || cycle->archive_site;
+    dcs->n_peers = 2;
+    dcs->peers[0] = (struct peer){ .has_key = true,
+                                   .member = { .name = "n1",
+                                               .state = MEMBER_RUNNING,
+                                               .role = MEMBER_ROLE_PRIMARY,
+                                               .timeline = cycle->new_leader } };
+    dcs->peers[1].member =
+        (struct member){ .name = "n2", .streaming = cycle->successor == CURRENT };
+}
 
 static void make_view(const struct cycle *cycle, struct view *view)
 {
@@ -114,6 +156,7 @@ static void make_view(const struct cycle *cycle, struct view *view)
         (struct walsender){ .name = "n2",
                             .streaming = cycle->successor != NOT_STREAMING,
                             .flush = cycle->successor == LAGGING ? 1 : view->pg.position };
+    add_members(cycle, view);
 }
 
 START_TEST(test_actions)
