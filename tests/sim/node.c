@@ -6,6 +6,7 @@
 #include "sidecar/core/health/replay_stall.h"
 #include "tests/sim/operations.h"
 #include "tests/sim/sim.h"
+#include "tests/sim/site_archive.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };
 
@@ -155,6 +156,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     answer_stall(sim, i);
     answer_doubt(sim, i);
     upgrade_after_cycle(sim, i);
+    site_archive_after_cycle(sim, i);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);

@@ -59,7 +59,7 @@ struct node {
     lsn_t ends_by, continues_at;
     lsn_t copy_forks_at;     /* of a history in pg_wal (site_archive.h); LSN_NONE: there is none */
     int64_t copy_seen_of_us; /* the stop after which it was fetched */
-    bool archive_due;
+    bool archive_due, site_restarted;
     bool watches_shutdown;  /* since a STOP_FAST with until_no_commits */
     int64_t leader_deleted; /* the revision at which etcd reported the key as absent; 0: none */
     struct failover_timing failover;

@@ -1,4 +1,6 @@
 #include "tests/sim/site_archive.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "tests/sim/operations.h"
 
 bool site_archive_is_modelled(const struct sim *sim)
 {
@@ -33,4 +35,14 @@ void site_archive_fill_view(struct sim *sim, int i, struct pg_view *view)
     view->standby.archive_due = node->archive_due && view->in_recovery &&
                                 (view->state == PG_UP || view->state == PG_STARTING);
     view->pending_reload |= view->standby.archive_due;
+}
+
+void site_archive_after_cycle(struct sim *sim, int i)
+{
+    struct node *node = &sim->node[i];
+    if (!node->view.policy.remote_archive || !is_running_standby_leader(&node->view) ||
+        node->site_restarted)
+        return;
+    node->site_restarted = true;
+    operation_request_restart(sim, i);
 }

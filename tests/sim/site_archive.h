@@ -7,3 +7,5 @@ bool site_archive_is_modelled(const struct sim *sim);
 void site_archive_fetch_histories(struct sim *sim, int i);
 /* Call after the rest of the node's view of PostgreSQL is filled. */
 void site_archive_fill_view(struct sim *sim, int i, struct pg_view *view);
+/* An operator restarts each standby leader once, because few faults do while the cluster has that role. */
+void site_archive_after_cycle(struct sim *sim, int i);

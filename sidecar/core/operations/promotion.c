@@ -56,6 +56,8 @@ static const char *archive_obstacle(const struct view *view)
         [ARCHIVE_UNPROVEN] = "restore_command does not even deliver WAL that was already replayed",
         [ARCHIVE_ENDS] = NULL,
     };
+    if (view->archive.misled)
+        return "recovery may be aiming at a dismissed timeline until \"pgvigilctl restart\"";
     if (!view->policy.remote_archive || view->drain.remote == REMOTE_IS_PRIMARY)
         return NULL;
     /* Recovery has yet to leave a timeline that ends in a partial record, or to reach its fork. */
@@ -118,6 +120,13 @@ bool promotion_waits_for_member(const struct view *view, const char *name)
     return promotion_is_waiting_for_wal(view) && peer != NULL && has_more_wal(view, peer);
 }
 
+/* Another wait can take hours, so the end of the archive counts only when it has just been seen. */
+static bool must_check_archive_again(const struct view *view)
+{
+    return view->policy.remote_archive && view->drain.remote != REMOTE_IS_PRIMARY &&
+           view->drain.outdated;
+}
+
 bool promotion_decide_wait(const struct view *view, struct decision *decision)
 {
     const char *obstacle = source_obstacle(view);
@@ -142,13 +151,16 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision)
         return set_decision(
             decision, ACT_WAIT,
             "standby leader; the promotion waits: a member may be on another timeline");
-    return set_decision(decision, ACT_WAIT,
-                        "standby leader; all WAL has arrived for the promotion");
+    return set_decision(decision, ACT_WAIT, "standby leader; %s",
+                        must_check_archive_again(view)
+                            ? "the promotion waits: checking the archive once more"
+                            : "all WAL has arrived for the promotion");
 }
 
 static bool has_all_wal(const struct view *view)
 {
-    bool of_sources = source_obstacle(view) == NULL && conflict_of(view).kind == CONFLICT_NONE;
+    bool of_sources = source_obstacle(view) == NULL && !must_check_archive_again(view) &&
+                      conflict_of(view).kind == CONFLICT_NONE;
     return of_sources && member_ahead(view) == NULL && other_timelines_unreported(view) == NULL &&
            !other_timelines_are_uncompared(view);
 }

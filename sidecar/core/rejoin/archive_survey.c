@@ -76,22 +76,16 @@ static const struct archived_history *newest_candidate(const struct archive_surv
 /* Recovery looks for a later timeline only up to the first history that is missing, so it is enough to
  * hide the one after the last that may be followed. Until the archive has answered, the marks' numbers
  * must do. */
-static struct survey_effects choose_hidden(const struct archive_survey *survey,
-                                           const struct view *view)
+static uint32_t choose_hidden(const struct archive_survey *survey, const struct view *view)
 {
     const struct branch_marks *all = &view->dcs.branches;
     uint32_t offered = view->archive.timeline.tli, wanted = offered != 0 ? offered : survey->own;
     if (view->remote.timeline.tli > wanted) /* a remote primary overrules a dismissal */
         wanted = view->remote.timeline.tli;
-    for (size_t i = 0; i < survey->n; i++) {
-        const struct timeline *history = &survey->later[i].timeline;
-        if (history->tli <= wanted || !is_dismissed(view, history))
-            continue;
-        /* A promotion needs the file, so as not to take its number. */
-        bool passed = timeline_divergence(history, &view->pg.timeline) < view->pg.standby.replayed;
-        return (struct survey_effects){ wanted + 1,
-                                        offered != 0 || (passed && archive_survey_runs(view)) };
-    }
+    for (size_t i = 0; i < survey->n; i++)
+        if (survey->later[i].timeline.tli > wanted &&
+            is_dismissed(view, &survey->later[i].timeline))
+            return wanted + 1;
     uint32_t lowest = 0;
     for (size_t i = 0; i < all->n; i++) {
         const struct branch_mark *mark = &all->marks[i];
@@ -99,7 +93,21 @@ static struct survey_effects choose_hidden(const struct archive_survey *survey,
         if (applies && (lowest == 0 || mark->tli < lowest))
             lowest = mark->tli;
     }
-    return (struct survey_effects){ .hidden = lowest };
+    return lowest;
+}
+
+/* Recovery that aims at a copy's timeline goes on with its own where it finds no other segment. But it
+ * refuses the source's next timeline, and a promotion would write a wrong history. PostgreSQL does not
+ * show its aim. A server that has a later timeline sends that history again, so a restart is useless. */
+static bool is_misled(const struct view *view, const struct timeline *local)
+{
+    const struct pg_view *pg = &view->pg;
+    uint32_t own = pg->timeline.tli;
+    if (pg->state != PG_UP || pg->held || pg->standby.streaming || local->tli <= own)
+        return false;
+    bool leader_has_later =
+        view_leader_is_primary(view) && view_peer(view, view->dcs.leader)->member.timeline > own;
+    return !leader_has_later && view->remote.timeline.tli <= own && is_dismissed(view, local);
 }
 
 /* ---- which timeline grows ---- */
@@ -165,8 +173,8 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     return (struct branch_mark){ .tli = 0 };
 }
 
-struct survey_effects archive_survey_update(struct archive_survey *survey,
-                                            const struct survey_facts *facts, struct view *view)
+uint32_t archive_survey_update(struct archive_survey *survey, const struct survey_facts *facts,
+                               struct view *view)
 {
     if (view->pg.timeline.tli != 0)
         survey->own = view->pg.timeline.tli;
@@ -181,10 +189,11 @@ struct survey_effects archive_survey_update(struct archive_survey *survey,
     if (branch_marks_find(&view->dcs.branches, &survey->rival) != NULL)
         survey->rival.tli = 0; /* if the dismissal is undone, the growth must be seen again */
     view->archive.finding = find_growth(survey, facts, view);
-    const struct survey_effects effects = choose_hidden(survey, view);
-    if (effects.hidden > view->archive.newest)
-        view->archive.newest = effects.hidden;
-    return effects;
+    view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
+    uint32_t hidden = choose_hidden(survey, view);
+    if (hidden > view->archive.newest)
+        view->archive.newest = hidden;
+    return hidden;
 }
 
 /* ---- the rounds ---- */

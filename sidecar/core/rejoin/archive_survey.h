@@ -53,20 +53,17 @@ struct survey_facts {
     uint64_t segment_size; /* 0: not known */
     struct wall now;
     struct wall last_commit; /* that this member has replayed, by the source's clock */
-};
-
-/* What PostgreSQL must not see, because recovery aims at the newest history that it finds. */
-struct survey_effects {
-    uint32_t hidden; /* restore_command must not deliver this history; 0: none */
-    bool removes_it; /* nor may pg_wal have it, and the running server does not need it */
+    /* The newest history in the running server's pg_wal, unless it has WAL of it; else tli 0. */
+    const struct timeline *local;
 };
 
 void archive_survey_reset(struct archive_survey *survey);
 /* Takes the result of any fetch, by whichever module. */
 void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
-/* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. */
-struct survey_effects archive_survey_update(struct archive_survey *survey,
-                                            const struct survey_facts *facts, struct view *view);
+/* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. Returns the timeline
+ * whose history restore_command must not deliver, or 0: recovery aims at the newest that it finds. */
+uint32_t archive_survey_update(struct archive_survey *survey, const struct survey_facts *facts,
+                               struct view *view);
 
 /* A running member that follows the remote asks in rounds. A promotion has its own search. */
 bool archive_survey_runs(const struct view *view);

@@ -134,25 +134,27 @@ bool rule_follow(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
-/*
- * Restarts on request, to load copied replication slots, or because recovery is paused by
- * parameters that are lower than on the primary.
- */
+static const char *reason_to_restart(const struct view *view)
+{
+    bool automatic = !view->policy.pause;
+    if (automatic && view->pg.standby.slot_files_due && view_other_leads(view))
+        return "PostgreSQL reads copied replication slots only at start";
+    if (view->requests.restart)
+        return "a restart of PostgreSQL was requested";
+    if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)
+        return "recovery is paused because parameter settings are lower than on the primary";
+    if (automatic && view->archive.misled)
+        return "recovery may be aiming at a timeline that is dismissed";
+    return NULL;
+}
+
 bool rule_restart(const struct view *view, struct decision *decision)
 {
-    bool limits = standby_up(view) && view->pg.standby.needs_higher_limits && !view->policy.pause;
-    bool slots = view->pg.standby.slot_files_due && view_other_leads(view) && !view->policy.pause;
-    if (!(view->requests.restart || limits || slots) || view->pg.state != PG_UP)
+    const char *reason = reason_to_restart(view);
+    if (reason == NULL || view->pg.state != PG_UP)
         return false;
     copy_member_name(decision->peer, cascade_own_upstream(view));
-    if (slots)
-        return set_decision(decision, ACT_RESTART,
-                            "PostgreSQL reads copied replication slots only at start");
-    if (!view->requests.restart)
-        return set_decision(
-            decision, ACT_RESTART,
-            "recovery is paused because parameter settings are lower than on the primary");
-    return set_decision(decision, ACT_RESTART, "a restart of PostgreSQL was requested");
+    return set_decision(decision, ACT_RESTART, "%s", reason);
 }
 
 bool rule_reload(const struct view *view, struct decision *decision)

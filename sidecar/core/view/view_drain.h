@@ -34,7 +34,8 @@ enum archive_verdict {
     FIELD(lsn_t, remote_end)         /* the remote's position when it first answered */            \
     FIELD(uint32_t, remote_timeline) /* of that position */                                        \
     FIELD(enum archive_verdict, archive)                                                           \
-    FIELD(int64_t, idle_ms)    /* time since this member's position last changed */                \
+    FIELD(bool, outdated)   /* the archive may have grown since that verdict; another is coming */ \
+    FIELD(int64_t, idle_ms) /* time since this member's position last changed */                   \
     FIELD(int64_t, stalled_ms) /* time since the position changed or a check made progress */
 struct drain_view {
     VIEW_MEMBERS(DRAIN_VIEW_FIELDS)

@@ -1,16 +1,16 @@
 #include "sidecar/postgres/remote/archive_watch.h"
 
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-enum { REMOVE_AGAIN_MS = 5000 };
+enum { READ_AGAIN_MS = 5000 };
 
 struct archive_watch {
     const struct pg_server *server;
@@ -19,9 +19,10 @@ struct archive_watch {
     /* The server runs the command, because one that hangs would keep the guard from all others. */
     struct session *session;
     struct archive_fetch *fetch;
-    struct source *removal;
-    struct mono remove_at;
-    char *command; /* whose archive the survey is of; NULL: none */
+    struct source *work;
+    struct mono read_at;
+    struct timeline local; /* see struct survey_facts */
+    char *command;         /* whose archive the survey is of; NULL: none */
     uint64_t system_id;
     struct archive_survey survey;
 };
@@ -53,34 +54,43 @@ static void fetch_next_file(struct archive_watch *watch, const struct view *view
     });
 }
 
-struct removal {
+struct local_job {
     struct archive_watch *watch; /* not to be used in the worker thread */
-    char path[LIMIT_PATH];
+    struct pg_paths paths;
+    uint32_t own;
+    struct timeline found;
 };
 
-static void remove_history(void *arg)
+static void read_local_history(void *arg)
 {
-    const struct removal *removal = arg;
-    (void)unlink(removal->path);
+    struct local_job *job = arg;
+    uint32_t newest;
+    if (timelines_newest(job->paths.data, &newest, NULL) == ERR_OK && newest > job->own)
+        (void)datadir_history(&job->paths, newest, &job->found, NULL);
 }
 
-static void on_removed(void *arg)
+static void on_local_history(void *arg)
 {
-    auto_free struct removal *removal = arg;
-    removal->watch->removal = source_free(removal->watch->removal);
+    auto_free struct local_job *job = arg;
+    job->watch->work = source_free(job->watch->work);
+    job->watch->local = job->found;
 }
 
-/* Recovery falls back to pg_wal, and fetches the file again until its reload, so this is repeated. */
-static void remove_hidden_history(struct archive_watch *watch, const struct view *view,
-                                  uint32_t tli)
+/* It is read before a dismissal too, so that a promotion cannot come between the two. */
+static void watch_local_history(struct archive_watch *watch, const struct view *view)
 {
-    if (watch->removal != NULL || mono_before(view->now, watch->remove_at))
-        return;
-    struct removal *removal = mem_struct(struct removal);
-    removal->watch = watch;
-    wal_history_path(removal->path, watch->server->paths.data, tli);
-    watch->remove_at = mono_add(view->now, REMOVE_AGAIN_MS);
-    watch->removal = loop_work(watch->server->loop, remove_history, on_removed, free, removal);
+    if (view->pg.state != PG_UP || watch->command == NULL ||
+        (watch->survey.n == 0 && view->dcs.branches.n == 0)) {
+        watch->work = source_free(watch->work);
+        watch->local.tli = 0;
+        watch->read_at = view->now;
+    } else if (watch->work == NULL && !mono_before(view->now, watch->read_at)) {
+        struct local_job *job = mem_struct(struct local_job);
+        *job = (struct local_job){ watch, watch->server->paths, watch->found->later_wal };
+        watch->read_at = mono_add(view->now, READ_AGAIN_MS);
+        watch->work =
+            loop_work(watch->server->loop, read_local_history, on_local_history, free, job);
+    }
 }
 
 /* The survey outlasts standby_cluster until the promotion, which must skip the archive's timelines. */
@@ -102,19 +112,19 @@ static void follow_settings(struct archive_watch *watch, const struct view *view
 void archive_watch_update(struct archive_watch *watch, struct view *view)
 {
     follow_settings(watch, view);
-    struct survey_effects effects = { .hidden = 0 };
+    watch_local_history(watch, view);
+    uint32_t hidden = 0;
     const struct survey_facts facts = {
         .segment_size = watch->found->control_known ? watch->found->control.segment_size : 0,
         .now = clock_wall(),
         .last_commit = { probe_state(watch->server->probe)->facts.replayed_timestamp_us / 1000 },
+        .local = &watch->local,
     };
     if (watch->command != NULL)
-        effects = archive_survey_update(&watch->survey, &facts, view);
+        hidden = archive_survey_update(&watch->survey, &facts, view);
     else
         view->archive = (struct archive_view){ .newest = 0 };
-    conf_hide_history(watch->conf, effects.hidden);
-    if (effects.removes_it && view->policy.remote_archive && view->pg.state == PG_UP)
-        remove_hidden_history(watch, view, effects.hidden);
+    conf_hide_history(watch->conf, hidden);
     if (watch->command == NULL || facts.segment_size == 0 || !archive_survey_runs(view)) {
         watch->fetch = archive_fetch_free(watch->fetch);
         session_close(watch->session);
@@ -144,7 +154,7 @@ void archive_watch_free(struct archive_watch *watch)
 {
     archive_fetch_free(watch->fetch);
     session_free(watch->session);
-    source_free(watch->removal);
+    source_free(watch->work);
     free(watch->command);
     free(watch);
 }

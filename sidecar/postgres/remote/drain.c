@@ -14,6 +14,7 @@
 #include "sidecar/postgres/storage/archive_fetch.h"
 
 enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 70000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
+enum { VERDICT_LASTS_MS = 500 }; /* for the cycle that it triggers */
 
 struct drain {
     const struct pg_server *server;
@@ -27,7 +28,7 @@ struct drain {
     uint64_t system_id;
     uint32_t tli;
     lsn_t position;
-    struct mono moved_at, advanced_at;
+    struct mono moved_at, advanced_at, verdict_at;
     bool searching;
     struct archive_end search;
     unsigned timeouts; /* fetches that took too long; each doubles the limit */
@@ -160,8 +161,10 @@ static void on_fetched(void *arg, const struct fetch *fetch)
     enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
-    if (!drain->searching)
+    if (!drain->searching) {
         drain->seen.archive = verdict;
+        drain->verdict_at = loop_now(drain->server->loop);
+    }
     finish_check(drain, first && fetch->outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
@@ -245,6 +248,7 @@ void drain_update(struct drain *drain, struct view *view)
         return;
     }
     view->drain = drain->seen;
+    view->drain.outdated = mono_diff(view->now, drain->verdict_at) > VERDICT_LASTS_MS;
     view->drain.idle_ms = mono_diff(view->now, drain->moved_at);
     view->drain.stalled_ms = mono_diff(view->now, drain->advanced_at);
     if (drain->tool == NULL && drain->fetch == NULL && !view->pg.pending_reload &&

@@ -339,7 +339,7 @@ def checkpoint(context):
 
 @case("ahead-restartpoint")
 def restartpoint(context):
-    """The third member is cut off together with the primary, and makes that restartpoint. It is rewound too."""
+    """The third member is cut off together with the primary, and makes a restartpoint at its last checkpoint."""
     def edit(node, config):
         if not node.witness:
             del config["postgresql"]["parameters"]["max_wal_size"]
@@ -352,7 +352,6 @@ def restartpoint(context):
     for node in (old, third):
         node.cut([new, context.cluster.witness])
     old.sql("create table discarded ()", options=LOCAL)
-    old.sql("checkpoint", timeout=60)
     wait_for("the promotion", lambda: new.rest("/primary")[0] == 200, 60, 0.2)
 
     def recycled():

@@ -1,7 +1,7 @@
 """A standby cluster whose only source is an archive, which a failover or a promoted copy gives another timeline."""
 import signal
 
-from lab.cluster import BIN, DATA, wait_for
+from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, archived, wait_archived, write_segments
@@ -41,8 +41,8 @@ def sites(context):
     primary = cluster.wait_healthy()
     context.load().stop()
     primary.sql("create table t (n int)", timeout=60)
-    primary.exec("env", "PGPASSWORD=demo-superuser", f"{BIN}/pg_basebackup", "-h", "/tmp", "-U", "postgres",
-                 "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
+    primary.exec("env", f"PGPASSWORD={PASSWORDS['replicator']}", f"{BIN}/pg_basebackup", "-h", primary.ip,
+                 "-U", "replicator", "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
     site = cluster.data[2:]
     cluster.start(site)
     standby, = (node for node in cluster.data[:2] if node is not primary)
@@ -82,8 +82,9 @@ def promote_copy(cluster):
     cluster.witness.exec("sh", "-c", COPY, timeout=120)
 
 
-def publish_copy(cluster):
-    cluster.witness.exec("sh", "-ec", "cd /tmp/copied; for f in 00000002*; do cp $f /shared/tmp; mv /shared/tmp /shared/$f; done")
+def publish_copy(cluster, files="00000002*"):
+    cluster.witness.exec("sh", "-ec", "cd /tmp/copied; for name in " + files + "; do\n"
+                         "cp $name /shared/tmp; mv /shared/tmp /shared/$name; done")
 
 
 def pass_fork_of_copy(context, primary, site):
@@ -160,7 +161,7 @@ def copy(context):
     wait_alarm(leader, CONFLICT)
     leader.ctl("dismiss", "timeline", "2", "--force")
     wait_no_conflict(leader)
-    leader.ctl("dismiss", "timeline", "2", "--undo")
+    wait_for("the undo", lambda: leader.ctl("dismiss", "timeline", "2", "--undo"), 30, 0.5)
     wait_alarm(leader, CONFLICT)
     leader.ctl("dismiss", "timeline", "2", "--force")
     for node in site:
@@ -171,9 +172,7 @@ def copy(context):
     wait_same_rows(context, old, *site)
     assert not any(node.alarms() for node in site)
 
-    new.exec("cp", "/shared/00000002.history", f"{PGDATA}/pg_wal/")  # as its own restore_command would
-    old.ctl("edit-config", "--force", "-p", "restore_command=cp /shared/%f %p")
-    wait_for("the reload", lambda: new.sql("show restore_command") != [("",)], 30, 0.3)
+    new.exec("cp", "/shared/00000002.history", f"{PGDATA}/pg_wal/")  # so that its promotion skips the number
     old.ctl("switchover", "--force", "--candidate", new.name)
     commit_and_archive(new)
     wait_same_rows(context, new, *site)
@@ -182,15 +181,22 @@ def copy(context):
 
 @case("archive-site-copy-promotion")
 def copy_during_promotion(context):
-    """The promotion finds the copy's timeline. After its dismissal, the archive is still read to its end."""
+    """Recovery aims at a copy that has archived only its history, and goes on with the source's segments. The
+    promotion waits. After the dismissal, the archive is still read to its end."""
     primary, _, leader, other = sites(context)
-    pass_fork_of_copy(context, primary, [leader, other])
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    promote_copy(context.cluster)
+    publish_copy(context.cluster, "00000002.history")
+    wait_for("PostgreSQL's new aim", lambda: "new target timeline is 2" in leader.logs(), 60, 0.5)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
     remove_standby_cluster(leader)
     assert_blocked(leader, "pgvigilctl dismiss timeline 2")
     leader.exec("touch", "/shared/silent")
     commit_and_archive(primary, 500)
     leader.ctl("dismiss", "timeline", "2", "--force")
-    wait_renewals(leader, 2)
+    wait_renewals(leader, 3)
     leader.exec("rm", "/shared/silent")
     assert wait_primary([leader, other]) is leader
     wait_same_rows(context, primary, leader, other)

@@ -58,7 +58,8 @@ def promote_successor(node):
     """The stop of the former leader is no consent, because a pod can be evicted."""
     standby_leader([node])
     wait_promotion_blocked(node)
-    node.ctl("promote-cluster", "--accept-loss", "--force")
+    former, = (other for other in node.cluster.data[2:] if other is not node)
+    node.ctl("dismiss", "member", former.name, "--force")
     wait_for("the promotion", lambda: answers(node, "/primary"), 90, 0.5)
 
 
@@ -219,5 +220,6 @@ def standby_leader_drilled_rival(context):
     sound.kill()
     standby_leader([drilled])
     assert drilled.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
-    wait_for("a promotion without consent", lambda: answers(drilled, "/primary"), 60, 0.5)
+    wait_for("the dismissal", lambda: drilled.ctl("dismiss", "member", sound.name, "--force"), 30, 0.5)
+    wait_for("the promotion", lambda: answers(drilled, "/primary"), 60, 0.5)
     assert not context.writer.missing(drilled)

@@ -130,6 +130,9 @@ START_TEST(waits_for_an_absent_member_until_it_is_dismissed)
     view.drain.archive = ARCHIVE_HAS_MORE;
     ck_assert(!promotion_update_memory(&view));
     view.drain.archive = ARCHIVE_ENDS;
+    view.drain.outdated = true;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.outdated = false;
     ck_assert(promotion_update_memory(&view));
 }
 END_TEST

@@ -1,5 +1,6 @@
 #include "sidecar/core/rejoin/archive_survey.h"
 
+#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -9,7 +10,8 @@ enum { SEGMENT = 1 << 24, PASSED = VIEW_LSN - 8, AHEAD = VIEW_LSN + 8, TIMELINES
 static struct view view;
 static struct archive_survey survey;
 static struct survey_facts facts;
-static struct survey_effects effects;
+static uint32_t hidden;
+static struct timeline local;
 static struct archive {
     lsn_t forks[TIMELINES]; /* where each timeline leaves the first; LSN_NONE: it has no history */
     uint64_t end;           /* the first segment of timeline 1 that is missing */
@@ -29,7 +31,9 @@ static void setup(void)
     copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
     archive_survey_reset(&survey);
     archive = (struct archive){ .end = VIEW_LSN / SEGMENT };
-    facts = (struct survey_facts){ .segment_size = SEGMENT, .now = { VIEW_NOW_MS } };
+    facts =
+        (struct survey_facts){ .segment_size = SEGMENT, .now = { VIEW_NOW_MS }, .local = &local };
+    local.tli = 0;
 }
 
 static struct fetch fetch(struct wal_file file)
@@ -55,7 +59,7 @@ static void run_for(int seconds)
             const struct fetch result = fetch(file);
             archive_survey_handle_fetch(&survey, &result, view.now);
         }
-        effects = archive_survey_update(&survey, &facts, &view);
+        hidden = archive_survey_update(&survey, &facts, &view);
     }
 }
 
@@ -74,8 +78,7 @@ START_TEST(an_ordinary_archive_is_asked_for_one_file_in_each_round)
 {
     run_for(60);
     ck_assert_uint_eq(archive.fetches, 6);
-    ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 &&
-              effects.hidden == 0);
+    ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 && hidden == 0);
     archive = (struct archive){ .hangs = true };
     run_for(60);
     ck_assert_uint_eq(archive.fetches, 1);
@@ -99,23 +102,43 @@ START_TEST(a_dismissed_history_is_hidden_until_a_later_one_needs_it)
 {
     archive.forks[2] = PASSED;
     dismiss(2);
-    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view).hidden, 2);
+    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view), 2);
     run_for(1);
-    ck_assert(view.archive.timeline.tli == 0 && effects.hidden == 2 && effects.removes_it);
-    view.policy.promoting = true;
-    run_for(1);
-    ck_assert(!effects.removes_it && view.archive.newest == 2);
-    view.policy.promoting = false;
+    ck_assert(view.archive.timeline.tli == 0 && hidden == 2);
+    ck_assert_uint_eq(view.archive.newest, 2);
     archive.forks[3] = AHEAD;
     run_for(10);
-    ck_assert(view.archive.timeline.tli == 3 && effects.hidden == 0);
+    ck_assert(view.archive.timeline.tli == 3 && hidden == 0);
     archive.forks[4] = PASSED;
     dismiss(4);
     run_for(10);
-    ck_assert(view.archive.timeline.tli == 3 && effects.hidden == 4 && effects.removes_it);
+    ck_assert(view.archive.timeline.tli == 3 && hidden == 4);
     view.remote.timeline.tli = 4;
     run_for(1);
-    ck_assert_uint_eq(effects.hidden, 0);
+    ck_assert_uint_eq(hidden, 0);
+}
+END_TEST
+
+START_TEST(a_server_that_has_read_a_dismissed_history_is_restarted)
+{
+    archive.forks[2] = PASSED;
+    local = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    run_for(1);
+    DECIDES(&view, "standby-leader", ACT_WAIT);
+    dismiss(2);
+    run_for(1);
+    DECIDES(&view, "restart", ACT_RESTART);
+    view.policy.promoting = true;
+    view.dcs.n_peers = 0;
+    view.drain.archive = ARCHIVE_ENDS;
+    ck_assert(!promotion_update_memory(&view));
+    view.pg.held = true;
+    run_for(1);
+    ck_assert(!view.archive.misled);
+    view.pg.held = false;
+    view.remote.timeline = local;
+    run_for(1);
+    ck_assert(!view.archive.misled);
 }
 END_TEST
 
@@ -127,7 +150,7 @@ START_TEST(the_source_can_use_a_dismissed_number_again)
     run_for(1);
     archive = (struct archive){ .forks[2] = AHEAD };
     run_for(20);
-    ck_assert(view.archive.timeline.tli == 2 && effects.hidden == 3);
+    ck_assert(view.archive.timeline.tli == 2 && hidden == 3);
 }
 END_TEST
 
@@ -212,6 +235,7 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_left_is_reported_if_it_goes_on);
     tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
     tcase_add_test(tests, only_the_newest_histories_are_kept);
+    tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
