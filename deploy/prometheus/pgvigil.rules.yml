@@ -285,8 +285,17 @@ groups:
           severity: critical
         annotations:
           summary: "The promotion of {{ $labels.name }} waits for WAL ({{ $labels.scope }})"
-          description: "Repair the archive or the remote, or accept the loss with pgvigilctl promote-cluster --accept-loss."
+          description: "pgvigilctl list shows what it waits for, and the command that ends the wait."
           runbook_url: "docs/runbook.md#promotion-blocked"
+      - alert: PgvigilTimelineConflict
+        expr: pgvigil_alarm_active{code="timeline-conflict"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.name }} and its archive disagree about the source's timeline ({{ $labels.scope }})"
+          description: "The standby cluster may lack the source's commits. pgvigilctl list shows the commands."
+          runbook_url: "docs/runbook.md#timeline-conflict"
       - alert: PgvigilSyncStalled
         expr: pgvigil_alarm_active{code="sync-stalled"} == 1
         for: 1m

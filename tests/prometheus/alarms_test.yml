@@ -19,6 +19,7 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="reinit-required"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="replay-stalled"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="promotion-blocked"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="timeline-conflict"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="sync-stalled"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="disk-low"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-retention"}', values: '0x9 1x9 0x5'}
@@ -47,6 +48,7 @@ tests:
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilReplayStalled", code="replay-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilPromotionBlocked", code="promotion-blocked", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilTimelineConflict", code="timeline-conflict", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
@@ -66,6 +68,7 @@ tests:
           - {labels: '{alertname="PgvigilReinitRequired", code="reinit-required", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilReplayStalled", code="replay-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilPromotionBlocked", code="promotion-blocked", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilTimelineConflict", code="timeline-conflict", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSlotRetention", code="slot-retention", severity="warning"}', value: 1}
