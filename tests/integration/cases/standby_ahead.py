@@ -363,7 +363,7 @@ def restartpoint(context):
     for node in (old, third):
         wait_following(node, new)
         assert evidence.planned(node, "pg_rewind") and not old_directories(node) and not context.writer.missing(node)
-    wait_for("the release of the WAL", lambda: not third.exec("find", f"{PGDATA}/pg_wal", "-path", "*pgvigil_pins*"), 30, 0.5)
+    wait_for("the release of the WAL", lambda: "pgvigil_pins" not in third.exec("ls", f"{PGDATA}/pg_wal"), 30, 0.5)
 
 
 def delayed_ahead(context):

@@ -1,13 +1,13 @@
 """A standby cluster whose only source is an archive, which a failover or a promoted copy gives another timeline."""
 import signal
 
-from lab.cluster import BIN, DATA, PASSWORDS, wait_for
+from lab.cluster import BIN, PASSWORDS, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, archived, wait_archived, write_segments
 from scenarios.members import wait_alarm, wait_renewals
 from scenarios.promotion import remove_standby_cluster, wait_primary
-from scenarios.rejoin import PGDATA, catch_up
+from scenarios.rejoin import PGDATA, catch_up, old_directories
 from scenarios.standby_cluster import SITE_B, answers, put_in_site_b, standby_leader, wait_site
 
 from . import case
@@ -33,7 +33,8 @@ def sites(context):
         if node.name in SITE_B:
             put_in_site_b(node, config, {"restore_command": RESTORE, "create_replica_methods": ["copy"]})
             config["bootstrap"]["dcs"]["postgresql"] = {}
-            config["postgresql"]["copy"] = {"command": f"cp -aT /shared/base {PGDATA}", "no_params": True, "no_leader": 1}
+            config["postgresql"]["copy"] = {"command": f"cp -aT /shared/base {PGDATA}", "no_params": True,
+                                            "no_leader": 1}
     cluster = context.make(data=4, ttl=5, shared=True, edit=edit, dcs={
         "synchronous_mode_strict": True, "postgresql": {"parameters": {
             "archive_mode": "on", "archive_command": ARCHIVE, "autovacuum": "off"}}})
@@ -139,7 +140,7 @@ def diverged(context):
     remove_standby_cluster(leader)
     assert_blocked(leader, f"pgvigilctl reinit {leader.name}")
     leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
-    assert leader.exec("sh", "-c", f"ls {DATA}/pg/data.old-*/PG_VERSION") and not evidence.planned(leader, "remove data")
+    assert old_directories(leader) and not evidence.planned(leader, "remove data")
     wait_alarm(other, "reinit-required", f"pgvigilctl reinit {other.name}")
     leader.ctl("reinit", other.name, "--force", timeout=60)
     assert wait_primary([leader, other]) is leader
@@ -246,4 +247,5 @@ def followed_copy(context):
     leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
     other.start()
     wait_same_rows(context, primary, leader, other)
-    assert not any(node.sql("select to_regclass('of_copy')")[0][0] or CONFLICT in node.alarms() for node in (leader, other))
+    for node in (leader, other):
+        assert node.sql("select to_regclass('of_copy')") == [(None,)] and CONFLICT not in node.alarms()
