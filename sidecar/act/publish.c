@@ -128,12 +128,17 @@ static void on_key_written(void *arg, enum err_code code, const struct err *err,
     write_key_if_needed(pub_key); /* the desired value may have changed meanwhile */
 }
 
+static bool is_leaders_key(const struct pub_key *pub_key)
+{
+    return !pub_key->under_lease && pub_key->topic != TOPIC_RECEIVER;
+}
+
 static bool may_write_key(const struct pub_key *pub_key)
 {
     const struct lease *lease = lease_keeper_lease(pub_key->publish->spec.keeper);
     if (pub_key->value == NULL || pub_key->txn != NULL)
         return false;
-    return pub_key->under_lease ? lease->id != 0 : lease->owns_key;
+    return is_leaders_key(pub_key) ? lease->owns_key : lease->id != 0;
 }
 
 static int64_t status_interval_ms(const char *value)
@@ -158,7 +163,7 @@ static void write_key(struct pub_key *pub_key)
         txn_put_failsafe(&txn, lease, pub_key->doubt.compared);
         dcs_txn_add(pub_key->txn, &txn, pub_key->value);
     } else {
-        if (!pub_key->under_lease)
+        if (is_leaders_key(pub_key))
             dcs_txn_expect(pub_key->txn, KEY_LEADER, ETCD_CREATE_REVISION, lease->create_revision);
         dcs_txn_put(pub_key->txn, pub_key->name, pub_key->value, pub_key->lease);
     }
@@ -335,7 +340,7 @@ void publish_event(struct publish *publish, const char *kind, const char *text)
 }
 
 /* Sets up a published key. With `under_lease`, the key is `name` plus this member's name and is
- * attached to its lease. Other keys are written only by the leader. */
+ * attached to its lease. For the others, see is_leaders_key(). */
 static void pub_key_init(struct publish *publish, enum topic topic, const char *name,
                          bool under_lease)
 {

@@ -48,7 +48,7 @@ void publish_status(struct publish *publish, lsn_t optime);
 /* Writes the keys of cluster/archive.h. A NULL argument leaves its key alone. */
 void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
                      const struct archive_report *report);
-/* Writes pgvigil/receiver on the leader. NULL leaves the key alone. */
+/* Writes pgvigil/receiver, which any member may. NULL leaves the key alone. */
 void publish_receiver(struct publish *publish, const char *json);
 /* Writes pgvigil/witness/<self> under this process's lease, in place of a member key. */
 void publish_witness(struct publish *publish, const char *json);

@@ -7,20 +7,33 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
-/* The ID has the position too, because the numbers begin again after a major upgrade. */
-static struct api_timeline_skip newest_skip(const struct timeline *timeline)
+/* Returns the newest skip before the history's entry `*end`, and moves `*end` to it. The ID has the
+ * position too, because the numbers begin again after a major upgrade. */
+static struct api_timeline_skip previous_skip(const struct timeline *timeline, uint32_t *end)
 {
-    struct api_timeline_skip skip = { .to = timeline->tli };
     char lsn[LSN_TEXT_MAX];
-    for (uint32_t i = timeline->n; i-- > 0; skip.to = skip.from) {
-        skip.from = timeline->entries[i].tli;
-        if (skip.to - skip.from == 1)
-            continue;
-        (void)snprintf(skip.id, sizeof(skip.id), "%u@%s", skip.to,
-                       lsn_format(timeline->entries[i].switch_at, lsn));
-        return skip;
+    while (*end > 0) {
+        uint32_t to = *end < timeline->n ? timeline->entries[*end].tli : timeline->tli;
+        const struct timeline_entry *entry = &timeline->entries[--*end];
+        struct api_timeline_skip skip = { .from = entry->tli, .to = to };
+        (void)snprintf(skip.id, sizeof(skip.id), "%u@%s", to, lsn_format(entry->switch_at, lsn));
+        if (to - entry->tli > 1)
+            return skip;
     }
     return (struct api_timeline_skip){ .id = "" };
+}
+
+/* An acknowledgement covers the earlier skips too. */
+static bool is_unacknowledged_skip(const struct timeline *timeline, const char *id,
+                                   const char *acknowledged)
+{
+    for (uint32_t end = timeline->n;;) {
+        struct api_timeline_skip skip = previous_skip(timeline, &end);
+        if (skip.id[0] == '\0' || text_equal(skip.id, acknowledged))
+            return false;
+        if (text_equal(skip.id, id))
+            return true;
+    }
 }
 
 /* Absent members count too. */
@@ -35,15 +48,13 @@ static bool is_slot_of_member(const struct view *view, const char *slot)
     return false;
 }
 
-/* A base backup also streams WAL without replaying it, under its program's or a member's name. */
-static const char *streaming_receiver(const struct view *view, const struct pg_facts *facts)
+/* A base backup also streams WAL without replaying it. That of a clone is named pgvigil_clone. */
+static const char *streaming_receiver(const struct pg_facts *facts)
 {
-    char slot[LIMIT_NAME];
     for (size_t i = 0; i < facts->n_walsenders; i++) {
         const char *name = facts->walsenders[i].application_name;
-        member_slot_name(name, slot);
         if (facts->walsenders[i].only_stores && strcmp(name, "pg_basebackup") != 0 &&
-            !is_slot_of_member(view, slot))
+            !text_starts_with(name, "pgvigil_"))
             return name;
     }
     return NULL;
@@ -65,13 +76,15 @@ struct api_timeline_skip timeline_skip_find(const struct view *view, const struc
                                             const char *record, const char *acknowledged)
 {
     static const struct api_timeline_skip none;
-    struct api_timeline_skip skip = newest_skip(&view->pg.timeline);
+    uint32_t end = view->pg.timeline.n;
+    struct api_timeline_skip skip = previous_skip(&view->pg.timeline, &end);
     if (skip.id[0] == '\0' || !view->dcs.loaded || text_equal(skip.id, acknowledged))
         return none;
     auto_json json_t *noted = record != NULL ? json_parse_or_null(record, strlen(record)) : NULL;
-    const char *client = text_equal(json_string_at(noted, "skip"), skip.id)
-                             ? json_string_or_empty(noted, "client")
-                             : streaming_receiver(view, facts);
+    skip.noted =
+        is_unacknowledged_skip(&view->pg.timeline, json_string_at(noted, "skip"), acknowledged);
+    const char *client =
+        skip.noted ? json_string_or_empty(noted, "client") : streaming_receiver(facts);
     const char *name = client != NULL ? client : idle_slot(view, facts);
     if (name == NULL)
         return none;
@@ -83,7 +96,7 @@ struct api_timeline_skip timeline_skip_find(const struct view *view, const struc
 /* An idle slot is not noted, because that of a second site is idle after every promotion. */
 void timeline_skip_write_record(struct text *to, const struct api_timeline_skip *skip)
 {
-    if (!skip->streamed)
+    if (!skip->streamed || skip->noted)
         return;
     auto_json json_t *record = json_pack("{s:s,s:s}", "skip", skip->id, "client", skip->name);
     if (record != NULL)

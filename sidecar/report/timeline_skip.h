@@ -4,7 +4,7 @@
  * Recovery stops at the first number without a history file, and the files of skipped numbers reach
  * only the archive that archive_command writes (V3). An archive of streamed WAL therefore needs a new
  * base backup. pgvigil cannot see that archive, so doctor warns until an administrator acknowledges
- * the skip. The leader notes the client in pgvigil/receiver, so that the warning outlasts it. No I/O. */
+ * the skip. A member notes such a client in pgvigil/receiver, so that the warning outlasts it. No I/O. */
 #include "sidecar/api/state.h"
 #include "sidecar/core/view/view.h"
 #include "sidecar/postgres/probe/facts.h"

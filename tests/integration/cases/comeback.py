@@ -402,7 +402,7 @@ def skip_finding(node):
 
 @case("timeline-skipped-acknowledged")
 def skip_acknowledged(context):
-    """doctor warns only once pg_receivewal has streamed, and then until its command is run."""
+    """doctor warns only once pg_receivewal has streamed, here from a standby, and then until its command is run."""
     first, second = up(context, ttl=5, dcs={**ASYNC, "maximum_lag_on_failover": 1 << 30})
     client = f"-d 'host={first.ip} user=replicator password=demo-replication'"
     cluster, keeper = context.cluster, context.cluster.witness
@@ -412,8 +412,12 @@ def skip_acknowledged(context):
     assert not skip_finding(first)
     second.start()
     wait_for("the other follows", lambda: second.name in streaming(first), 90, 0.3)
+    first.ctl("edit-config", "--force", "-s", "postgresql.basebackup.max-rate=10M")
+    first.ctl("reinit", second.name, "--force", "--wait")
+    wait_for("the clone follows", lambda: second.name in streaming(first), 90, 0.3)
     assert not skip_finding(first)
-    docker("exec", "-d", keeper.container, "sh", "-c", f"exec pg_receivewal {client} -D /tmp/wal")
+    docker("exec", "-d", keeper.container, "sh", "-c",
+           f"exec pg_receivewal {client.replace(first.ip, second.ip)} -D /tmp/wal")
     wait_for("the record", lambda: cluster.key("pgvigil/receiver"), 30, 0.2)
     assert keeper.signal(r"^\S*pg_receivewal", signal.SIGKILL)
     first.ctl("switchover", "--force")

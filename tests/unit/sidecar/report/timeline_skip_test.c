@@ -54,12 +54,18 @@ START_TEST(a_receiver_is_remembered_until_the_skip_is_acknowledged)
 }
 END_TEST
 
-START_TEST(a_later_skip_is_judged_by_itself)
+START_TEST(a_later_skip_inherits_an_unacknowledged_warning)
 {
     view.pg.timeline.tli = 6;
-    ck_assert_str_eq(found(RECORD, NULL), "");
+    ck_assert_str_eq(found(RECORD, NULL), "6@0/5000000");
+    ck_assert_str_eq(found(RECORD, "6@0/5000000"), "");
+    ck_assert_str_eq(found(RECORD, SKIP), "");
     facts.n_walsenders = 1;
     ck_assert_str_eq(found(RECORD, SKIP), "6@0/5000000");
+    facts.n_walsenders = 0;
+    view.pg.timeline.entries[view.pg.timeline.n++] = (struct timeline_entry){ 6, 0x6000000 };
+    view.pg.timeline.tli = 8;
+    ck_assert_str_eq(found(RECORD, "6@0/5000000"), "");
 }
 END_TEST
 
@@ -83,7 +89,8 @@ START_TEST(other_clusters_see_nothing)
         view.pg.timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, 100 } } };
     sender.only_stores = _i != REPLAYS;
     if (_i == BASE_BACKUP || _i == CLONE)
-        text_copy(sender.application_name, LIMIT_NAME, _i == CLONE ? "b-1" : "pg_basebackup");
+        text_copy(sender.application_name, LIMIT_NAME,
+                  _i == CLONE ? "pgvigil_clone" : "pg_basebackup");
     slot.physical = _i != LOGICAL;
     if (_i == MEMBERS || _i == OURS)
         text_copy(slot.name, LIMIT_NAME, _i == MEMBERS ? "b_1" : "pgvigil_archive");
@@ -101,7 +108,7 @@ int main(void)
     TCase *tcase = tcase_create("timeline_skip");
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, a_receiver_is_remembered_until_the_skip_is_acknowledged);
-    tcase_add_test(tcase, a_later_skip_is_judged_by_itself);
+    tcase_add_test(tcase, a_later_skip_inherits_an_unacknowledged_warning);
     tcase_add_test(tcase, an_idle_slot_counts_while_it_is_idle);
     tcase_add_loop_test(tcase, other_clusters_see_nothing, 0, OTHERS);
     suite_add_tcase(suite, tcase);
