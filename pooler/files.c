@@ -28,17 +28,19 @@ enum { AFTER_HOLD_S = 30 }; /* for the queue of held clients to drain */
  * PostgreSQL would therefore not be asked (deploy/pgbouncer/open-pools.patch). */
 static const char auth_query[] =
     "SELECT coalesce(c.username, '" POOLER_REFUSED_ROLE "'),"
-    " coalesce(c.verifier, '" POOLER_FALSE_VERIFIER "')"
-    " FROM (SELECT) one LEFT JOIN " POOLER_LOOKUP "($1::pg_catalog.text) c"
-    " ON EXISTS (SELECT FROM pg_catalog.pg_proc p, pg_catalog.pg_roles r"
-    " WHERE p.oid" EQUALS "'" POOLER_LOOKUP
-    "(pg_catalog.text)'::pg_catalog.regprocedure::pg_catalog.oid"
-    " AND r.oid" EQUALS "p.proowner AND r.rolsuper)"
-    " AND NOT EXISTS (SELECT FROM pg_catalog.pg_database d, pg_catalog.pg_roles r"
-    " WHERE d.datname" EQUALS "NULL/*database*/::pg_catalog.name"
-    " AND r.rolname" EQUALS "c.username::pg_catalog.name"
-    " AND (d.datconnlimit" EQUALS "0 OR NOT d.datallowconn"
-    " OR NOT pg_catalog.has_database_privilege(r.oid, d.oid, 'CONNECT')))";
+    " coalesce(c.verifier, '" POOLER_FALSE_VERIFIER(
+        "AAAAAAAAAAAAAAAAAAAAAA==") "')"
+                                    " FROM (SELECT) one LEFT JOIN " POOLER_LOOKUP
+                                    "($1::pg_catalog.text) c"
+                                    " ON EXISTS (SELECT FROM pg_catalog.pg_proc p, pg_catalog.pg_roles r"
+                                    " WHERE p.oid" EQUALS "'" POOLER_LOOKUP
+                                    "(pg_catalog.text)'::pg_catalog.regprocedure::pg_catalog.oid"
+                                    " AND r.oid" EQUALS "p.proowner AND r.rolsuper)"
+                                    " AND NOT EXISTS (SELECT FROM pg_catalog.pg_database d, pg_catalog.pg_roles r"
+                                    " WHERE d.datname" EQUALS "NULL/*database*/::pg_catalog.name"
+                                    " AND r.rolname" EQUALS "c.username::pg_catalog.name"
+                                    " AND (d.datconnlimit" EQUALS "0 OR NOT d.datallowconn"
+                                    " OR NOT pg_catalog.has_database_privilege(r.oid, d.oid, 'CONNECT')))";
 
 /* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {

@@ -6,6 +6,7 @@
 set -eu
 here=$(cd -- "$(dirname -- "$0")" && pwd)
 output=$(realpath -m "${1:?usage: build.sh FILE}")
+first_with_debians_fixes=1.26.1
 archive=
 [ -z "${PGBOUNCER_SOURCE:-}${PGBOUNCER_SHA256:-}" ] || archive=$("$here/source.sh")
 work=$(mktemp -d)
@@ -43,15 +44,24 @@ if [ -n "$archive" ]; then
 	tar -xf "$archive" --strip-components=1 --no-same-owner
 	version=$(sed -n "s/^PACKAGE_VERSION='\(.*\)'$/\1/p" configure) && [ -n "$version" ] ||
 		fail "the archive is not a release of PgBouncer with a configure script; use pgbouncer-VERSION.tar.gz from its download page"
-	! dpkg --compare-versions "$version" lt "${debian##*/pgbouncer-}" ||
-		fail "PgBouncer $version is older than Debian's ${debian##*/}, and lacks its security fixes; use a later release"
 	if [ "$version" = "${debian##*/pgbouncer-}" ]; then
 		echo "Debian has this version, so its security patches are applied"
 		sed '/^#/d; /^$/d' "$debian/debian/patches/series" | while read -r name _; do
 			patch -p1 --forward --batch <"$debian/debian/patches/$name"
 		done
+	elif dpkg --compare-versions "$version" lt "$first_with_debians_fixes" ||
+		dpkg --compare-versions "$version" lt "${debian##*/pgbouncer-}"; then
+		fail "PgBouncer $version lacks security fixes that Debian's ${debian##*/} has; use the latest release"
 	fi
 fi
+
+# True if the patch names vulnerabilities, and the source has a patch of Debian's for each.
+debian_has_fixed() {
+	[ "$version" = "${debian##*/pgbouncer-}" ] && numbers=$(head -n 1 "$1" | grep -o 'CVE-[0-9-]*[0-9]') || return 1
+	for number in $numbers; do
+		grep -qwF "$number" "$debian/debian/patches/series" || return 1
+	done
+}
 
 while read -r name; do
 	patch=$here/$name.patch
@@ -63,8 +73,7 @@ while read -r name; do
 	esac
 	if [ -n "$fixed" ] && dpkg --compare-versions "$version" ge "$fixed"; then
 		echo "PgBouncer $version does not need $name"
-	elif [ -n "$fixed" ] && [ "$version" = "${debian##*/pgbouncer-}" ] &&
-		! sed '/^--- /,$d' "$patch" | grep -o 'CVE-[0-9-]*' | grep -qvxF "$(grep -o 'CVE-[0-9-]*[0-9]' "$debian/debian/changelog")"; then
+	elif debian_has_fixed "$patch"; then
 		echo "Debian has its own fix in place of $name"
 	elif patch -p1 --reverse --force --dry-run <"$patch" >/dev/null; then
 		echo "this source already has $name"

@@ -14,8 +14,8 @@
  * without a row it accepts the empty password for a role that has logged in before. So a role without
  * a valid password gets this verifier, which no password matches. */
 #define POOLER_FALSE_KEY "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
-#define POOLER_FALSE_VERIFIER                                                                      \
-    "SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$" POOLER_FALSE_KEY ":" POOLER_FALSE_KEY
+#define POOLER_FALSE_VERIFIER(salt)                                                                \
+    "SCRAM-SHA-256$4096:" salt "$" POOLER_FALSE_KEY ":" POOLER_FALSE_KEY
 /* An unknown, locked or hidden role also gets this name, under which PgBouncer continues the login.
  * The prefix is reserved, so PostgreSQL refuses it even after a method that needs no password. With
  * a single name, made-up ones take no memory. An error would cost the look-up's connection. */

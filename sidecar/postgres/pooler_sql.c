@@ -4,32 +4,44 @@
 
 #define LOOKUP POOLER_LOOKUP "(text)"
 #define FUNCTION_OID "to_regprocedure('" LOOKUP "')"
+#define ROLE_OID "to_regrole('" POOLER_ROLE "')"
+#define IS_NOT_SET_UP                                                                              \
+    "has_function_privilege(" ROLE_OID ", " FUNCTION_OID ", 'EXECUTE') IS NOT TRUE"
 
 /* A dump that an ordinary role has restored leaves that role with a copy of our function, in a
  * schema that holds nothing else. Anybody can imitate that, so both are dropped, with their grants. */
-#define IS_RESTORED_COPY                                                                           \
-    "EXISTS (SELECT FROM pg_proc p WHERE p.oid = " FUNCTION_OID                                    \
-    " AND p.prosrc LIKE '%pg_authid a%' AND NOT EXISTS (SELECT FROM pg_depend d"                   \
-    " WHERE d.refclassid = 'pg_namespace'::regclass AND d.refobjid = p.pronamespace"               \
-    " AND d.objid <> p.oid OR d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid))"
+#define IS_RESTORED_COPY                                                                                  \
+    "EXISTS (SELECT FROM pg_proc p WHERE p.oid = " FUNCTION_OID                                           \
+    " AND p.prokind = 'f' AND p.prosrc LIKE '%pg_authid a%' AND NOT EXISTS (SELECT FROM pg_depend d"      \
+    " WHERE d.refclassid = 'pg_namespace'::regclass AND d.refobjid = p.pronamespace AND d.objid <> p.oid" \
+    " OR d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid"                                       \
+    " OR d.deptype = 'e' AND d.objid IN (p.oid, p.pronamespace)))"
 
 /* The objects that a non-superuser controls. Their owner could replace the look-up, and the role's
- * administrator could call it. */
+ * administrator could call it. So could a function that the role owned before we came to it. */
 #define UNTRUSTED                                                                                  \
-    "(SELECT o.kind, o.remedy, r.rolname FROM ("                                                   \
-    " SELECT 'role', 'ALTER ROLE " POOLER_ROLE " RENAME TO " POOLER_ROLE "_old', member"           \
-    " FROM pg_auth_members WHERE roleid = to_regrole('" POOLER_ROLE "') AND admin_option"          \
-    " UNION ALL SELECT 'schema', 'ALTER SCHEMA " POOLER_ROLE " RENAME TO " POOLER_ROLE "_old',"    \
-    " nspowner FROM pg_namespace WHERE nspname = '" POOLER_ROLE "'"                                \
-    " UNION ALL SELECT 'function', 'DROP FUNCTION " LOOKUP "', proowner"                           \
-    " FROM pg_proc WHERE oid = " FUNCTION_OID ") o (kind, remedy, holder)"                         \
-    " JOIN pg_authid r ON r.oid = o.holder WHERE NOT r.rolsuper) untrusted"
+    "(SELECT o.*, r.rolname FROM ("                                                                \
+    " SELECT 'role', roleid, member FROM pg_auth_members WHERE roleid = " ROLE_OID                 \
+    " AND admin_option"                                                                            \
+    " UNION ALL SELECT 'role', refobjid, refobjid FROM pg_shdepend WHERE refobjid = " ROLE_OID     \
+    " AND refclassid = 'pg_authid'::regclass AND deptype = 'o' AND " IS_NOT_SET_UP                 \
+    " UNION ALL SELECT 'schema', oid, nspowner FROM pg_namespace WHERE nspname = '" POOLER_ROLE    \
+    "'"                                                                                            \
+    " UNION ALL SELECT 'routine', oid, proowner FROM pg_proc WHERE oid = " FUNCTION_OID            \
+    ") o (kind, id, holder) JOIN pg_authid r ON r.oid = o.holder WHERE NOT r.rolsuper) untrusted"
+
+#define END_SESSIONS                                                                               \
+    " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '" POOLER_ROLE "';"
 
 const char pooler_inspect_sql[] =
     "SELECT current_setting('max_connections')::int - sum(setting::int),"
-    " (SELECT format('its %s is controlled by %I, which is not a superuser. As a superuser, run"
-    " \"%s\" in the database %I', kind, rolname, remedy, current_database()) FROM " UNTRUSTED
-    " WHERE kind = 'role' OR NOT " IS_RESTORED_COPY " LIMIT 1)"
+    " (SELECT format('its %s is controlled by %s. As a superuser, run"
+    " \"ALTER %s %s RENAME TO refused_%s\" in the database %I', kind,"
+    " CASE WHEN id = holder THEN 'whoever made the objects that it owns'"
+    " ELSE quote_ident(rolname) || ', which is not a superuser' END, upper(kind),"
+    " CASE kind WHEN 'routine' THEN '" LOOKUP "' ELSE '" POOLER_ROLE
+    "' END, id, current_database())"
+    " FROM " UNTRUSTED " WHERE kind = 'role' OR NOT " IS_RESTORED_COPY " LIMIT 1)"
     " FROM pg_settings WHERE name IN ('reserved_connections', 'superuser_reserved_connections')";
 
 /* The function hides the verifiers of roles that can read the server's files or take over the
@@ -39,7 +51,9 @@ const char pooler_setup_sql[] =
     "DO $$ BEGIN"
     " IF EXISTS (SELECT FROM " UNTRUSTED ") AND " IS_RESTORED_COPY " THEN"
     " DROP FUNCTION " LOOKUP "; DROP SCHEMA " POOLER_ROLE "; END IF;"
-    " IF to_regrole('" POOLER_ROLE "') IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
+    " IF " ROLE_OID " IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
+    /* They may be those of the role's creator. */
+    " IF " IS_NOT_SET_UP " THEN" END_SESSIONS " END IF;"
     /* The user's limits stay, unless they refuse every login. */
     " IF (SELECT rolconnlimit = 0 FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
     " ALTER ROLE " POOLER_ROLE " CONNECTION LIMIT -1; END IF;"
@@ -60,32 +74,33 @@ const char pooler_setup_sql[] =
     " LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$"
     " SELECT coalesce(a.rolname::text, '" POOLER_REFUSED_ROLE "'),"
     " CASE WHEN a.rolvaliduntil < now() OR a.rolpassword IS NULL"
-    " THEN '" POOLER_FALSE_VERIFIER "' ELSE a.rolpassword END"
-    " FROM (SELECT) one LEFT JOIN pg_authid a"
-    " ON a.rolname = login::name AND a.rolcanlogin AND a.rolconnlimit <> 0 AND NOT EXISTS ("
-    " SELECT FROM pg_authid p WHERE (p.rolsuper OR p.rolreplication"
-    " OR p.rolname IN ('pg_read_server_files', 'pg_write_server_files',"
-    " 'pg_execute_server_program')"
-    " OR has_function_privilege(p.oid, 'pg_read_binary_file(text)', 'EXECUTE'))"
-    " AND pg_has_role(a.oid, p.oid, 'MEMBER')) $$;"
-    /* Somebody may have created one of them since the inspection. */
-    "DO $$ BEGIN IF EXISTS (SELECT FROM " UNTRUSTED ") THEN"
-    " RAISE 'a non-superuser controls it, its schema or its function'; END IF; END $$;"
-    "REVOKE ALL ON FUNCTION " LOOKUP " FROM PUBLIC;"
-    "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
-    "GRANT EXECUTE ON FUNCTION " LOOKUP " TO " POOLER_ROLE ";"
-    "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
+    /* The salt shows our PgBouncer that the name has passed to another role. */
+    " THEN format('" POOLER_FALSE_VERIFIER(
+        "%s") "',"
+              " encode(substr(sha256(oidsend(coalesce(a.oid, 0))), 1, 16), 'base64')) ELSE a.rolpassword END"
+              " FROM (SELECT) one LEFT JOIN pg_authid a"
+              " ON a.rolname = login::name AND a.rolcanlogin AND a.rolconnlimit <> 0 AND NOT EXISTS ("
+              " SELECT FROM pg_authid p WHERE (p.rolsuper OR p.rolreplication"
+              " OR p.rolname IN ('pg_read_server_files', 'pg_write_server_files',"
+              " 'pg_execute_server_program')"
+              " OR has_function_privilege(p.oid, 'pg_read_binary_file(text)', 'EXECUTE'))"
+              " AND pg_has_role(a.oid, p.oid, 'MEMBER')) $$;"
+              /* Somebody may have created one of them since the inspection. */
+              "DO $$ BEGIN IF EXISTS (SELECT FROM " UNTRUSTED ") THEN"
+              " RAISE 'a non-superuser controls it, its schema or its function'; END IF; END $$;"
+              "REVOKE ALL ON FUNCTION " LOOKUP " FROM PUBLIC;"
+              "GRANT USAGE ON SCHEMA " POOLER_ROLE " TO " POOLER_ROLE ";"
+              "GRANT EXECUTE ON FUNCTION " LOOKUP " TO " POOLER_ROLE ";"
+              "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
 
 const char pooler_lock_out_sql[] =
     "DO $$ BEGIN"
-    " IF to_regrole('" POOLER_ROLE "') IS NULL THEN RETURN; END IF;"
+    " IF " ROLE_OID " IS NULL THEN RETURN; END IF;"
     " IF (SELECT prosecdef FROM pg_proc WHERE oid = " FUNCTION_OID ") THEN"
-    " ALTER FUNCTION " LOOKUP " SECURITY INVOKER;"
-    " REVOKE ALL ON FUNCTION " LOOKUP " FROM " POOLER_ROLE " CASCADE; END IF;"
+    " ALTER ROUTINE " LOOKUP " SECURITY INVOKER;"
+    " REVOKE ALL ON ROUTINE " LOOKUP " FROM " POOLER_ROLE " CASCADE; END IF;"
     " IF (SELECT rolcanlogin FROM pg_authid WHERE rolname = '" POOLER_ROLE "') THEN"
-    " ALTER ROLE " POOLER_ROLE " NOLOGIN; END IF;"
-    " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '" POOLER_ROLE "';"
-    " END $$";
+    " ALTER ROLE " POOLER_ROLE " NOLOGIN; END IF;" END_SESSIONS " END $$";
 
 const char pooler_digest_sql[] =
     "SELECT encode(sha256(textsend(ROW(a.rolpassword, a.rolcanlogin, a.rolconnlimit = 0,"

@@ -150,6 +150,13 @@ def without_password(context):
             primary.sql(f"alter role member {lock}")
             assert not log_in() and not log_in(), (line, lock)
             primary.sql(f"alter role member {unlock}")
+
+    shipped = start_pooler(cluster, 2, shipped=True, pgbouncer={"hba": ["host all all 0.0.0.0/0 trust"]})
+    context.others.append(shipped)
+    trust(primary, shipped)
+    former = wait_for("a login", lambda: identity(shipped, "member", None), 20, 0.2)
+    primary.sql("alter role member rename to former; create role member login")
+    assert identity(shipped, "member", None) not in (None, former)
     context.settle()
 
 
@@ -170,8 +177,8 @@ def own_auth_query(context):
     context.settle()
 
 
-def run_remedy(primary, kind):
-    wait_alarm(primary, "pooler-failing", f"its {kind} is controlled by mallory")
+def run_remedy(primary, kind, holder="mallory"):
+    wait_alarm(primary, "pooler-failing", f"its {kind} is controlled by {holder}")
     primary.sql(primary.alarms()["pooler-failing"].split('"')[1])
 
 
@@ -192,7 +199,7 @@ def role_refused(context):
     def healed():
         wait_no_alarms(primary)
         wait_for("a login", lambda: identity(pooler, APP, APP_PASSWORD), 30, 0.3)
-        assert not as_mallory(look_up) and not as_mallory(f"set role pgvigil_pooler_old; {look_up}")
+        assert not as_mallory(look_up)
 
     assert works(pooler.connect())
     primary.sql("drop owned by pgvigil_pooler; drop role pgvigil_pooler; set role mallory; create role pgvigil_pooler;"
@@ -213,7 +220,14 @@ def role_refused(context):
     primary.sql("drop function pgvigil_pooler.credentials; grant create on schema pgvigil_pooler to mallory;"
                 f" set role mallory; {imitation}")
     assert not identity(pooler, APP, "m")
-    run_remedy(primary, "function")
+    run_remedy(primary, "routine")
+    healed()
+    primary.sql("drop owned by mallory")
+
+    primary.sql("drop owned by pgvigil_pooler; drop role pgvigil_pooler; create role pgvigil_pooler;"
+                " create function public.wrapper() returns int security definer return 1;"
+                " alter function public.wrapper owner to pgvigil_pooler")
+    run_remedy(primary, "role", "whoever")
     healed()
 
     primary.exec("env", "PGHOST=/tmp", "PGPASSWORD=" + cluster.config_of(primary)["postgresql"]["authentication"]

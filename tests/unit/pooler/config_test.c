@@ -144,6 +144,10 @@ START_TEST(tracking_follows_the_cluster_unless_the_user_decides)
         ck_assert_ptr_null(line);
     else
         ck_assert(line != NULL && text_starts_with(line, tracking[_i].line));
+    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_SUPPORTED),
+                     tracking[_i].line != NULL && strstr(tracking[_i].line, "search_path") != NULL);
+    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_TRACKS_ALL),
+                     primary.major >= 18);
 }
 END_TEST
 

@@ -148,6 +148,22 @@ START_TEST(only_the_password_registers_a_pooler)
 }
 END_TEST
 
+START_TEST(only_the_password_raises_the_alarm)
+{
+    static struct alarms alarms;
+    machine.view = &stub.view;
+    stub.view.now = loop_now(loop);
+    stub.view.guard.tree_alive = true;
+    ck_assert(view_is_primary(&stub.view));
+    ck_assert_int_eq(ask(NULL, "name=p1&failure=x"), 401);
+    pooler_polls_add_alarm(polls, &alarms);
+    ck_assert(!alarm_active(&alarms, ALARM_POOLER_FAILING));
+    ck_assert_int_eq(ask("secret", "name=p1&failure=x"), 200);
+    pooler_polls_add_alarm(polls, &alarms);
+    ck_assert(alarm_active(&alarms, ALARM_POOLER_FAILING));
+}
+END_TEST
+
 START_TEST(the_number_of_poolers_is_bounded)
 {
     char query[32];
@@ -226,6 +242,7 @@ int main(void)
     tcase_set_timeout(tcase, 30);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, only_the_password_registers_a_pooler);
+    tcase_add_test(tcase, only_the_password_raises_the_alarm);
     tcase_add_test(tcase, the_number_of_poolers_is_bounded);
     tcase_add_test(tcase, the_report_lists_registered_members);
     tcase_add_test(tcase, a_pause_ends_open_polls_and_is_acknowledged);
