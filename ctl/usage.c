@@ -132,7 +132,7 @@ static const struct ctl_option {
     { "any", "restart", FLAG(any) },
     { "pending", "restart", FLAG(pending) },
     { "from-leader", "reinit", FLAG(from_leader) },
-    { "accept-loss", "promote-cluster demote-cluster", FLAG(accept_loss) },
+    { "accept-loss", "switchover promote-cluster demote-cluster", FLAG(accept_loss) },
     { "to", "upgrade", TEXT(to) },
     { "check", "upgrade restore", FLAG(check) },
     { "cluster-only", "upgrade", FLAG(cluster_only) },

@@ -159,6 +159,8 @@ controller:
   # Switch over when the primary's node is cordoned, and delay the rollout of a pod on a cordoned node. Creates a
   # ClusterRole to read nodes.
   watchNodes: false
+  # Let a rollout switch over to a standby that has no copy of a declared logical slot. Its consumer must then be resynchronized.
+  acceptSlotLoss: false
   # Role label of the pods.
   #   patroni        role=primary|replica
   #   spilo          spilo-role=master|replica

@@ -241,6 +241,7 @@ static const struct variable {
     { "PGVIGIL_ROUTING", FIELD(slice), read_routing, "label" },
     { "PGVIGIL_LOG_TYPE", FIELD(log_json), read_log_type, "json" },
     { "PGVIGIL_WATCH_NODES", FIELD(watch_nodes), read_bool, "false" },
+    { "PGVIGIL_ACCEPT_SLOT_LOSS", FIELD(accept_slot_loss), read_bool, "false" },
     { "PGVIGIL_SPREAD_OVER", STRING(spread_over), read_text, "" },
     { "PGVIGIL_POOLER", FIELD(pooler), read_bool, "false" },
     { "PGVIGIL_ROLES", FIELD(roles), read_bool, "false" },

@@ -39,6 +39,7 @@ struct options {
     char *app_user;
     char *existing_secret; /* "": none */
     bool watch_nodes;
+    bool accept_slot_loss;
     char *spread_over; /* the label that has a node's zone; "": none */
     bool pooler;
     bool roles; /* there is a ConfigMap <release>-roles */

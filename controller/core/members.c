@@ -161,6 +161,26 @@ static struct rollout_decision unless_it_interrupts_rewind(const struct rollout_
     };
 }
 
+/* Only a sound primary that nothing else is about to remove can wait for a slot's copy. */
+static struct rollout_decision unless_it_loses_slot(const struct rollout_view *view,
+                                                    struct rollout_decision step)
+{
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    if (step.action != ROLLOUT_SWITCHOVER || view->accept_slot_loss || primary == NULL ||
+        primary->deleting || primary->cordoned || scale_in_is_surplus(view, primary->name))
+        return step;
+    const struct member *leader = cluster_member(view->cluster, primary->name);
+    const struct member *successor = cluster_member(view->cluster, step.pod->name);
+    if (leader == NULL || leader->damaged || leader->stalled || successor->lacks_slot[0] == '\0')
+        return step;
+    return (struct rollout_decision){
+        .action = ROLLOUT_WAIT,
+        .event = "SlotNotCopied",
+        .reason =
+            "the switchover would lose a logical slot, of which the standby has no copy yet. It gets one once the consumer has read a new change. controller.acceptSlotLoss=true gives the slot up"
+    };
+}
+
 static const struct pod *successor_of_cordoned_primary(const struct rollout_view *view)
 {
     const struct pod *primary = labels_primary(view->cluster, view->pods);
@@ -176,6 +196,7 @@ struct members_plan members_decide(const struct rollout_view *view)
 {
     struct rollout_decision step = major_upgrade_review(view, decide_step(view));
     step = unless_it_interrupts_rewind(view, unless_it_loses_data(view, step));
+    step = unless_it_loses_slot(view, step);
     return (struct members_plan){ .step = step,
                                   .stops = stops_decide(view),
                                   .budget_exempt = budget_exempt_pod(view),

@@ -123,6 +123,7 @@ static const struct pod *next_standby_to_delete(const struct rollout_view *view)
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)
 {
     const struct sync_state *sync = &view->cluster->sync;
+    const struct pod *without_slot = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
@@ -134,10 +135,14 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
         if ((avoid_cordoned && pod->cordoned) || (mono_before(view->now, view->deleted_until) &&
                                                   strcmp(pod->uid, view->deleted_uid) == 0))
             continue;
-        if (!sync_mode_is_active(sync) || names_has(&sync->standbys, pod->name))
+        if (sync_mode_is_active(sync) && !names_has(&sync->standbys, pod->name))
+            continue;
+        if (member->lacks_slot[0] == '\0')
             return pod;
+        if (without_slot == NULL)
+            without_slot = pod;
     }
-    return NULL;
+    return without_slot;
 }
 
 static bool any_pod_outdated(const struct rollout_view *view)

@@ -28,6 +28,7 @@ struct rollout_view {
     int replicas;   /* the wanted number of data pods; 0 without a StatefulSet */
     int retained;   /* by how many pods the controller has raised spec.replicas above that */
     int chart_replicas;               /* the value replicas; less than 1 if unknown */
+    bool accept_slot_loss;            /* the value controller.acceptSlotLoss */
     bool can_detach;                  /* there is an object that can own a detached pod */
     const char *refusal;              /* why this revision must not be rolled out, or NULL */
     char revision[LIMIT_LABEL];       /* status.updateRevision */
@@ -169,5 +170,5 @@ const struct pod *rollout_next_pod_to_recreate(const struct rollout_view *view);
 
 /* Returns the switchover target, or NULL: a ready standby of the newest revision, which in
  * synchronous mode must be named in /sync. With `avoid_cordoned`, pods on cordoned nodes are
- * skipped. */
+ * skipped. One that has the copies of the logical slots is preferred. */
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned);

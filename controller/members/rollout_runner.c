@@ -172,7 +172,8 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
                         const char *candidate, const char *why)
 {
     const char *leader = cluster->leader;
-    /* A leader that could not start again refuses without force, but a new pod may be its repair. */
+    /* A leader that could not start again refuses without force, but a new pod may be its repair.
+     * It also skips the check of slots, which only some of our switchovers wait for. */
     auto_json json_t *body =
         json_pack("{s:s,s:s,s:b}", "leader", leader, "candidate", candidate, "force", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
@@ -466,6 +467,7 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
         cordons_poll(runner->cordons, runner->view.now);
     runner->view.cordons_known = cordons_are_complete(runner->cordons);
     runner->view.refusal = tls->refusal;
+    runner->view.accept_slot_loss = options->accept_slot_loss;
     const struct members_plan plan = members_decide(&runner->view);
     if (options->manages_rollout) {
         if (runner->voters != NULL && runner->view.witness_exists)

@@ -66,6 +66,7 @@ static const struct known_alarm {
     { "backup-damaged", "backup", LEVEL_CRITICAL,
       "Find a member or backup that has the page intact" },
     { "slot-retention", "slots", LEVEL_WARNING, "Start the slot's consumer or drop the slot" },
+    { "slot-undeclared", "slots", LEVEL_WARNING, "Declare the slot, or add it to ignore_slots" },
     { "slot-failing", "slots", LEVEL_WARNING, "Correct the cause before the next failover" },
     { "archive-gap", "archive", LEVEL_CRITICAL,
       "Start the former primary, or take a new base backup" },

@@ -352,6 +352,15 @@ groups:
           summary: "A replication slot retains too much WAL on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Restart its consumer or drop it; pgvigil_slot_retained_bytes identifies the slot."
           runbook_url: "docs/runbook.md#slot-retention"
+      - alert: PgvigilSlotUndeclared
+        expr: pgvigil_alarm_active{code="slot-undeclared"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A failover slot on {{ $labels.name }} ({{ $labels.scope }}) is not declared"
+          description: "The next switchover can lose it. pgvigilctl doctor names the slot, and the command that declares it."
+          runbook_url: "docs/runbook.md#slot-undeclared"
       - alert: PgvigilArchiveFailing
         expr: pgvigil_alarm_active{code="archive-failing"} == 1
         for: 5m

@@ -53,6 +53,7 @@
     X(PEER_LOGIN_FAILING, "peer-login-failing")                                                    \
     X(FILE_INACCESSIBLE, "file-inaccessible")                                                      \
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
+    X(SLOT_UNDECLARED, "slot-undeclared")                                                          \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(PLAINTEXT, "plaintext")                                                                      \
     X(LEFT_BEHIND, "left-behind")

@@ -71,7 +71,10 @@ struct member {
      * a base backup that is not consistent yet (S10) */
     bool unproven;
     bool replay_waits; /* pgvigil_replay_waits: its replay is delayed, paused or blocked (S10) */
-    bool streaming;    /* replication_state is "streaming" */
+    /* pgvigil_lacks_slot: a logical slot that the primary can use, and this standby could not.
+     * pgvigil_saves_slot: one that only this standby could use. "": none, or not reported */
+    char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME];
+    bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */
     lsn_t receive_lsn;

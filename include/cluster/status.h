@@ -11,6 +11,7 @@
 struct slot_position {
     char name[LIMIT_NAME];
     lsn_t lsn;
+    bool unusable; /* in "pgvigil_unusable_slots": the primary has lost this logical slot */
 };
 
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
@@ -31,6 +32,8 @@ void status_copy(struct status *to, const struct status *from);
 lsn_t status_slot_position(const struct status *status, const char *name);
 /* Sets the slot's position, unless `lsn` is LSN_NONE. */
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
+/* Does nothing if the slot is not listed. */
+void status_mark_unusable(struct status *status, const char *name);
 void status_add_retained(struct status *status, const char *name);
 
 /* These convert only the "slots" object, as sent in POST /failsafe. The first replaces the slot

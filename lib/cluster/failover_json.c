@@ -43,6 +43,7 @@ static enum err_code read_failover_object(const json_t *object, struct failover 
         code = copy_member_name("member", member, failover->candidate, err);
     if (code == ERR_OK)
         code = read_schedule(failover, scheduled, err);
+    failover->accepts_slot_loss = json_true_at(object, "pgvigil_accept_slot_loss");
     return code;
 }
 
@@ -89,6 +90,8 @@ void failover_write(struct text *to, const struct failover *failover)
         json_set_nonempty(object, "member", failover->candidate);
         json_set_nonempty(object, "scheduled_at",
                           failover->scheduled ? failover->scheduled_text : "");
+        if (failover->accepts_slot_loss)
+            json_object_set_new(object, "pgvigil_accept_slot_loss", json_true());
     }
     json_write(to, object);
 }

@@ -129,6 +129,10 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
                     json_string_or_empty(reader.object, "pgvigil_lost"));
     (void)text_copy(member->unsearched, sizeof(member->unsearched),
                     json_string_or_empty(reader.object, "pgvigil_unsearched"));
+    (void)text_copy(member->lacks_slot, sizeof(member->lacks_slot),
+                    json_string_or_empty(reader.object, "pgvigil_lacks_slot"));
+    (void)text_copy(member->saves_slot, sizeof(member->saves_slot),
+                    json_string_or_empty(reader.object, "pgvigil_saves_slot"));
     member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
@@ -238,6 +242,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_unproven", member->unproven);
     put_flag_if_true(object, "pgvigil_replay_waits", member->replay_waits);
     put_flag_if_true(object, "pgvigil_closed", member->closed);
+    json_set_nonempty(object, "pgvigil_lacks_slot", member->lacks_slot);
+    json_set_nonempty(object, "pgvigil_saves_slot", member->saves_slot);
     upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);

@@ -7,6 +7,7 @@
 #include "json/json.h"
 
 #define SLOT_SYNC "pgvigil_slot_sync"
+#define UNUSABLE "pgvigil_unusable_slots"
 
 void status_slots_from_json(const json_t *slots, struct status *status)
 {
@@ -48,6 +49,10 @@ static enum err_code read_status_object(const json_t *object, struct status *sta
     status->optime = (lsn_t)optime;
     status->slot_sync = json_true_at(object, SLOT_SYNC);
     status_slots_from_json(slots, status);
+    const json_t *unusable = json_object_get(object, UNUSABLE);
+    for (size_t i = 0; i < json_array_size(unusable); i++)
+        if (is_json_string(json_array_get(unusable, i)))
+            status_mark_unusable(status, json_string_value(json_array_get(unusable, i)));
     read_retain_slots(retain, status);
     return ERR_OK;
 }
@@ -94,5 +99,11 @@ void status_write(struct text *to, const struct status *status)
     }
     if (status->slot_sync)
         json_object_set_new(object, SLOT_SYNC, json_true());
+    auto_json json_t *unusable = json_array();
+    for (size_t i = 0; i < status->n_slots; i++)
+        if (status->slots[i].unusable)
+            json_array_append_new(unusable, json_string(status->slots[i].name));
+    if (json_array_size(unusable) > 0)
+        json_object_set(object, UNUSABLE, unusable);
     json_write(to, object);
 }

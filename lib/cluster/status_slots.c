@@ -34,6 +34,13 @@ void status_add_slot(struct status *status, const char *name, lsn_t lsn)
         named_add(status->slots, status->n_slots, status->slots_capacity, name)->lsn = lsn;
 }
 
+void status_mark_unusable(struct status *status, const char *name)
+{
+    struct slot_position *slot = named_find(status->slots, status->n_slots, name);
+    if (slot != NULL)
+        slot->unusable = true;
+}
+
 void status_add_retained(struct status *status, const char *name)
 {
     (void)text_copy(*list_append(status->retain, status->n_retain, status->retain_capacity),

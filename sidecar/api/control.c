@@ -350,8 +350,8 @@ static struct reply validate_switchover(const struct api_state *state,
         .forced = field_is_truthy(body, "force"),
         .scheduled = field_is_truthy(body, "scheduled_at")
     };
-    static const char *const known[] = { "leader",       "candidate", "member",
-                                         "scheduled_at", "force",     NULL };
+    static const char *const known[] = { "leader", "candidate",   "member", "scheduled_at",
+                                         "force",  "accept_loss", NULL };
     struct reply reply = check_switchover_fields(state, request, &switchover);
     if (reply.status != 0 || has_unknown_key(request, known, &reply))
         return reply;
@@ -372,6 +372,7 @@ static struct reply validate_switchover(const struct api_state *state,
     reply = reply_with_control_request(API_SWITCHOVER);
     struct api_control_request *control = &reply.control;
     control->failover = switchover.failover;
+    control->force = switchover.forced || json_true_at(body, "accept_loss");
     if (switchover.scheduled)
         (void)iso_normalize(json_string_or_empty(body, "scheduled_at"), control->schedule);
     if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||

@@ -69,8 +69,8 @@ struct api_control_request {
     char member[LIMIT_NAME];
     char schedule[CLOCK_ISO_MAX]; /* SWITCHOVER: in iso_normalize's format; "": not scheduled */
     struct restart_options restart;
-    bool async;       /* reply with the record, and do not wait for the outcome */
-    bool force;       /* REINITIALIZE: cancel the running action */
+    bool async; /* reply with the record, and do not wait for the outcome */
+    bool force; /* REINITIALIZE: cancel the running action. SWITCHOVER: even if it loses a slot */
     bool from_leader; /* REINITIALIZE */
     /* CONFIG_PATCH: the mod revisions that these keys must have, 0 if absent; or ANY_REVISION */
     int64_t values_revision, config_revision;

@@ -127,7 +127,9 @@ static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome
 
 static void write_failover_key(struct dcs_op *op)
 {
-    struct failover failover = { .exists = true, .scheduled = op->schedule[0] != '\0' };
+    struct failover failover = { .exists = true,
+                                 .accepts_slot_loss = op->accepts_slot_loss,
+                                 .scheduled = op->schedule[0] != '\0' };
     text_copy(failover.leader, sizeof(failover.leader), op->leader);
     text_copy(failover.candidate, sizeof(failover.candidate), op->candidate);
     if (failover.scheduled) {
@@ -225,6 +227,7 @@ void control_switchover(void *arg, const struct api_control_request *request,
                         struct api_pending *pending)
 {
     struct dcs_op *op = dcs_op_new(arg, request, pending);
+    op->accepts_slot_loss = request->force;
     if (op->schedule[0] != '\0') {
         write_failover_key(op);
         return;

@@ -134,6 +134,8 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, disputes)                                                                          \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
+    TEXT(lacks_slot, LIMIT_NAME)                                                                   \
+    TEXT(saves_slot, LIMIT_NAME)                                                                   \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \

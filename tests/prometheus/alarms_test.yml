@@ -23,6 +23,7 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="sync-stalled"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="disk-low"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-retention"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-undeclared"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-failing"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="archive-gap"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_old_data_directories{scope="demo", name="n1"}', values: '0x9 1x9 0x5'}
@@ -72,6 +73,7 @@ tests:
           - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSlotRetention", code="slot-retention", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilSlotUndeclared", code="slot-undeclared", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveFailing", code="archive-failing", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDataSetAside", severity="info"}', value: 1}

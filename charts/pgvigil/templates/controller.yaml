@@ -101,6 +101,9 @@ spec:
             - {name: PGVIGIL_POOLER, value: "true"}
             {{- end }}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
+            {{- if .Values.controller.acceptSlotLoss }}
+            - {name: PGVIGIL_ACCEPT_SLOT_LOSS, value: "true"}
+            {{- end }}
             {{- with .Values.spreadOver }}
             - {name: PGVIGIL_SPREAD_OVER, value: {{ quote . }}}
             {{- end }}

@@ -113,6 +113,16 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
     return NULL;
 }
 
+/* Would a requested switchover lose a logical slot, without consent? Neither a failover nor the
+ * way out of a broken primary depends on slots. */
+static bool loses_slot(const struct view *view, const struct peer *successor)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    return successor->member.lacks_slot[0] != '\0' && request->leader[0] != '\0' &&
+           !request->accepts_slot_loss && view->pg.damage[0] == '\0' &&
+           !stall_leader_is_stalled(view);
+}
+
 /*
  * A switchover runs a checkpoint and a fast shutdown, waits until the standby has the shutdown
  * record, and releases the key to the candidate.
@@ -141,6 +151,14 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
                                 request->candidate, why);
         copy_member_name(decision->peer, request->candidate);
     }
+    const struct peer *chosen = view_peer(view, decision->peer);
+    if (loses_slot(view, chosen))
+        /* A former primary needs a moment for its copy. */
+        return request->age_ms >= CONNECT_MS &&
+               set_decision(
+                   decision, ACT_CLEAR_FAILOVER,
+                   "switchover is not possible: %s has no copy of slot %s. It gets one once the consumer has read a new change; --accept-loss gives the slot up",
+                   chosen->member.name, chosen->member.lacks_slot);
     return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 

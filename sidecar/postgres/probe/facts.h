@@ -66,6 +66,7 @@ struct transfer {
 struct pg_activity {
     /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
     enum member_state state;
+    char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME]; /* as in struct member */
     char progress[LIMIT_REASON];
     struct mono progress_at;
     struct transfer transfer;
@@ -122,5 +123,6 @@ struct pg_facts {
     int clone_percent;               /* progress of a running base backup; -1: none */
     char roles_revision[LIMIT_NAME]; /* of the roles_file that was last reconciled; "": none */
     char roles_error[LIMIT_REASON];  /* "": the roles file is fully applied */
-    char progress[LIMIT_REASON];     /* last output line of the running program, or "" */
+    char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME]; /* as in struct member */
+    char progress[LIMIT_REASON]; /* last output line of the running program, or "" */
 };

@@ -232,6 +232,7 @@ void postgres_fill_facts(struct postgres *postgres)
     text_copy(facts->collations, sizeof(facts->collations), checkup_collations(postgres->checkup));
     facts->ssl_rejected = ssl_check_error(postgres->ssl)[0] != '\0';
     declared_fill_facts(postgres->declared, facts);
+    slot_upkeep_fill_facts(postgres->slot_upkeep, facts);
     fill_pending_restart(postgres, probe);
     text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));
     report_slow_start(postgres, probe, facts);

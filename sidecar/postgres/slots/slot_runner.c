@@ -338,6 +338,15 @@ static bool needs_restart(const struct slot_task *task)
     return task->action == SLOT_COPY || task->action == SLOT_REMOVE_FILES;
 }
 
+static void set_alarm(struct task_state *state, const struct slot_task *task, struct mono now)
+{
+    auto_text struct text text = text_newf(sizeof(state->error), "%s", task->why);
+    if (task->keeper != NULL)
+        text_addf(&text, ". %s has it: run \"pgvigilctl switchover --candidate %s\"", task->keeper,
+                  task->keeper);
+    set_error(state, text_str(&text), now);
+}
+
 static void update_task_state(struct task_state *state, const struct slot_task *task,
                               struct mono now, bool restart_due)
 {
@@ -353,7 +362,7 @@ static void update_task_state(struct task_state *state, const struct slot_task *
         state->not_before = mono_add(now, task->action == SLOT_WAKE_SYNC ? WAKE_AFTER_MS : 0);
     }
     if (task->action == SLOT_RAISE_ALARM)
-        set_error(state, task->why, now);
+        set_alarm(state, task, now);
     else if (needs_restart(task) && !restart_due && mono_before(now, state->restart_not_before))
         set_error(state, "its files are replaced at a restart, at most once in 5 minutes", now);
 }

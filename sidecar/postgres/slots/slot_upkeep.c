@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "base/platform.h"
+#include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 
@@ -27,6 +29,7 @@ struct slot_upkeep {
     struct status seen;
     struct status published;
     struct slot_tasks tasks;
+    char lacks[LIMIT_NAME], saves[LIMIT_NAME]; /* as in struct slot_copies */
 };
 
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
@@ -129,6 +132,24 @@ static void report_declarations(const struct slot_upkeep *upkeep, const struct s
                                      : "with \"pgvigilctl edit-config\"");
 }
 
+static void report_copies(struct slot_upkeep *upkeep, const struct slot_input *input)
+{
+    const struct slot_copies copies = slot_copies_compare(input);
+    auto_text struct text message = text_new(LIMIT_LOG_LINE);
+    (void)text_copy(upkeep->lacks, sizeof(upkeep->lacks), copies.lacks);
+    (void)text_copy(upkeep->saves, sizeof(upkeep->saves), copies.saves);
+    if (slot_copies_find_undeclared(input, platform_is_kubernetes(), &message) > 0)
+        alarm_raise(upkeep->server->alarms, ALARM_SLOT_UNDECLARED, "%s", text_str(&message));
+    else
+        alarm_clear(upkeep->server->alarms, ALARM_SLOT_UNDECLARED);
+}
+
+void slot_upkeep_fill_facts(const struct slot_upkeep *upkeep, struct pg_facts *facts)
+{
+    memcpy(facts->lacks_slot, upkeep->lacks, sizeof(facts->lacks_slot));
+    memcpy(facts->saves_slot, upkeep->saves, sizeof(facts->saves_slot));
+}
+
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
     const struct pg_server *server = upkeep->server;
@@ -161,6 +182,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     slot_rules_plan(&input, &upkeep->tasks);
     slot_runner_run(upkeep->runner, &input, &upkeep->tasks);
     report_declarations(upkeep, renamed);
+    report_copies(upkeep, &input);
     if (upkeep->parameters.sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_stop_sync(upkeep->runner);

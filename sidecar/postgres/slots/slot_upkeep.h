@@ -25,6 +25,8 @@ void slot_upkeep_set_member_lsns(struct slot_upkeep *upkeep, const struct status
 /* Plans and runs slot tasks. Call in every cycle, after slots_update_members. */
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);
 
+void slot_upkeep_fill_facts(const struct slot_upkeep *upkeep, struct pg_facts *facts);
+
 /* Returns the slots to publish in /status as the leader; each cycle updates them in place. */
 const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep);
 /* Transfers the staged slot files to the step that starts a standby. */

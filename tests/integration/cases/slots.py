@@ -198,28 +198,6 @@ def copied_while_idle(context):
     return check_stream(context, leader, received | consume(leader))
 
 
-@case("slots-left-behind")
-def left_behind(context):
-    """A standby whose WAL begins after the slot's reports that, and does not replace the slot when promoted."""
-    cluster = context.up(ttl=5, dcs=LOGICAL)
-    old, new = roles(cluster)
-    patch(cluster, {"slots": {"cdc": CDC}})
-    wait_slot(old, "cdc")
-    context.load(pause=0.01)
-    write_segments(old, 1)
-    status, body = new.rest("/reinitialize", "POST", {"force": True}, timeout=60)
-    assert status == 200, (status, body)
-    wait_for(f"the alarm on {new}", lambda: "slot-failing" in new.alarms(), 90, 0.3)
-
-    switch_over(context, old, new)
-    wait_for("the new primary has no alarm from its time as a standby, but its own", lambda: (
-        "pg_create_logical_replication_slot" in new.alarms().get("slot-failing", "")), 30, 0.3)
-    assert "cdc" not in slots_of(new)
-    switch_over(context, new, old)
-    leader = context.settle()
-    return check_stream(context, leader, consume(leader))
-
-
 @case("slots-physical", short=True)
 def physical(context):
     """Permanent and member slots follow the primary's on a standby. Only what was declared is dropped."""

@@ -39,6 +39,11 @@ bool slot_matches_declaration(const struct slot_spec *spec, const struct pg_slot
            strcmp(spec->plugin, slot->plugin) == 0;
 }
 
+bool slot_can_decode(const struct pg_slot_fact *slot)
+{
+    return slot != NULL && !slot->physical && !slot->lost && slot->confirmed_lsn != LSN_NONE;
+}
+
 static struct slot_spec spec_from_slot(const struct pg_slot_fact *slot)
 {
     struct slot_spec spec = { .logical = !slot->physical };
@@ -247,16 +252,29 @@ static bool was_lost_in_failover(const struct slot_input *input, const char *nam
            status_slot_position(input->seen, name) == LSN_NONE;
 }
 
+static const char *member_with_copy(const struct view *view, const char *slot)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key && text_equal(view->dcs.peers[i].member.saves_slot, slot))
+            return view->dcs.peers[i].member.name;
+    return NULL;
+}
+
 static void plan_leader_logical(struct planning *planning, const struct slot_spec *spec,
                                 const struct pg_slot_fact *slot)
 {
     const struct slot_input *input = planning->input;
     if (slot == NULL && was_lost_in_failover(input, spec->name))
-        plan_alarm(
-            planning, spec,
-            "this primary has no copy of it, and a new slot would skip changes. Switch over to "
-            "a member that has it, or create it with pg_create_logical_replication_slot() and "
-            "resynchronize its consumer");
+        add_task(
+            planning,
+            (struct slot_task){
+                .action = SLOT_RAISE_ALARM,
+                .slot = *spec,
+                .why =
+                    "this primary has no copy of it, and a new slot would skip changes. Switch over to "
+                    "a member that has it, or create it with pg_create_logical_replication_slot() and "
+                    "resynchronize its consumer",
+                .keeper = member_with_copy(planning->view, spec->name) });
     else if (slot == NULL && !(input->await_clones && member_is_cloning(planning->view)))
         add_action(planning, SLOT_CREATE, spec, LSN_NONE);
     else if (slot != NULL && slot->lost)
@@ -523,6 +541,8 @@ void slot_rules_build_status(const struct slot_input *input, struct status *stat
                             spec->logical ? logical_slot_status_lsn(
                                                 input, spec, slots_find(input->facts, spec->name))
                                           : physical_slot_status_lsn(input, spec->name));
+        if (spec->logical && !slot_can_decode(slots_find(input->facts, spec->name)))
+            status_mark_unusable(status, spec->name);
     }
     member_slot_name(input->view->self, member.name);
     add_member_slot_status(input, member.name, status);

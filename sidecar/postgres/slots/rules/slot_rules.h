@@ -43,9 +43,10 @@ enum slot_action {
 struct slot_task {
     enum slot_action action;
     struct slot_spec slot;
-    bool permanent;  /* a failure raises an alarm */
-    lsn_t lsn;       /* SLOT_ADVANCE: the target; SLOT_WAKE_SYNC: the slot's current LSN */
-    const char *why; /* reason for a drop or an alarm; a static string */
+    bool permanent;     /* a failure raises an alarm */
+    lsn_t lsn;          /* SLOT_ADVANCE: the target; SLOT_WAKE_SYNC: the slot's current LSN */
+    const char *why;    /* reason for a drop or an alarm; a static string */
+    const char *keeper; /* for an alarm: the member that has a usable copy, or NULL; in the view */
 };
 
 /* The caller frees `item`. A zero-initialized struct is an empty list. */
@@ -74,4 +75,6 @@ void slot_rules_build_status(const struct slot_input *input, struct status *stat
 const struct slot_spec *slot_find_declaration(const struct slot_input *input, const char *name);
 /* True if the slot has the declared type, database and plugin. */
 bool slot_matches_declaration(const struct slot_spec *spec, const struct pg_slot_fact *slot);
+/* True for a logical slot that a consumer can read from. Accepts NULL. */
+bool slot_can_decode(const struct pg_slot_fact *slot);
 bool slot_fact_is_ignored(const struct slot_input *input, const struct pg_slot_fact *slot);

@@ -347,6 +347,31 @@ START_TEST(a_scale_in_to_one_member_does_not_wait_for_a_standby)
 }
 END_TEST
 
+START_TEST(a_rollout_waits_for_the_copy_of_a_slot)
+{
+    install(2);
+    (void)text_copy(db[0].revision, sizeof(db[0].revision), "old");
+    ck_assert_int_eq(after(ROLLOUT_HEALTHY_MS).step.action, ROLLOUT_SWITCHOVER);
+    (void)text_copy(cluster.members[1].lacks_slot, LIMIT_NAME, "cdc");
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    ck_assert_str_eq(after(0).step.event, "SlotNotCopied");
+    bool *const exemptions[] = { &view.accept_slot_loss, &db[0].cordoned,
+                                 &cluster.members[0].damaged };
+    *exemptions[_i] = true;
+    ck_assert_int_eq(action(), ROLLOUT_SWITCHOVER);
+}
+END_TEST
+
+START_TEST(a_rollout_prefers_a_standby_with_the_slots)
+{
+    install(3);
+    names_add(&cluster.sync.standbys, db[2].name);
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[1]);
+    (void)text_copy(cluster.members[1].lacks_slot, LIMIT_NAME, "cdc");
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
+}
+END_TEST
+
 START_TEST(a_scale_in_switches_over_a_paused_cluster)
 {
     install(3);
@@ -562,6 +587,8 @@ int main(void)
     tcase_add_loop_test(tcase, the_witness_is_replaced_only_while_both_data_voters_stay, 0, 2);
     tcase_add_loop_test(tcase, a_new_witness_waits_for_its_predecessor_and_the_data_pods, 0, 2);
     tcase_add_loop_test(tcase, a_witness_without_a_vote_makes_room, 0, 2);
+    tcase_add_loop_test(tcase, a_rollout_waits_for_the_copy_of_a_slot, 0, 3);
+    tcase_add_test(tcase, a_rollout_prefers_a_standby_with_the_slots);
     tcase_add_loop_test(tcase, a_rollout_waits_after_an_outage_of_etcd_but_not_after_a_late_reply,
                         0, 2);
     tcase_add_loop_test(tcase, a_single_terminating_member_is_not_delayed, 0, 4);

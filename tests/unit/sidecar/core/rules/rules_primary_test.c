@@ -78,6 +78,42 @@ START_TEST(switches_over)
 }
 END_TEST
 
+START_TEST(keeps_logical_slots)
+{
+    struct view view;
+    view_of_leader(&view);
+    text_copy(view_edit_peer(&view, "b")->member.lacks_slot, LIMIT_NAME, "cdc");
+    view_ask_failover(&view, "a", _i == 0 ? "b" : "");
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.dcs.failover.age_ms = 8000;
+    struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    SAYS(decision, "b has no copy of slot cdc");
+    text_copy(view.pg.damage, sizeof(view.pg.damage), "a file is missing");
+    ck_assert(rule_switchover(&view, &decision) && decision.action == ACT_HANDOVER);
+    view.pg.damage[0] = '\0';
+    view.dcs.failover.accepts_slot_loss = true;
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view.dcs.failover.accepts_slot_loss = false;
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+}
+END_TEST
+
+START_TEST(prefers_a_successor_with_the_slots)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    view.dcs.sync.standbys = view_names("b", "c");
+    text_copy(view_edit_peer(&view, _i == 0 ? "b" : "c")->member.lacks_slot, LIMIT_NAME, "cdc");
+    view_ask_failover(&view, "a", "");
+    struct decision decision = { .action = ACT_WAIT };
+    ck_assert(rule_switchover(&view, &decision) && decision.action == ACT_HANDOVER);
+    ck_assert_str_eq(decision.peer, _i == 0 ? "c" : "b");
+}
+END_TEST
+
 /* A switchover that cannot succeed is not begun: the request is cleared, with the reason. */
 START_TEST(refuses_switchover)
 {
@@ -491,6 +527,8 @@ static TCase *requests(void)
     tcase_add_loop_test(tests, only_for_the_leader, 0, 8);
     tcase_add_test(tests, finishes_bootstrap);
     tcase_add_test(tests, clears_old_requests);
+    tcase_add_loop_test(tests, keeps_logical_slots, 0, 2);
+    tcase_add_loop_test(tests, prefers_a_successor_with_the_slots, 0, 2);
     tcase_add_test(tests, switches_over);
     tcase_add_loop_test(tests, refuses_switchover, 0, 4);
     tcase_add_test(tests, refuses_switchover_to_nobody);

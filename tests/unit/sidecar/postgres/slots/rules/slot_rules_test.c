@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/list.h"
+#include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
@@ -404,6 +405,37 @@ START_TEST(every_declared_slot_is_planned_and_published)
 }
 END_TEST
 
+START_TEST(a_standby_lacks_only_what_the_primary_can_use)
+{
+    declare("cdc", true);
+    declare("wal", false);
+    status_add_slot(&status, "wal", 100);
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+    status_add_slot(&status, "cdc", 100);
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "cdc");
+    struct pg_slot_fact *copy = add_slot("cdc", true);
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+    ck_assert_str_eq(slot_copies_compare(&scene).saves, "");
+    copy->lost = true;
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "cdc");
+    status_mark_unusable(&status, "cdc");
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+    copy->lost = false;
+    ck_assert_str_eq(slot_copies_compare(&scene).saves, "cdc");
+}
+END_TEST
+
+START_TEST(the_chart_declares_an_undeclared_slot)
+{
+    auto_text struct text message = text_new(LIMIT_LOG_LINE);
+    add_slot("cdc", true)->failover = true;
+    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 0);
+    lead();
+    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 1);
+    ck_assert_ptr_nonnull(strstr(text_str(&message), "--set-json 'settings.slots.cdc={\"type\""));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slot rules");
@@ -421,6 +453,8 @@ int main(void)
     tcase_add_loop_test(tcase, standby_copies, 0, 2);
     tcase_add_loop_test(tcase, only_a_changed_declaration_moves_a_slot, 0, 2);
     tcase_add_test(tcase, stale_failover_slot);
+    tcase_add_test(tcase, a_standby_lacks_only_what_the_primary_can_use);
+    tcase_add_test(tcase, the_chart_declares_an_undeclared_slot);
     tcase_add_test(tcase, standby_leader_has_physical_slots_only);
     tcase_add_test(tcase, status_has_patronis_form);
     tcase_add_test(tcase, every_declared_slot_is_planned_and_published);
