@@ -21,7 +21,7 @@ PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mu
 PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
-OUTER += applications-image drivers-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
+OUTER += applications-image drivers-image debezium-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
@@ -95,6 +95,8 @@ applications-image:
 	@tests/applications/build || true
 drivers-image:
 	@tests/drivers/build || true
+debezium-image:
+	@tests/debezium/build || true
 s3-server:
 	@scripts/setup/conda.sh seaweedfs=4.18 >/dev/null || true
 upgrade-postgres:
