@@ -90,14 +90,12 @@ def killed_pool(pooler):
 
 
 def long_password(pooler):
-    """Combining marks in the wrong order make the normalization quadratic."""
     with Client(pooler, startup(APP)) as client:
         client.until(b"R")
-        assert b"authentication failed" in client.until(b"E", password("a" + "\u0301" * 300_000 + "\u0316" * 300_000)).get(b"E", b"")
+        assert b"authentication failed" in client.until(b"E", password("a" * 30_000_000)).get(b"E", b"")
 
 
 def long_user_name(pooler):
-    """The allocator overwrites the start of a freed packet."""
     with Client(pooler, startup("u" * 30_000)) as client:
         assert b"too long" in client.until(b"E")[b"E"]
     wait_for("the name in the log", lambda: f"login failed: db=postgres user={'u' * 100}" in pooler.logs(), 5, 0.2)
@@ -164,9 +162,12 @@ def survives(pooler, probe):
 @case("pooler-advisories")
 def advisories(context):
     """Our PgBouncer withstands each. The result names those that Debian's package does not."""
-    cluster, debian = set_up(context, config={"pgbouncer": CONFIG})
+    (cluster,) = set_up(context, poolers=0)
+    cluster.leader().sql(f"set scram_iterations = 4096; alter role {APP} password '{APP_PASSWORD}'")
+    cluster.docker_options = ("-e", "MALLOC_PERTURB_=165")  # overwrites what is freed
+    debian = start_pooler(cluster, pgbouncer=CONFIG)
     shipped = start_pooler(cluster, 2, shipped=True, pgbouncer=CONFIG)
-    context.others.append(shipped)
+    context.others += [debian, shipped]
     trust(cluster.leader(), debian, shipped)
     failing = []
     for probe in PROBES:

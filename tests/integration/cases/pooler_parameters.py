@@ -1,6 +1,8 @@
 """Our PgBouncer gives each client its own parameters back, exactly and as data."""
+import pg8000.native
+
 from lab.cluster import PG, wait_for
-from lab.pooler import APP, install_shipped_pgbouncer, new_pooler, start_pooler
+from lab.pooler import APP, APP_PASSWORD, install_shipped_pgbouncer, new_pooler, start_pooler
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority
 from scenarios.in_place import findings
@@ -11,7 +13,7 @@ from . import case
 
 STATEMENT = f"acme;insert/**/into/**/{APP}.t/**/values(666)"
 PATHS = (STATEMENT, "acme-2", "", '""', "a, b,c", '"$user", public', '"Acme"', '"acme"', "it's", "back\\slash", "$$", "é表",
-         *(",".join(["s"] * count) for count in (70, 150, 2040, 2048, 9000, 2_000_000)))
+         *(",".join(["s"] * count) for count in (70, 150, 2040, 2048, 9000)))
 VALUES = {
     "application_name": (f"';insert into {APP}.t values(666);--", "'" * 63, "\\" * 63, "", "Name", "name"),
     "TimeZone": ("Asia/Tokyo", f"<{'A' * 200}>-3"),
@@ -40,6 +42,15 @@ def check(client, other, name, wanted):
         assert all(same), (name, wanted[:80], len(wanted), same)
 
 
+def check_longest_path(pooler, other):
+    """It exceeds a socket's buffers, and libpq's limit for a report."""
+    path = "s," * 2_000_000 + "s"
+    client = pg8000.native.Connection(APP, pooler.ip, "postgres", pooler.pg_port, APP_PASSWORD, timeout=60, ssl_context=False)
+    client.run(f"select length(set_config('search_path', '{path}', false))")
+    assert value(other, "show search_path") == '"$user", public'
+    assert client.run("select length(current_setting('search_path'))") == [[len(path)]]
+
+
 @case("pooler-parameters")
 def parameters(context):
     """Lists, empty and long values, quotes and SQL survive a change of client, with TLS and in other encodings."""
@@ -64,6 +75,7 @@ def parameters(context):
     assert value(pooler.connect(application_name="'" * 200), "show application_name") == "'" * 63
 
     if int(PG) >= 18:
+        check_longest_path(pooler, other)
         assert value(pooler.connect(options=f"-c search_path={STATEMENT}"), "show search_path") == STATEMENT
         check(other, client, "search_path", '"Acme"')
         check(client, other, "search_path", '"acme"')
