@@ -5,7 +5,7 @@ import ssl
 import pg8000.native
 
 from lab import released
-from lab.cluster import IMAGE, wait_for
+from lab.cluster import IMAGE, PG, wait_for
 from lab.pooler import APP, APP_PASSWORD, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.certificates import Authority
@@ -85,7 +85,7 @@ def logins(context):
         before = len(pooler.show("USERS")), len(pooler.show("POOLS"))
         assert not any(identity(pooler, f"made_up_{number}", "") for number in range(20))
         assert (len(pooler.show("USERS")), len(pooler.show("POOLS"))) == before
-    assert not {code for code in findings(primary) if "pooler" in code}
+    assert [code for code in findings(primary) if "pooler" in code] == ["pooler-search-path"] * (int(PG) >= 18)
     context.settle()
 
 
