@@ -73,19 +73,41 @@ struct login {
     const char *port, *user, *password, *database;
 };
 
-static void update_uris(json_t *updates, const json_t *data, const char *uri_key,
-                        const char *jdbc_key, const char *host, const struct login *login)
+/* The keys of a pair of URIs, and what follows the login in each. */
+struct route {
+    const char *uri_key, *jdbc_key, *uri_options, *jdbc_options;
+};
+
+/* A Service without endpoints can leave a connection unanswered, hence the timeout. */
+#define READ_ONLY "=3&options=-c%20default_transaction_read_only%3Don"
+static const struct route direct = { "uri", "jdbc-uri", "", "" };
+static const struct route pooled = { "pooler-uri", "pooler-jdbc-uri", "", "" };
+static const struct route reading = { "read-uri", "read-jdbc-uri", "?connect_timeout" READ_ONLY,
+                                      "&connectTimeout" READ_ONLY };
+
+static void update_uris(json_t *updates, const json_t *data, const struct route *route,
+                        const char *host, const struct login *login)
 {
     const char *uri =
-        value_or_default(updates, data, uri_key,
-                         json_sprintf("postgresql://%s:%s@%s:%s/%s", login->user, login->password,
-                                      host, login->port, login->database));
-    const char *jdbc =
-        value_or_default(updates, data, jdbc_key,
-                         json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host,
-                                      login->port, login->database, login->user, login->password));
-    update_uri_password(updates, uri_key, uri, login->user, login->password);
-    update_uri_password(updates, jdbc_key, jdbc, login->user, login->password);
+        value_or_default(updates, data, route->uri_key,
+                         json_sprintf("postgresql://%s:%s@%s:%s/%s%s", login->user, login->password,
+                                      host, login->port, login->database, route->uri_options));
+    const char *jdbc = value_or_default(
+        updates, data, route->jdbc_key,
+        json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s%s", host, login->port,
+                     login->database, login->user, login->password, route->jdbc_options));
+    update_uri_password(updates, route->uri_key, uri, login->user, login->password);
+    update_uri_password(updates, route->jdbc_key, jdbc, login->user, login->password);
+}
+
+/* Drivers try the standbys' Service first. A host of the user's own has no known counterpart. */
+static struct text read_hosts(const char *host, const char *port, const char *release)
+{
+    auto_text struct text service = text_newf(LIMIT_PATH, "%s-primary", release);
+    if (!text_starts_with(host, text_str(&service)) ||
+        (host[service.len] != '.' && host[service.len] != '\0'))
+        return text_newf(LIMIT_PATH, "%s", host);
+    return text_newf(LIMIT_PATH, "%s-replicas%s:%s,%s", release, host + service.len, port, host);
 }
 
 static size_t count_keys(const json_t *data, const char *const *keys)
@@ -134,11 +156,13 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     auto_text struct text password = text_new(ENCODED_MAX);
     kube_append_url_encoded(&password, clean);
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
-    update_uris(updates, data, "uri", "jdbc-uri", host, &login);
+    auto_text struct text hosts = read_hosts(host, port, defaults->release);
+    update_uris(updates, data, &direct, host, &login);
+    update_uris(updates, data, &reading, text_str(&hosts), &login);
     if (!defaults->pooler)
         return updates;
     host = value_or_default(updates, data, "pooler-host",
                             json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
-    update_uris(updates, data, "pooler-uri", "pooler-jdbc-uri", host, &login);
+    update_uris(updates, data, &pooled, host, &login);
     return updates;
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* The content of a Secret with which an application logs in: host, port, user, password, dbname,
- * uri and jdbc-uri. */
+ * uri, jdbc-uri, read-uri and read-jdbc-uri. */
 #include "json/json.h"
 
 struct login_defaults {
