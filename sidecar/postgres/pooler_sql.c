@@ -5,8 +5,9 @@
 #define LOOKUP POOLER_LOOKUP "(text)"
 #define FUNCTION_OID "to_regprocedure('" LOOKUP "')"
 #define ROLE_OID "to_regrole('" POOLER_ROLE "')"
-#define IS_NOT_SET_UP                                                                              \
-    "has_function_privilege(" ROLE_OID ", " FUNCTION_OID ", 'EXECUTE') IS NOT TRUE"
+#define IS_NOT_SET_UP                                                                                  \
+    "NOT EXISTS (SELECT FROM pg_proc f JOIN pg_authid o ON o.oid = f.proowner, aclexplode(f.proacl) g" \
+    " WHERE f.oid = " FUNCTION_OID " AND o.rolsuper AND g.grantee = " ROLE_OID ")"
 
 /* A dump that an ordinary role has restored leaves that role with a copy of our function, in a
  * schema that holds nothing else. Anybody can imitate that, so both are dropped, with their grants. */

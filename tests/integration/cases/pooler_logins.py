@@ -226,7 +226,7 @@ def role_refused(context):
 
     primary.sql("drop owned by pgvigil_pooler; drop role pgvigil_pooler; create role pgvigil_pooler;"
                 " create function public.wrapper() returns int security definer return 1;"
-                " alter function public.wrapper owner to pgvigil_pooler")
+                " alter function public.wrapper owner to pgvigil_pooler; grant execute on function pgvigil_pooler.credentials to public")
     run_remedy(primary, "role", "whoever")
     healed()
 
