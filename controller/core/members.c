@@ -177,7 +177,7 @@ static struct rollout_decision unless_it_loses_slot(const struct rollout_view *v
         .action = ROLLOUT_WAIT,
         .event = "SlotNotCopied",
         .reason =
-            "the switchover would lose a logical slot, of which the standby has no copy yet. It gets one once the consumer has read a new change. controller.acceptSlotLoss=true gives the slot up"
+            "the switchover would lose a logical slot, of which the standby has no copy yet. Let the consumer read a new change, and see slot-failing in pgvigilctl doctor. controller.acceptSlotLoss=true gives the slot up"
     };
 }
 

@@ -123,7 +123,7 @@ static const struct pod *next_standby_to_delete(const struct rollout_view *view)
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)
 {
     const struct sync_state *sync = &view->cluster->sync;
-    const struct pod *without_slot = NULL;
+    const struct pod *second_choice = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
@@ -137,12 +137,12 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
             continue;
         if (sync_mode_is_active(sync) && !names_has(&sync->standbys, pod->name))
             continue;
-        if (member->lacks_slot[0] == '\0')
+        if (member->lacks_slot[0] == '\0' && !member->damaged)
             return pod;
-        if (without_slot == NULL)
-            without_slot = pod;
+        if (second_choice == NULL)
+            second_choice = pod;
     }
-    return without_slot;
+    return second_choice;
 }
 
 static bool any_pod_outdated(const struct rollout_view *view)

@@ -11,7 +11,6 @@
 struct slot_position {
     char name[LIMIT_NAME];
     lsn_t lsn;
-    bool unusable; /* in "pgvigil_unusable_slots": the primary has lost this logical slot */
 };
 
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
@@ -21,6 +20,11 @@ struct status {
     struct slot_position *slots; /* sorted by name */
     size_t n_retain, retain_capacity;
     char (*retain)[LIMIT_NAME];
+    /* "pgvigil_unusable_slots": the declared logical slots that the primary lacks, or that are
+     * invalidated. Sorted by name. Patroni and earlier releases do not report them. */
+    bool reports_unusable;
+    size_t n_unusable, unusable_capacity;
+    struct slot_position *unusable;
     bool slot_sync; /* "pgvigil_slot_sync": the logical slots are failover slots (PostgreSQL 17) */
 };
 
@@ -32,8 +36,8 @@ void status_copy(struct status *to, const struct status *from);
 lsn_t status_slot_position(const struct status *status, const char *name);
 /* Sets the slot's position, unless `lsn` is LSN_NONE. */
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
-/* Does nothing if the slot is not listed. */
 void status_mark_unusable(struct status *status, const char *name);
+bool status_is_unusable(const struct status *status, const char *name);
 void status_add_retained(struct status *status, const char *name);
 
 /* These convert only the "slots" object, as sent in POST /failsafe. The first replaces the slot

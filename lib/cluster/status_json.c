@@ -22,6 +22,16 @@ void status_slots_from_json(const json_t *slots, struct status *status)
     named_sort(status->slots, status->n_slots, sizeof(*status->slots));
 }
 
+static void read_unusable_slots(const json_t *unusable, struct status *status)
+{
+    status->reports_unusable = unusable != NULL;
+    for (size_t i = 0; i < json_array_size(unusable); i++) {
+        const json_t *name = json_array_get(unusable, i);
+        if (is_json_string(name) && json_string_length(name) < LIMIT_NAME)
+            status_mark_unusable(status, json_string_value(name));
+    }
+}
+
 static void read_retain_slots(const json_t *retain, struct status *status)
 {
     for (size_t i = 0; i < json_array_size(retain); i++) {
@@ -49,10 +59,7 @@ static enum err_code read_status_object(const json_t *object, struct status *sta
     status->optime = (lsn_t)optime;
     status->slot_sync = json_true_at(object, SLOT_SYNC);
     status_slots_from_json(slots, status);
-    const json_t *unusable = json_object_get(object, UNUSABLE);
-    for (size_t i = 0; i < json_array_size(unusable); i++)
-        if (is_json_string(json_array_get(unusable, i)))
-            status_mark_unusable(status, json_string_value(json_array_get(unusable, i)));
+    read_unusable_slots(json_object_get(object, UNUSABLE), status);
     read_retain_slots(retain, status);
     return ERR_OK;
 }
@@ -99,11 +106,11 @@ void status_write(struct text *to, const struct status *status)
     }
     if (status->slot_sync)
         json_object_set_new(object, SLOT_SYNC, json_true());
-    auto_json json_t *unusable = json_array();
-    for (size_t i = 0; i < status->n_slots; i++)
-        if (status->slots[i].unusable)
-            json_array_append_new(unusable, json_string(status->slots[i].name));
-    if (json_array_size(unusable) > 0)
-        json_object_set(object, UNUSABLE, unusable);
+    if (status->reports_unusable) {
+        json_t *unusable = json_array();
+        for (size_t i = 0; i < status->n_unusable; i++)
+            json_array_append_new(unusable, json_string(status->unusable[i].name));
+        json_object_set_new(object, UNUSABLE, unusable);
+    }
     json_write(to, object);
 }

@@ -8,6 +8,7 @@ void status_done(struct status *status)
 {
     free(status->slots);
     free(status->retain);
+    free(status->unusable);
     *status = (struct status){ .optime = LSN_NONE };
 }
 
@@ -15,7 +16,10 @@ void status_copy(struct status *to, const struct status *from)
 {
     to->optime = from->optime;
     to->slot_sync = from->slot_sync;
-    to->n_slots = to->n_retain = 0;
+    to->reports_unusable = from->reports_unusable;
+    to->n_slots = to->n_retain = to->n_unusable = 0;
+    for (size_t i = 0; i < from->n_unusable; i++)
+        status_mark_unusable(to, from->unusable[i].name);
     for (size_t i = 0; i < from->n_slots; i++)
         *list_append(to->slots, to->n_slots, to->slots_capacity) = from->slots[i];
     for (size_t i = 0; i < from->n_retain; i++)
@@ -36,9 +40,12 @@ void status_add_slot(struct status *status, const char *name, lsn_t lsn)
 
 void status_mark_unusable(struct status *status, const char *name)
 {
-    struct slot_position *slot = named_find(status->slots, status->n_slots, name);
-    if (slot != NULL)
-        slot->unusable = true;
+    (void)named_add(status->unusable, status->n_unusable, status->unusable_capacity, name);
+}
+
+bool status_is_unusable(const struct status *status, const char *name)
+{
+    return named_find(status->unusable, status->n_unusable, name) != NULL;
 }
 
 void status_add_retained(struct status *status, const char *name)

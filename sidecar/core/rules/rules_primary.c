@@ -157,7 +157,7 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
         return request->age_ms >= CONNECT_MS &&
                set_decision(
                    decision, ACT_CLEAR_FAILOVER,
-                   "switchover is not possible: %s has no copy of slot %s. It gets one once the consumer has read a new change; --accept-loss gives the slot up",
+                   "switchover is not possible: %s has no copy of slot %s. Let the consumer read a new change, end any pause, and see that member's slot-failing. \"switchover --accept-loss\" gives it up",
                    chosen->member.name, chosen->member.lacks_slot);
     return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }

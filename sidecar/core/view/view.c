@@ -263,7 +263,7 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
             sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
 }
 
-/* Ranks successors by lag, logical slots, direct streaming, priority and received LSN. Slots count
+/* Ranks successors by lag, direct streaming, logical slots, priority and received LSN. Slots count
  * only while this server can still send its WAL to either. A cascading standby
  * receives the last WAL of a handover later than its upstream does. */
 static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
@@ -272,12 +272,12 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
     bool b_cascades = view_peer(view, b->member.tags.replicatefrom) != NULL;
     if (is_lagging_voter(view, a) != is_lagging_voter(view, b))
         return is_lagging_voter(view, b);
+    if (a_cascades != b_cascades)
+        return b_cascades;
     bool a_lacks_slot = a->member.lacks_slot[0] != '\0',
          b_lacks_slot = b->member.lacks_slot[0] != '\0';
     if (a_lacks_slot != b_lacks_slot && view->pg.state == PG_UP)
         return b_lacks_slot;
-    if (a_cascades != b_cascades)
-        return b_cascades;
     if (successor_priority(a) != successor_priority(b))
         return successor_priority(a) > successor_priority(b);
     return received_in_history(view, a) > received_in_history(view, b);

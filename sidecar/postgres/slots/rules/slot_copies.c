@@ -3,24 +3,22 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/list.h"
 #include "json/json.h"
 
 struct slot_copies slot_copies_compare(const struct slot_input *input)
 {
     struct slot_copies copies = { "", "" };
-    const struct status *status = input->status;
-    if (!input->use_slots || view_self_leads(input->view))
+    if (!input->use_slots || view_self_leads(input->view) || !input->status->reports_unusable)
         return copies;
-    for (size_t i = status->n_slots; i-- > 0;) {
-        const struct slot_position *primarys = &status->slots[i];
-        const struct slot_spec *spec = slot_find_declaration(input, primarys->name);
+    for (size_t i = input->specs->n; i-- > 0;) {
+        const struct slot_spec *spec = slot_find_declaration(input, input->specs->item[i].name);
         if (spec == NULL || !spec->logical)
             continue;
         bool has_copy = slot_can_decode(slots_find(input->facts, spec->name));
-        if (!has_copy && !primarys->unusable)
+        bool primary_can_use = !status_is_unusable(input->status, spec->name);
+        if (!has_copy && primary_can_use)
             copies.lacks = spec->name;
-        if (has_copy && primarys->unusable)
+        if (has_copy && !primary_can_use)
             copies.saves = spec->name;
     }
     return copies;

@@ -529,7 +529,8 @@ static void add_member_slot_status(const struct slot_input *input, const char *n
 void slot_rules_build_status(const struct slot_input *input, struct status *status)
 {
     struct slot_member member;
-    status->n_slots = status->n_retain = 0;
+    status->n_slots = status->n_retain = status->n_unusable = 0;
+    status->reports_unusable = has_declared_logical_slot(input);
     status->slot_sync =
         input->facts->server_version >= SLOT_SYNC_MIN_VERSION && has_declared_logical_slot(input);
     if (!input->use_slots)

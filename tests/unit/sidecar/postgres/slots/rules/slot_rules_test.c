@@ -380,7 +380,8 @@ START_TEST(status_has_patronis_form)
     status_write(&text, &published);
     ck_assert_str_eq(text_str(&text),
                      "{\"optime\":1000,\"slots\":{\"a\":1000,\"b\":100,\"c\":100,\"cdc\":100},"
-                     "\"retain_slots\":[\"a\",\"b\"],\"pgvigil_slot_sync\":true}");
+                     "\"retain_slots\":[\"a\",\"b\"],\"pgvigil_slot_sync\":true,"
+                     "\"pgvigil_unusable_slots\":[]}");
 }
 END_TEST
 
@@ -411,7 +412,7 @@ START_TEST(a_standby_lacks_only_what_the_primary_can_use)
     declare("wal", false);
     status_add_slot(&status, "wal", 100);
     ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
-    status_add_slot(&status, "cdc", 100);
+    status.reports_unusable = true;
     ck_assert_str_eq(slot_copies_compare(&scene).lacks, "cdc");
     struct pg_slot_fact *copy = add_slot("cdc", true);
     ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
