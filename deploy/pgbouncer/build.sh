@@ -42,7 +42,8 @@ if [ -n "$archive" ]; then
 	mkdir "$work/archive"
 	cd "$work/archive"
 	tar -xf "$archive" --strip-components=1 --no-same-owner
-	version=$(sed -n "s/^PACKAGE_VERSION='\(.*\)'$/\1/p" configure) && [ -n "$version" ] ||
+	version=$(sed -n "s/^PACKAGE_VERSION='\(.*\)'$/\1/p" configure || true)
+	[ -n "$version" ] ||
 		fail "the archive is not a release of PgBouncer with a configure script; use pgbouncer-VERSION.tar.gz from its download page"
 	if [ "$version" = "${debian##*/pgbouncer-}" ]; then
 		echo "Debian has this version, so its security patches are applied"

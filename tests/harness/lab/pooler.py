@@ -73,7 +73,7 @@ class Pooler(Node):
                 password: str = APP_PASSWORD, **more: Any) -> Any:
         """An autocommit connection with libpq's default TCP settings."""
         connection = psycopg2.connect(host=self.ip, port=self.pg_port, user=user, password=password, dbname=dbname,
-                                      connect_timeout=int(timeout), **more)
+                                      connect_timeout=int(timeout), options=options or None, **more)
         connection.autocommit = True
         return connection
 
