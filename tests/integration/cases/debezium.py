@@ -48,17 +48,20 @@ def debezium(context):
     context.load(lanes=1)
     old.sql("create table orders (id int primary key)")
     old.sql(recipe("sql"))
-    old.exec("sh", "-c", recipe("sh").replace("pgvigilctl", f"pgvigilctl -c {old.config_path}").replace("database: app", "database: postgres"))
+    declaration = recipe("sh").replace("pgvigilctl", f"pgvigilctl -c {old.config_path}")
+    old.exec("sh", "-c", declaration.replace("database: app", "database: postgres"))
     wait_synchronized(new, "debezium")
     servers = "".join(f"  server {node} {node.ip}:5432\n" for node in cluster.data)
     cluster.witness.exec("sh", "-c", "cat >/tmp/haproxy.cfg && haproxy -D -f /tmp/haproxy.cfg", stdin=HAPROXY + servers)
-    consumer = docker("run", "-d", f"--label=pgvigil={cluster.name}", f"--network=container:{cluster.witness.container}",
+    consumer = docker("run", "-d", f"--label=pgvigil={cluster.name}",
+                      f"--network=container:{cluster.witness.container}",
                       "-e", f"CONNECTOR={recipe('properties')}{ENGINE}", "pgvigil/debezium")
     context.more.append(lambda: docker("rm", "-f", consumer))
     written = set()
 
     def received():
-        changes = [json.loads(line[7:]) or {} for line in docker("logs", consumer).splitlines() if line.startswith("CHANGE ")]
+        lines = docker("logs", consumer).splitlines()
+        changes = [json.loads(line[7:]) or {} for line in lines if line.startswith("CHANGE ")]
         return {change["after"]["id"] for change in changes if change.get("source", {}).get("table") == "orders"}
 
     def write(primary):
@@ -73,7 +76,8 @@ def debezium(context):
     catch_up()
     write_segments(old, 1)
     assert new.rest("/reinitialize", "POST", {"force": True}, timeout=60)[0] == 200
-    wait_for("the copy, which only the heartbeat allows", lambda: "debezium is synchronized" in new.logs().split("reinit")[-1]
+    wait_for("the copy, which only the heartbeat allows",
+             lambda: "debezium is synchronized" in new.logs().split("reinit")[-1]
              and new.sql("select from pg_replication_slots where synced and not temporary"), 180, 1)
     write(old)
     switch_over(context, old, new)

@@ -123,7 +123,8 @@ def server_nonce(pooler):
             connection.recv(1000)
             connection.sendall(message(b"R", struct.pack("!I", 10) + b"SCRAM-SHA-256\0\0"))
             nonce = connection.recv(1000).split(b"r=")[-1].ljust(495, b"n")
-            connection.sendall(message(b"R", struct.pack("!I", 11) + b"r=%s,s=%s,i=1" % (nonce, base64.b64encode(b"salt"))))
+            first = b"r=%s,s=%s,i=1" % (nonce, base64.b64encode(b"salt"))
+            connection.sendall(message(b"R", struct.pack("!I", 11) + first))
             replies.append(connection.recv(1000))
 
     replies, gateway = [], f"{pooler.cluster.subnet}.1"
@@ -132,7 +133,8 @@ def server_nonce(pooler):
         ini = (f"[databases]\npostgres = host={gateway} port={server.getsockname()[1]} user=u password=p\n[pgbouncer]\n"
                f"listen_addr = *\nlisten_port = {pooler.bare_port}\nauth_type = any\nserver_tls_sslmode = disable\n")
         pooler.exec("sh", "-c", "cat >/tmp/bare.ini", stdin=ini)
-        docker("exec", "-d", pooler.container, "timeout", "-sKILL", "30", "sh", "-c", "cd /usr/sbin && PATH=. pgbouncer /tmp/bare.ini")
+        docker("exec", "-d", pooler.container, "timeout", "-sKILL", "30",
+               "sh", "-c", "cd /usr/sbin && PATH=. pgbouncer /tmp/bare.ini")
         thread = threading.Thread(target=serve)
         thread.start()
         with wait_for("the second PgBouncer", lambda: Client(pooler, startup("u"), pooler.bare_port), 20):
@@ -149,8 +151,8 @@ def idle_databases(pooler):
     wait_for("the unused databases to be dropped", lambda: len(pooler.show("POOLS")) < 1050, 5, 0.5)
 
 
-PROBES = (auth_connection, partial_packet, killed_pool, long_password, long_user_name, parse_out_of_memory, server_nonce,
-          idle_databases)
+PROBES = (auth_connection, partial_packet, killed_pool, long_password, long_user_name, parse_out_of_memory,
+          server_nonce, idle_databases)
 
 
 def survives(pooler, probe):

@@ -27,10 +27,10 @@ HIDING = ("alter role {r} superuser", "alter role {r} replication", "grant postg
 LIMITS = ("alter role {r} connection limit 0",)
 # Debian's PgBouncer needs a reconnect after these.
 NEED_RECONNECT = ("revoke connect on database closed from {r}",
-                  f"drop owned by {{r}}; drop role {{r}}; create role {{r}} login password '{NEW}';"
-                  " grant connect on database closed to {r}",
-                  f"alter role {{r}} rename to {{r}}_renamed; create role {{r}} login password '{NEW}';"
-                  " grant connect on database closed to {r}")
+                  (f"drop owned by {{r}}; drop role {{r}}; create role {{r}} login password '{NEW}';"
+                   " grant connect on database closed to {r}"),
+                  (f"alter role {{r}} rename to {{r}}_renamed; create role {{r}} login password '{NEW}';"
+                   " grant connect on database closed to {r}"))
 
 
 def identity(server, user, password, database="postgres", **more):
@@ -68,7 +68,7 @@ def judge(primary, poolers, changes, prefix, reconnect=False):
 
 @case("pooler-logins")
 def logins(context):
-    """After any change to a role, both builds of PgBouncer accept the passwords that PostgreSQL accepts, and no other."""
+    """After any change to a role, both builds of PgBouncer accept the passwords that PostgreSQL accepts alone."""
     cluster, debian = set_up(context)
     shipped = start_pooler(cluster, 2, shipped=True)
     context.others.append(shipped)
@@ -136,7 +136,8 @@ def without_password(context):
         return identity(pooler, "member", None, ssl_context=client)
 
     def by_socket():
-        return pooler.exec("psql", "-wh", pooler.run_dir, "-p6432", "-Umember", "-Atc", "select 1", "postgres", check=False)
+        return pooler.exec("psql", "-wh", pooler.run_dir, "-p6432", "-Umember", "-Atc", "select 1", "postgres",
+                           check=False)
 
     for line, log_in in (("host all all 0.0.0.0/0 trust", by_network), ("hostssl all all 0.0.0.0/0 cert", by_network),
                          ("local all all peer map=me", by_socket)):
@@ -165,10 +166,12 @@ def own_auth_query(context):
     """Doctor warns of a user's own look-up, whose NULL or missing row admits nobody to our build."""
     (cluster,) = set_up(context, poolers=0)
     primary = cluster.leader()
-    primary.sql("create function public.lookup(login text, out u name, out p text) returns setof record security definer"
+    primary.sql("create function public.lookup(login text, out u name, out p text)"
+                " returns setof record security definer"
                 " language sql as $$ select rolname, case when rolvaliduntil < now() then null else rolpassword end"
                 " from pg_authid where rolname = login and rolcanlogin and not rolsuper $$")
-    pooler = start_pooler(cluster, shipped=True, pgbouncer={"settings": {"auth_query": "select * from public.lookup($1)"}})
+    settings = {"auth_query": "select * from public.lookup($1)"}
+    pooler = start_pooler(cluster, shipped=True, pgbouncer={"settings": settings})
     context.others.append(pooler)
     assert not judge(primary, (pooler,), LOCKS, "locked")
     assert "pooler-auth-query" in findings(cluster.witness)
@@ -226,14 +229,16 @@ def role_refused(context):
 
     primary.sql("drop owned by pgvigil_pooler; drop role pgvigil_pooler; create role pgvigil_pooler;"
                 " create function public.wrapper() returns int security definer return 1;"
-                " alter function public.wrapper owner to pgvigil_pooler; grant execute on function pgvigil_pooler.credentials to public")
+                " alter function public.wrapper owner to pgvigil_pooler;"
+                " grant execute on function pgvigil_pooler.credentials to public")
     run_remedy(primary, "role", "whoever")
     healed()
 
     primary.exec("env", "PGHOST=/tmp", "PGPASSWORD=" + cluster.config_of(primary)["postgresql"]["authentication"]
                  ["superuser"]["password"], "sh", "-ec",
                  "pg_dump -n pgvigil_pooler --no-owner --no-acl -f /tmp/dump;"
-                 " psql -1 -v ON_ERROR_STOP=1 -c 'drop schema pgvigil_pooler cascade' -c 'set role mallory' -f /tmp/dump")
+                 " psql -1 -v ON_ERROR_STOP=1 -c 'drop schema pgvigil_pooler cascade'"
+                 " -c 'set role mallory' -f /tmp/dump")
     healed()
 
     as_mallory("create schema evil; grant usage on schema evil to public;"

@@ -12,8 +12,8 @@ from scenarios.settings import set_parameters
 from . import case
 
 STATEMENT = f"acme;insert/**/into/**/{APP}.t/**/values(666)"
-PATHS = (STATEMENT, "acme-2", "", '""', "a, b,c", '"$user", public', '"Acme"', '"acme"', "it's", "back\\slash", "$$", "é表",
-         *(",".join(["s"] * count) for count in (70, 150, 2040, 2048, 9000)))
+PATHS = (STATEMENT, "acme-2", "", '""', "a, b,c", '"$user", public', '"Acme"', '"acme"', "it's", "back\\slash",
+         "$$", "é表", *(",".join(["s"] * count) for count in (70, 150, 2040, 2048, 9000)))
 VALUES = {
     "application_name": (f"';insert into {APP}.t values(666);--", "'" * 63, "\\" * 63, "", "Name", "name"),
     "TimeZone": ("Asia/Tokyo", f"<{'A' * 200}>-3"),
@@ -45,7 +45,8 @@ def check(client, other, name, wanted):
 def check_longest_path(pooler, other):
     """It exceeds a socket's buffers, and libpq's limit for a report."""
     path = "s," * 2_000_000 + "s"
-    client = pg8000.native.Connection(APP, pooler.ip, "postgres", pooler.pg_port, APP_PASSWORD, timeout=60, ssl_context=False)
+    client = pg8000.native.Connection(APP, pooler.ip, "postgres", pooler.pg_port, APP_PASSWORD, timeout=60,
+                                      ssl_context=False)
     client.run(f"select length(set_config('search_path', '{path}', false))")
     assert value(other, "show search_path") == '"$user", public'
     assert client.run("select length(current_setting('search_path'))") == [[len(path)]]
@@ -87,5 +88,6 @@ def parameters(context):
     assert "pooler-search-path" not in findings(primary)
     debian = start_pooler(cluster, 2)
     context.others.append(debian)
-    wait_for("doctor's verdict on another build", lambda: ("pooler-search-path" in findings(primary)) == (int(PG) >= 18), 20, 1)
+    wait_for("doctor's verdict on another build",
+             lambda: ("pooler-search-path" in findings(primary)) == (int(PG) >= 18), 20, 1)
     context.settle()

@@ -3,7 +3,17 @@ from lab.cluster import wait_for
 from scenarios.archive import write_segments
 from scenarios.in_place import findings
 from scenarios.members import roles, wait_alarm, wait_no_alarms
-from scenarios.slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, switch_over, wait_slot, wait_synchronized
+from scenarios.slots import (
+    CDC,
+    LOGICAL,
+    check_stream,
+    consume,
+    patch,
+    slots_of,
+    switch_over,
+    wait_slot,
+    wait_synchronized,
+)
 
 from . import case
 

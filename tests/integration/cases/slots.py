@@ -5,7 +5,6 @@ import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
-from scenarios.archive import write_segments
 from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
 from scenarios.members import psql, roles, wait_alarm, wait_no_alarms
 from scenarios.slots import (

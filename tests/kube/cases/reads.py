@@ -1,5 +1,6 @@
 """The login Secret's read-uri."""
 import time
+from itertools import pairwise
 
 from kubelab.cluster import wait_for
 from kubelab.tls import wait_rollout
@@ -41,6 +42,6 @@ def read_uri(context):
     expect("primary")
     wait_for("the switchover", lambda: reads_from(None) or release.labelled() == [standby], 240, 0.2)
     expect("standby")
-    gap = max(later - earlier for earlier, later in zip(answers, answers[1:], strict=False))
+    gap = max(later - earlier for earlier, later in pairwise(answers))
     wait_rollout(release)
     return f"longest time between two new connections' reads {gap:.1f} s; {context.settle(began)}"

@@ -19,7 +19,8 @@ def slot_rollout(context):
     release.sql("select pg_create_logical_replication_slot('cdc', 'pgoutput', failover => true)")
 
     def alarm():
-        return {each["code"]: each["message"] for each in release.rest(primary, "/patroni")[1]["pgvigil"].get("alarms", [])}
+        raised = release.rest(primary, "/patroni")[1]["pgvigil"].get("alarms", [])
+        return {each["code"]: each["message"] for each in raised}
     command = wait_for("the alarm", lambda: alarm().get("slot-undeclared"), 30, 1).split("run: ")[1]
     release.helm(*({"RELEASE": release.name, "CHART": str(CHART)}.get(word, word) for word in shlex.split(command)[1:]))
     release.values["settings.slots.cdc"] = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}
