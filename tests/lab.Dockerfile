@@ -6,6 +6,7 @@
 #   dev                     everything that lint and the other tests need
 #   deb                     Debian's packaging tools
 #   node-pgbackrest         node-base with the pgBackRest of the suite in PGBACKREST
+#   node-pg19               node-base with PostgreSQL 19 from Debian's experimental suite, and a pgBackRest that supports it
 #   registry                the registry into which the release is tested
 
 # The demo's cluster is never upgraded, so it need not wait for etcd to be compiled.
@@ -72,4 +73,18 @@ ARG SNAPSHOT=
 USER root
 COPY --from=pgbackrest /src/deploy/pgbackrest/update.sh /tmp/
 RUN /tmp/update.sh "$PGBACKREST"
+USER postgres
+
+# SNAPSHOT=1: the mirror has a snapshot of the suites, whose signed indexes have expired.
+FROM node-base AS node-pg19
+ARG SNAPSHOT=
+USER root
+RUN apt-get update \
+    && mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1) \
+    && for suite in unstable experimental; do echo "deb ${SNAPSHOT:+[check-valid-until=no]} $mirror $suite main"; done \
+        >/etc/apt/sources.list.d/next.list \
+    && apt-get update --error-on=any \
+    && apt-get install -y -o Dpkg::Options::=--force-confold -t experimental postgresql-19 pgbackrest \
+    && rm -rf /etc/apt/sources.list.d/next.list /var/lib/apt/lists/* /var/cache/apt/*
+ENV PATH=/usr/lib/postgresql/19/bin:$PATH
 USER postgres

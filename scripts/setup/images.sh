@@ -51,7 +51,7 @@ has_pgbouncer() {
 checksum() {
 	{
 		recipe
-		[ -z "$suite" ] || echo "snapshot=${PGVIGIL_SNAPSHOT:-}"
+		! recipe | grep -q '^ARG SNAPSHOT' || echo "snapshot=${PGVIGIL_SNAPSHOT:-}"
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
 		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/*.sh deploy/pgbackrest/bin/*
 		! has_pgbouncer || cat deploy/pgbouncer/*.sh deploy/pgbouncer/*.patch deploy/pgbouncer/series
@@ -74,7 +74,8 @@ build() {
 	! has_pgbouncer ||
 		set -- --build-arg "PGBOUNCER_SHA256=${PGBOUNCER_SHA256:-}" --build-arg "PGBOUNCER_SKIP=${PGBOUNCER_SKIP:-}" "$@"
 	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
-		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite" --build-arg "SNAPSHOT=${PGVIGIL_SNAPSHOT:-}"} "$@" .
+		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite"} \
+		${PGVIGIL_SNAPSHOT:+--build-arg "SNAPSHOT=$PGVIGIL_SNAPSHOT"} "$@" .
 }
 
 for stage; do
@@ -89,10 +90,15 @@ for stage; do
 	tag=${suite:-$tag}
 	[ -z "${REFRESH:-}" ] || tag=release
 	image=pgvigil/$stage${tag:+:$tag}
-	# Debian has neither of these versions.
+	# Debian's stable suites have none of these versions.
 	case $pg in 16 | 18)
 		PG=17 scripts/setup/images.sh node-base
 		scripts/setup/postgres_image.sh "$pg" "$image" "$(echo "$image" | sed -E 's/pg[0-9]+-//; s/:pg[0-9]+$//')"
+		continue
+		;;
+	19)
+		scripts/setup/images.sh node-pg19
+		docker tag pgvigil/node-pg19 "$image"
 		continue
 		;;
 	esac

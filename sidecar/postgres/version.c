@@ -34,6 +34,11 @@ bool version_has_known_leftovers(int version)
     return version >= 150000 && version < 190000 && version_has_sync_startup_fix(version);
 }
 
+bool version_decodes_at_replica_level(int version)
+{
+    return version >= 190000;
+}
+
 static bool parse_line(const char *line, size_t len, struct installation *ret)
 {
     char banner[128];

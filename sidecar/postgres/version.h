@@ -15,6 +15,9 @@ bool version_has_sync_startup_fix(int version);
 /* Was this release's source checked for the changes that precede their WAL (W3)? */
 bool version_has_known_leftovers(int version);
 
+/* Does a logical slot turn on logical decoding by itself, with wal_level = replica? */
+bool version_decodes_at_replica_level(int version);
+
 static inline int version_major(int version)
 {
     return version / 10000;

@@ -19,11 +19,12 @@ NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
 for module in pkgutil.iter_modules(cases.__path__):
     importlib.import_module(f"cases.{module.name}")
 
-# What a PostgreSQL other than 17 must pass: PG=15, 16 or 18 in the environment.
+# What a PostgreSQL other than 17 must pass: PG=15, 16, 18 or 19 in the environment.
 MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-ttl3", "diverged-old-primary",
         "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart",
         "other-major-refused", "prepared-after-rewind", "rewind-standby-hint-bits", "rewind-database-copied",
-        "held-with-archive", "leftover-files", "restore-undo", "pooler-parameters")
+        "held-with-archive", "leftover-files", "restore-undo", "pooler-parameters", "slots-at-replica-level",
+        "rewound-twice")
 # With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
 MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.

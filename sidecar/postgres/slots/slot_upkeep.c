@@ -10,6 +10,7 @@
 #include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
+#include "sidecar/postgres/version.h"
 
 /* How long after PostgreSQL's start a new logical slot waits for members that are being cloned. */
 enum { AWAIT_CLONES_MS = 30000 };
@@ -169,7 +170,8 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .ttl_s = settings->member_slots_ttl_s,
         .use_slots = settings->use_slots,
         .leader_is_standby = settings->standby.active,
-        .wal_logical = upkeep->server->settings->wal_logical,
+        .wal_logical =
+            settings->wal_logical || version_decodes_at_replica_level(pg_server_version(server)),
         .config_known = view->dcs.loaded && view->dcs.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };

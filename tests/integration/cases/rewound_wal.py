@@ -47,6 +47,7 @@ def rewind_without_fork_segment(context, at_boundary=False):
     catch_up(new, old)
     assert old.sql("select count(*) from t") == [(1000,)]
     assert not context.writer.missing(old)
+    return old, new
 
 
 @case("rewound-without-fork-segment")
@@ -57,3 +58,24 @@ def without_fork_segment(context):
 @case("rewound-at-segment-boundary")
 def at_segment_boundary(context):
     rewind_without_fork_segment(context, at_boundary=True)
+
+
+@case("rewound-twice")
+def twice(context):
+    """The pg_rewind of PostgreSQL 19 keeps the segments before a fork, also those that an earlier rewind has cut."""
+    old, new = rewind_without_fork_segment(context)
+    new.ctl("switchover", "--force", "--candidate", old.name)
+    wait_for("streaming", lambda: new.name in streaming(old), 60, 0.5)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("delete from t")
+    old.kill()
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    new.heal()
+    new.sql("insert into t values (0)")
+    rewinds = evidence.planned(old, "pg_rewind")
+    old.start()
+    wait_for("streaming", lambda: old.name in streaming(new), 120, 0.5)
+    catch_up(new, old)
+    assert evidence.planned(old, "pg_rewind") == rewinds + 1
+    assert old.sql("select count(*) from t") == [(1001,)]

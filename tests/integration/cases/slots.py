@@ -3,8 +3,9 @@ import json
 import os
 import signal
 
-from lab.cluster import PASSWORDS, wait_for
+from lab.cluster import PASSWORDS, PG, wait_for
 from lab.docker import docker
+from scenarios.archive import write_segments
 from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
 from scenarios.members import psql, roles, wait_alarm, wait_no_alarms
 from scenarios.slots import (
@@ -143,6 +144,39 @@ def adopted(context):
     new.sql("insert into load values ('last', 0, 1)")
     wait_for("the consumer has caught up", lambda: ("last", 0, 1) in received(), 60, 0.5)
     return check_stream(context, new, received())
+
+
+@case("slots-at-replica-level")
+def at_replica_level(context):
+    """Since PostgreSQL 19, logical slots need no wal_level=logical, and must survive a failover all the same.
+    A slot that cannot be synchronized does not keep the others from the standby."""
+    cluster = context.up(ttl=5)
+    old, new = roles(cluster)
+    if int(PG) < 19:
+        patch(cluster, {"slots": {"cdc": CDC}})
+        wait_alarm(old, "slot-failing", "wal_level")
+        return None
+    patch(cluster, {"slots": {"behind": CDC}})
+    wait_slot(old, "behind")
+    context.load(pause=0.01)
+    write_segments(old, 1)
+    assert new.rest("/reinitialize", "POST", {"force": True}, timeout=60)[0] == 200
+    wait_alarm(new, "slot-failing", "behind")
+    cluster.wait_sync(60, standby=new)
+    patch(cluster, {"slots": {"cdc": CDC}})
+    wait_slot(old, "cdc")
+    wait_synchronized(new, "cdc")
+    context.writer.wait_writes(30)
+    unread = rows_in("".join(f"{data}\n" for data, in old.sql(
+        "select data from pg_logical_slot_peek_changes('cdc', null, null)", timeout=60)))
+    os.kill(old.postmaster(), signal.SIGKILL)
+    assert cluster.wait_leader(40, other_than=old) is new
+    patch(cluster, {"slots": {"behind": None}})
+    context.settle()
+    wait_synchronized(old, "cdc")
+    received = consume(new)
+    assert unread and unread <= received
+    return f"{len(received)} rows"
 
 
 @case("slots-copied")

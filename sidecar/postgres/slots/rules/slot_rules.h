@@ -22,7 +22,7 @@ struct slot_input {
     bool queryable;              /* `facts` are current */
     bool use_slots;
     bool leader_is_standby; /* the leader stays in recovery, as in a standby cluster */
-    bool wal_logical;       /* wal_level as configured */
+    bool wal_logical;       /* the configured wal_level allows logical slots */
     /* `specs` is the current content of /config, not a default or a saved copy. */
     bool config_known;
     bool await_clones; /* a new logical slot may still wait for members that are being cloned */

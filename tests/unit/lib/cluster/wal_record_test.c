@@ -9,13 +9,14 @@
 
 /* Each file has that version's real output for the same statements. */
 static const struct {
-    const char *file;
+    const char *file, *hour;
     uint32_t first_xid;
     lsn_t redo, statistics_end;
 } versions[] = {
-    { "tests/golden/waldump/16.txt", 731, 0x1497388, 0x10000C0 },
-    { "tests/golden/waldump/17.txt", 739, 0x151FDA8, 0x10000C0 },
-    { "tests/golden/waldump/18.txt", 753, 0x1786BC0, 0x10020F0 },
+    { "tests/golden/waldump/16.txt", "2027-01-02 03:", 731, 0x1497388, 0x10000C0 },
+    { "tests/golden/waldump/17.txt", "2027-01-02 03:", 739, 0x151FDA8, 0x10000C0 },
+    { "tests/golden/waldump/18.txt", "2027-01-02 03:", 753, 0x1786BC0, 0x10020F0 },
+    { "tests/golden/waldump/19.txt", "2027-01-04 11:", 663, 0x176FD90, 0x10020F8 },
 };
 
 static struct waldump_lines state;
@@ -35,7 +36,7 @@ START_TEST(the_output_of_each_version_is_understood)
     char *lines = output.data;
     uint32_t xid = versions[_i].first_xid;
     struct wal_record record = next_record(&lines, WAL_COMMIT);
-    ck_assert(record.xid == xid && text_starts_with(record.ended_at, "2027-01-02 03:"));
+    ck_assert(record.xid == xid && text_starts_with(record.ended_at, versions[_i].hour));
     ck_assert_uint_eq(next_record(&lines, WAL_ABORT).xid, xid + 1);
     ck_assert_uint_gt(next_record(&lines, WAL_OTHER).lsn, record.lsn);
     ck_assert_uint_eq(next_record(&lines, WAL_COMMIT_PREPARED).xid, xid + 2);
