@@ -90,7 +90,7 @@ bool rule_release_without_guard(const struct view *view, struct decision *decisi
 static bool data_dir_may_be_started(const struct view *view)
 {
     return view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding &&
-           view->pg.start_failures < START_FAILURES_MAX;
+           view->pg.start_failures < START_FAILURES_MAX && !view_wal_was_reset_beside_peer(view);
 }
 
 /* Before a crashed primary restarts, checks that its WAL reaches the confirmed position (S7). The
@@ -120,6 +120,8 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
     if (view->pg.dir != DATA_DIR_VALID || view->pg.down.rewinding)
         return set_decision(decision, ACT_RELEASE,
                             "this member holds the leader key but has no usable data directory");
+    if (view_wal_was_reset_beside_peer(view))
+        return set_decision(decision, ACT_RELEASE, "pg_resetwal has run on this member's data");
     if (!view_has_confirmed_wal(view))
         return set_decision(decision, ACT_RELEASE,
                             "this member lacks WAL that the cluster has confirmed");

@@ -32,8 +32,7 @@ static bool peer_has_later_wal(const struct view *view, const struct peer *peer)
 static bool timeline_ends_here(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
-    /* pg_resetwal imitates a shutdown beyond all WAL, but another copy has the commits that it lost. */
-    if (view->pg.down.wal_reset && dcs->n_peers > 0)
+    if (view_wal_was_reset_beside_peer(view))
         return false;
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (!dcs->peers[i].member.upgrade.superseded && peer_has_later_wal(view, &dcs->peers[i]))

@@ -342,6 +342,8 @@ bool view_distrusts_dcs(const struct view *view);
 lsn_t view_position_to_contain(const struct view *view);
 /* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
 bool view_has_confirmed_wal(const struct view *view);
+/* pg_resetwal imitates a shutdown beyond all WAL, but another copy has the commits that it lost. */
+bool view_wal_was_reset_beside_peer(const struct view *view);
 /*
  * The local history contains the confirmed position, but the last checkpoint of this stopped
  * primary lies before it. The WAL after the checkpoint has not been read yet, and may reach the

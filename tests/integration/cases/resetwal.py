@@ -46,3 +46,19 @@ def beside_standby(context):
     assert not context.writer.missing(standby)
     primary.ctl("reinit", primary.name, "--force", "--wait")
     wait_for("the new standby", lambda: primary.name in streaming(standby), 90, 0.3)
+
+
+@case("resetwal-in-pause")
+def in_pause(context):
+    """A paused primary keeps the leader key, but does not start on reset WAL while its standby is away."""
+    primary, standby = up(context, ttl=5)
+    context.writer.wait_writes(30)
+    primary.ctl("pause", "--wait")
+    context.writer.stop()
+    standby.exec(f"{BIN}/pg_ctl", "stop", "-D", PGDATA)
+    primary.exec(f"{BIN}/pg_ctl", "stop", "-D", PGDATA, "-m", "immediate")
+    primary.exec(f"{BIN}/pg_resetwal", "-f", PGDATA)
+    primary.ctl("resume")
+    assert context.cluster.wait_leader(90, other_than=primary) is standby
+    wait_alarm(primary, "start-failed", "pg_resetwal")
+    assert not context.writer.missing(standby)
