@@ -123,6 +123,24 @@ static bool loses_slot(const struct view *view, const struct peer *successor)
            !stall_leader_is_stalled(view);
 }
 
+static bool refuse_loss_of_slot(const struct view *view, const struct peer *chosen,
+                                struct decision *decision)
+{
+    const char *name = chosen->member.name, *slot = chosen->member.lacks_slot;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *other = &view->dcs.peers[i];
+        if (view_peer_can_take_over(view, other) && other->member.lacks_slot[0] == '\0')
+            return set_decision(
+                decision, ACT_CLEAR_FAILOVER,
+                "switchover is not possible: %s has no copy of slot %s. \"switchover --candidate %s\" keeps it",
+                name, slot, other->member.name);
+    }
+    return set_decision(
+        decision, ACT_CLEAR_FAILOVER,
+        "switchover is not possible: %s has no copy of slot %s. Let the consumer read a new change, end any pause, and see that member's slot-failing. \"switchover --accept-loss\" gives it up",
+        name, slot);
+}
+
 /*
  * A switchover runs a checkpoint and a fast shutdown, waits until the standby has the shutdown
  * record, and releases the key to the candidate.
@@ -154,11 +172,7 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
     const struct peer *chosen = view_peer(view, decision->peer);
     if (loses_slot(view, chosen))
         /* A former primary needs a moment for its copy. */
-        return request->age_ms >= CONNECT_MS &&
-               set_decision(
-                   decision, ACT_CLEAR_FAILOVER,
-                   "switchover is not possible: %s has no copy of slot %s. Let the consumer read a new change, end any pause, and see that member's slot-failing. \"switchover --accept-loss\" gives it up",
-                   chosen->member.name, chosen->member.lacks_slot);
+        return request->age_ms >= CONNECT_MS && refuse_loss_of_slot(view, chosen, decision);
     return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
