@@ -158,7 +158,9 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
     auto_text struct text hosts = read_hosts(host, port, defaults->release);
     update_uris(updates, data, &direct, host, &login);
-    update_uris(updates, data, &reading, text_str(&hosts), &login);
+    /* An export that was filtered for 1.0.0 keeps these, and would read from the original cluster. */
+    update_uris(updates, json_string_at(data, direct.uri_key) != NULL ? data : NULL, &reading,
+                text_str(&hosts), &login);
     if (!defaults->pooler)
         return updates;
     host = value_or_default(updates, data, "pooler-host",

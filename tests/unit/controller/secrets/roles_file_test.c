@@ -118,7 +118,8 @@ END_TEST
 START_TEST(reads_use_a_supplied_host)
 {
     const struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "p" };
-    auto_json json_t *data = parse("{host: db-primary-lb.example.org}");
+    auto_json json_t *data =
+        parse("{host: db-primary-lb.example.org, read-uri: 'of the original'}");
     auto_json json_t *news = login_secret_updates(data, &defaults);
     ck_assert(text_starts_with(json_string_at(news, "read-uri"),
                                "postgresql://app:p@db-primary-lb.example.org:5432/app?"));
