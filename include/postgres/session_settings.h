@@ -19,5 +19,7 @@ enum session_level {
 
 /* Appends "-c name=value ...". With `version` 0, only what every supported server accepts. */
 void session_settings(enum session_level level, int version, struct text *options);
+/* The same without synchronous_commit, for a session that only reads, and reports that value. */
+void session_settings_of_observer(enum session_level level, int version, struct text *options);
 /* Returns true if the session settings differ between the two PostgreSQL versions. */
 bool session_settings_differ(int assumed, int version);

@@ -1,5 +1,7 @@
 #include "postgres/session_settings.h"
 
+static const char commit_level[] = "synchronous_commit=local";
+
 static const struct {
     const char *setting;
     enum session_level level;
@@ -19,7 +21,7 @@ static const struct {
     { "default_transaction_isolation=read\\ committed", SESSION_SCRIPT, 0 },
     { "default_transaction_read_only=off", SESSION_SCRIPT, 0 },
     { "default_transaction_deferrable=off", SESSION_SCRIPT, 0 },
-    { "synchronous_commit=local", SESSION_SCRIPT, 0 },
+    { commit_level, SESSION_SCRIPT, 0 },
     { "role=none", SESSION_TOOL, 0 },
 
     /* These run a user's code. */
@@ -71,15 +73,27 @@ static const struct {
 
 enum { N_SETTINGS = sizeof(settings) / sizeof(settings[0]) };
 
-void session_settings(enum session_level level, int version, struct text *options)
+static void add_settings(enum session_level level, int version, const char *except,
+                         struct text *options)
 {
     const char *separator = "";
     for (size_t i = 0; i < N_SETTINGS; i++) {
-        if (settings[i].level > level || settings[i].since > version)
+        if (settings[i].level > level || settings[i].since > version ||
+            settings[i].setting == except)
             continue;
         text_addf(options, "%s-c %s", separator, settings[i].setting);
         separator = " ";
     }
+}
+
+void session_settings(enum session_level level, int version, struct text *options)
+{
+    add_settings(level, version, NULL, options);
+}
+
+void session_settings_of_observer(enum session_level level, int version, struct text *options)
+{
+    add_settings(level, version, commit_level, options);
 }
 
 bool session_settings_differ(int assumed, int version)

@@ -60,7 +60,7 @@ struct api_postgres {
     const char
         *ssl_error; /* why the running server could not start again; NULL: no reason is known */
     int64_t sync_wait_ms;
-    /* synchronous_commit in the server's files, if commits do not wait for a standby's flush; static */
+    /* synchronous_commit, if commits do not wait for a standby's flush; static */
     const char *weak_commit_level;
     int subscriptions;
     unsigned crashes;

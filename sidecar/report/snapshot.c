@@ -192,9 +192,11 @@ static void fill_postgres(struct snapshot *shot)
         .collations = null_if_empty(facts->collations),
         .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
         .sync_wait_ms = facts->sync_wait_ms,
-        /* The probe cannot ask for it, because its own session overrides it. */
-        .weak_commit_level = parameters_weak_commit_level(
-            postgres_configured_value(shot->spec.postgres, "synchronous_commit")),
+        /* Failing that, the value that the next reload applies. */
+        .weak_commit_level = facts->weak_commit_level != NULL
+                                 ? facts->weak_commit_level
+                                 : parameters_weak_commit_level(postgres_configured_value(
+                                       shot->spec.postgres, "synchronous_commit")),
         .subscriptions = facts->subscriptions,
         .crashes = facts->crashes,
         .crashed_at = facts->crashed_at,

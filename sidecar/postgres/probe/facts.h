@@ -106,6 +106,7 @@ struct pg_facts {
     struct pg_pending *pending;
     bool hide_pending;                 /* the values of pending parameters must not be published */
     char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
+    const char *weak_commit_level;     /* in effect; see parameters_weak_commit_level */
     int subscriptions;                 /* logical replication subscriptions with a running worker */
     char unchecked[LIMIT_REASON];      /* see damage_check_skipped */
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */

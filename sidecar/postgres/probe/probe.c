@@ -102,6 +102,7 @@ struct probe *probe_new(struct loop *loop, const struct config *const *config,
         .database_fails = database_fails,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500 -c lock_timeout=1000",
+        .observes = true,
     };
     probe->loop = loop;
     probe->paths = paths;

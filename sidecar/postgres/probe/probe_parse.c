@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/parameters.h"
 #include "json/json.h"
 
 /* The column from which a stall is recognized (core/health/stall_tracker.h).
@@ -99,6 +100,7 @@ enum column {
     COL_STALL,
     COL_STARTUP_WAIT,
     COL_SUBSCRIPTIONS,
+    COL_COMMIT_LEVEL,
     COL_MAX
 };
 _Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
@@ -159,6 +161,10 @@ const char *const probe_main_sql =
     "   WHERE backend_type = 'startup') END"
     /* Not from pg_subscription, which DROP SUBSCRIPTION locks while it calls the publisher. */
     ", (SELECT count(DISTINCT subid) FROM pg_stat_get_subscription(NULL))"
+    /* The superuser's own value says nothing about clients. */
+    ", CASE WHEN current_setting('synchronous_commit') NOT IN ('on', 'remote_apply')"
+    "   THEN (SELECT setting FROM pg_show_all_settings()"
+    "   WHERE name = 'synchronous_commit' AND source NOT LIKE '%user') END"
     " FROM (SELECT pg_is_in_recovery() AS rec, false AS failover, false AS synced OFFSET 0) AS r";
 
 static const char *column(const PGresult *result, enum column col)
@@ -516,6 +522,7 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     probe_lists_keep_settings(ret->lists, &ret->next);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     facts->subscriptions = (int)to_number(column(result, COL_SUBSCRIPTIONS));
+    facts->weak_commit_level = parameters_weak_commit_level(column(result, COL_COMMIT_LEVEL));
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->sync_names, sizeof(facts->sync_names), column(result, COL_SYNC_NAMES));
     view->primary.sync_names = sync_names_parse(facts->sync_names, &view->primary.sync_names_list,

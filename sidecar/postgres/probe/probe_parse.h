@@ -8,7 +8,7 @@
 extern const char *const probe_server_info_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
-enum { PROBE_SERVER_INFO_COLUMNS = 5, PROBE_MAIN_COLUMNS = 23 };
+enum { PROBE_SERVER_INFO_COLUMNS = 5, PROBE_MAIN_COLUMNS = 24 };
 
 /* The replication slots, WAL senders and parameters of one probe round. The lists are always
  * complete: a slot that they lack does not exist. Only the server's settings bound them. */

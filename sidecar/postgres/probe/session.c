@@ -39,7 +39,7 @@ struct session {
     const int *port, *known_version;
     char *application_name, *settings;
     const struct config *const *config;
-    bool replication, creates_objects, preloads, audited;
+    bool replication, creates_objects, preloads, observes, audited;
     const bool *database_fails;
     bool spare_is_next;
     bool worked; /* the last query has succeeded, so an open connection is worth keeping */
@@ -87,6 +87,7 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     session->replication = options->replication;
     session->creates_objects = options->creates_objects;
     session->preloads = options->preloads;
+    session->observes = options->observes;
     session->audited = options->audited;
     session->database_fails = options->database_fails;
     session->lost = lost;
@@ -227,8 +228,11 @@ static enum want connect_start(struct session *session)
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     if (session->version == 0 && session->known_version != NULL)
         session->version = *session->known_version;
-    session_settings(session->preloads ? SESSION_LOGIN_TEST : SESSION_SUPERUSER, session->version,
-                     &options);
+    enum session_level level = session->preloads ? SESSION_LOGIN_TEST : SESSION_SUPERUSER;
+    if (session->observes)
+        session_settings_of_observer(level, session->version, &options);
+    else
+        session_settings(level, session->version, &options);
     text_addf(&options, " %s", session->settings != NULL ? session->settings : "");
     text_add(&options, session->audited ? "" : " -c pgaudit.log=none -c pgaudit.role=");
     text_add(&options, works_in_any_database(session) ? SESSION_NO_LOADER : "");

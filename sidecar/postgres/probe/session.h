@@ -38,6 +38,7 @@ struct session_options {
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
     bool creates_objects; /* never uses the spare database, which new databases are copied from */
     bool preloads;        /* loads session_preload_libraries, as a client does */
+    bool observes;        /* it never writes, and keeps the server's synchronous_commit */
     bool audited;         /* it makes changes, so pgaudit's settings apply */
     const bool *database_fails; /* borrowed, or NULL: use the spare database while it is true */
     /* Borrowed, or NULL: the running server's version, or 0. Without it, the first login is made twice. */

@@ -6,6 +6,7 @@ import json
 import signal
 import socket
 import threading
+import time
 
 from lab.cluster import wait_for
 from lab.docker import run
@@ -72,6 +73,11 @@ def synchronous_commit(context):
     primary.sql("alter system set synchronous_commit = off")
     primary.sql("select pg_reload_conf()")
     wait_problems(primary, {("sync-standby", "commits-not-synchronous", primary.name)})
+    primary.sql("alter system reset synchronous_commit")
+    time.sleep(9)  # two surveys of the files, which must not end the warning
+    wait_problems(primary, {("sync-standby", "commits-not-synchronous", primary.name)})
+    primary.sql("select pg_reload_conf()")
+    wait_healthy(primary)
 
 
 @case("doctor-degraded", short=True)
