@@ -159,16 +159,16 @@ static enum err_code await_search(struct agent *agent, struct err *err)
         bool begun = json_int_at_path(latest, "search.start") ==
                      json_int_at_path(agent->status, "running.start");
         const char *obstacle = begun ? json_text_at_path(latest, "search.obstacle") : "";
-        if (begun && (json_true_at_path(latest, "search.done") || json_true_at(latest, "damaged")))
+        if (begun &&
+            (!json_true_at_path(latest, "search.pending") || json_true_at(latest, "damaged")))
             return ERR_OK;
         if (obstacle[0] != '\0' || (!begun && !mono_before(clock_mono(), must_begin)))
             return err_set(
                 err, ERR_REFUSED,
                 "it is stored, but none has expired, because the primary cannot search for "
-                "lost files in %s. To expire without that search, run \"pgbackrest "
-                "--stanza=%s --repo=1 expire\"",
-                begun ? obstacle : "its databases: the sidecar has not responded",
-                agent->config->backup.stanza);
+                "lost files in %s. Remove that cause, or close the database to the superuser, and run "
+                "\"pgvigilctl backup\"",
+                begun ? obstacle : "its databases: the sidecar has not responded");
     }
     return err_set(err, ERR_CANCELLED, "the search for lost files was interrupted");
 }

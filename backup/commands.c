@@ -43,6 +43,7 @@ bool agent_has_request(const struct agent *agent, json_t *instructions)
 struct watch {
     struct agent *agent;
     struct mono slow_at, probe_at;
+    bool writes; /* only pgBackRest itself may give up such a command */
     bool ended;
     bool reported; /* the status has the probe's error */
     struct err dead;
@@ -54,7 +55,7 @@ static bool is_needed(void *arg)
     struct agent *agent = watch->agent;
     if (watch->ended || !agent_may_continue(agent))
         return false;
-    if (!agent->yields || mono_before(clock_mono(), watch->slow_at))
+    if (!agent->yields || watch->writes || mono_before(clock_mono(), watch->slow_at))
         return true;
     auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
     return !agent_has_request(agent, latest);
@@ -78,37 +79,48 @@ static enum err_code probe_repository(struct watch *watch, const char *timeout, 
     return code == ERR_NOT_FOUND ? ERR_OK : code;
 }
 
+static void report(struct watch *watch, struct err err)
+{
+    if (json_object_get(watch->agent->status, "repository_error") != NULL)
+        return;
+    watch->reported = true;
+    agent_report_repository(watch->agent, &err);
+}
+
 /* A repository that accepts connections may only be slow, so it is reported, and the command goes on. */
 static bool probe_if_due(void *arg)
 {
     struct watch *watch = arg;
-    struct agent *agent = watch->agent;
     struct err err;
     if (!is_needed(watch))
         return false;
     if (mono_before(clock_mono(), watch->probe_at))
         return true;
     enum err_code code = probe_repository(watch, CONNECT_TIMEOUT, &err);
-    if (code == ERR_REFUSED && !pgbackrest_is_unreachable(err.text))
+    if (code == ERR_REFUSED && pgbackrest_is_unreachable(err.text))
+        report(watch, err);
+    if (code == ERR_REFUSED &&
+        (!pgbackrest_is_unreachable(err.text) || strstr(err.text, "timeout") != NULL))
         code = probe_repository(watch, RESPONSE_TIMEOUT, &err);
     watch->probe_at = mono_add(clock_mono(), PROBE_PAUSE_MS);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code == ERR_OK;
-    if (code == ERR_TIMEOUT || pgbackrest_is_unreachable(err.text)) {
+    if (!watch->writes && (code == ERR_TIMEOUT || pgbackrest_is_unreachable(err.text))) {
         watch->dead = err;
         return false;
     }
-    if (json_object_get(agent->status, "repository_error") == NULL) {
-        watch->reported = true;
-        agent_report_repository(agent, &err);
-    }
+    report(watch, err);
     return true;
 }
 
 static enum err_code run_watched(struct agent *agent, struct pgbackrest_call call, struct err *err)
 {
     struct mono slow_at = mono_add(clock_mono(), SLOW_MS);
-    struct watch watch = { .agent = agent, .slow_at = slow_at, .probe_at = slow_at };
+    struct watch watch = { .agent = agent,
+                           .writes = text_starts_with(call.args[0], "stanza-") ||
+                                     text_equal(call.args[0], "annotate"),
+                           .slow_at = slow_at,
+                           .probe_at = slow_at };
     call.timeout_ms = COMMAND_MS;
     call.proceed = probe_if_due;
     call.arg = &watch;

@@ -170,6 +170,13 @@ static bool restore_holds_backups(const struct agent *agent)
     return json_true_at_path(latest != NULL ? latest : agent->instructions, "restore.unfinished");
 }
 
+/* The last backup may then lack a file, although it is not marked (H2). */
+static bool search_is_pending(const struct agent *agent)
+{
+    auto_json json_t *latest = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
+    return json_true_at_path(latest != NULL ? latest : agent->instructions, "search.pending");
+}
+
 enum err_code expiry_apply_retention(struct agent *agent, const json_t *catalog, struct err *err)
 {
     int repo = (int)json_int_at(catalog, "repo");
@@ -208,7 +215,7 @@ void expiry_resume(struct agent *agent)
     const json_t *held = json_at_path(agent->status, "expiry_held.verification");
     struct err err;
     if (held == NULL || json_equal(held, last_verification(agent, catalog)) ||
-        agent_primary_is_damaged(agent))
+        search_is_pending(agent) || agent_primary_is_damaged(agent))
         return;
     if (expiry_apply_retention(agent, catalog, &err) != ERR_OK)
         log_warn("backup: could not expire backups: %s; the next backup tries again", err.text);
@@ -254,7 +261,7 @@ bool expiry_remove_tries(struct agent *agent)
     json_t *tries = find_tries(agent, catalog);
     size_t found = json_array_size(tries), left = found;
     json_object_set_new(agent->status, "tries", tries);
-    while (left > 0 && !restore_holds_backups(agent)) {
+    while (left > 0 && !restore_holds_backups(agent) && !search_is_pending(agent)) {
         const char *label = json_string_value(json_array_get(tries, left - 1));
         struct err err;
         log_info("backup: expiring %s, because its restore was abandoned", label);

@@ -177,18 +177,6 @@ static enum err_code print_names(const struct options *options, struct text *pat
     return ERR_OK;
 }
 
-/* A listing takes longer as the archive grows, but this request does not. */
-static void print_if_responding(const struct options *options)
-{
-    auto_text struct text path =
-        text_newf(LIMIT_PATH, "archive/%s/archive.info", options->source.stanza);
-    auto_text struct text content = text_new(LIMIT_FILE);
-    struct err ignored;
-    if (repository_query(&options->source, "repo-get", text_str(&path), &content, &ignored) ==
-        ERR_OK)
-        progress_print(ARCHIVE_LIST_RESPONDS);
-}
-
 /* Prints the history files and WAL directories of the data's major version, and its last segments.
  * An older archive ID can be that of a reverted upgrade, with the same segment names. */
 static enum err_code list_archive(const struct options *options, struct err *err)
@@ -202,7 +190,8 @@ static enum err_code list_archive(const struct options *options, struct err *err
     auto_json json_t *ids = NULL;
     const char *id, *newest = NULL;
     json_t *entry;
-    print_if_responding(options);
+    if (repository_responds(&options->source))
+        progress_print(ARCHIVE_LIST_RESPONDS);
     if (code == ERR_OK)
         code = repository_list(&options->source, text_str(&top), text_str(&filter), &ids, err);
     json_object_foreach (ids, id, entry)

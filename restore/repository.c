@@ -67,6 +67,15 @@ enum err_code repository_query(const struct repository *repository, const char *
     return run_pgbackrest(&command, output, err);
 }
 
+bool repository_responds(const struct repository *repository)
+{
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "archive/%s/archive.info", repository->stanza);
+    auto_text struct text content = text_new(LIMIT_FILE);
+    struct err ignored;
+    return repository_query(repository, "repo-get", text_str(&path), &content, &ignored) == ERR_OK;
+}
+
 enum err_code repository_read_catalog(const struct repository *repository,
                                       const struct generation_wish *wish,
                                       struct catalog *ret_catalog, struct err *err)

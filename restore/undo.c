@@ -13,7 +13,7 @@
 #include "restore/in_place.h"
 #include "json/json.h"
 
-enum { REPOSITORY_S = 20, SPARE_SEGMENTS = 3, RESERVED_MAX = 1000 };
+enum { REPOSITORY_S = 20, LISTING_S = 200, SPARE_SEGMENTS = 3, RESERVED_MAX = 1000 };
 #define auto_glob __attribute__((cleanup(globfree)))
 
 struct undo {
@@ -155,7 +155,9 @@ static uint32_t newest_archived_timeline(const struct repository *repository)
     const char *name;
     json_t *file;
     (void)alarm(REPOSITORY_S);
-    if (repository_read_catalog(repository, NULL, &catalog, &ignored) == ERR_OK) {
+    bool responds = repository_responds(repository);
+    (void)alarm(responds ? LISTING_S : 0);
+    if (responds && repository_read_catalog(repository, NULL, &catalog, &ignored) == ERR_OK) {
         (void)repository_list_archive(repository, &catalog, NULL, "\\.history$", &files, &ignored);
         catalog_done(&catalog);
     }

@@ -63,6 +63,8 @@ struct member {
         [LIMIT_REASON]; /* pgvigil_unsearched: where that search is stuck; "": it is not */
     int64_t
         checked; /* pgvigil_checked: `checking` answers the data IDs below this revision; 0: not reported */
+    int64_t
+        searched; /* pgvigil_searched: a finished search answers the data IDs up to this revision */
     bool verified; /* pgvigil_verified: this standby passed a self-test during a leader stall */
     bool closed;   /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
     bool resumes;  /* pgvigil_resumes: the last leader is about to start as primary again */

@@ -133,6 +133,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
                     json_string_or_empty(reader.object, "pgvigil_lacks_slot"));
     (void)text_copy(member->saves_slot, sizeof(member->saves_slot),
                     json_string_or_empty(reader.object, "pgvigil_saves_slot"));
+    member->searched = json_int_at(reader.object, "pgvigil_searched");
     member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
@@ -234,6 +235,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_set_nonempty(object, "pgvigil_lost", member->lost);
     put_flag_if_true(object, "pgvigil_checking", member->checking);
     json_set_nonempty(object, "pgvigil_unsearched", member->unsearched);
+    if (member->searched != 0)
+        json_object_set_new(object, "pgvigil_searched", json_integer(member->searched));
     if (member->checked != 0)
         json_object_set_new(object, "pgvigil_checked", json_integer(member->checked));
     put_flag_if_true(object, "pgvigil_verified", member->verified);

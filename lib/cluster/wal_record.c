@@ -180,7 +180,8 @@ bool wal_record_parse(struct waldump_lines *lines, const char *line, struct wal_
 {
     struct wal_record record = { .kind = WAL_MESSAGE };
     const char *manager = expect(line, "rmgr: "), *type = read_header(manager, &record);
-    if (lines->name_left > 0 && (lines->name_open || type == NULL)) {
+    if (lines->name_left > 0 && (lines->name_open || type == NULL) &&
+        (strlen(line) < lines->name_left || shows_end_of_name(line))) {
         read_name(lines, line);
         *ret_record = (struct wal_record){ .kind = WAL_MESSAGE };
         return lines->name_left > 0 || !lines->name_open;

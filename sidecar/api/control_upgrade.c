@@ -16,7 +16,7 @@
 #include "sidecar/core/upgrade/upgrade.h"
 #include "json/json.h"
 
-enum { RESTORE_SURVEY_MS = 115000 }; /* for the member that reads the repository */
+enum { RESTORE_SURVEY_MS = 255000 }; /* for the member that reads the repository */
 enum { DATABASES_MS = 120000 }; /* for the leader to log in to each database before an upgrade */
 enum { SURVEY_MS = 15000, DEFAULT_PAUSE_S = 30, PAUSE_MAX_S = 86400, MAJOR_MAX = 99 };
 

@@ -30,6 +30,7 @@ struct backups {
     json_t *role; /* as sent to pgvigil-backup; NULL: not known yet */
     int64_t role_since_s;
     int64_t searched_for_s; /* the start of the last backup that began a search for damage */
+    uint64_t demand;        /* for that search */
     lsn_t archived_since;
     json_t *request;           /* the pending backup request; NULL: none */
     const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
@@ -333,15 +334,17 @@ static json_t *search_json(struct backups *backups)
 {
     struct damage_check *check = postgres_damage_check(backups->pg);
     int64_t start_s = json_int_at_path(mailbox_status(backups->mailbox), "running.start");
-    if (start_s == 0 || !is_primary(backups))
+    if (start_s != 0 && start_s != backups->searched_for_s && is_primary(backups)) {
+        backups->searched_for_s = start_s;
+        backups->demand = damage_check_demand(check);
+    }
+    if (!is_primary(backups))
+        backups->demand = 0;
+    if (backups->demand == 0)
         return json_object();
-    bool is_new = start_s != backups->searched_for_s;
-    if (is_new)
-        damage_check_demand(check);
-    backups->searched_for_s = start_s;
-    return json_pack("{s:I,s:b,s:s}", "start", (json_int_t)start_s, "done",
-                     !damage_check_is_demanded(check), "obstacle",
-                     is_new ? "" : backups->view->pg.search_obstacle);
+    return json_pack("{s:I,s:b,s:s}", "start", (json_int_t)backups->searched_for_s, "pending",
+                     !damage_check_has_answered(check, backups->demand), "obstacle",
+                     backups->view->pg.search_obstacle);
 }
 
 static void send_instructions(struct backups *backups)

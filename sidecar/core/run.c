@@ -38,7 +38,9 @@ void run_begin(struct run *run, const struct view *view, struct effects *effects
     run->running = true;
     run->at = 0;
     run->plan_began = view->now;
-    run->memory = (struct plan_memory){ .config_mod_revision = view->dcs.config_mod_revision };
+    run->memory = (struct plan_memory){ .config_mod_revision = view->dcs.config_mod_revision,
+                                        .reinit = view->requests.reinit,
+                                        .reinit_unsearched = view->requests.reinit_unsearched };
     effects->plan_began = true;
     begin_step(run, view, effects);
 }

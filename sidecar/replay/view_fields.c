@@ -127,6 +127,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     TEXT(lost, LIMIT_REASON)                                                                       \
     FIELD(bool, checking)                                                                          \
     TEXT(unsearched, LIMIT_REASON)                                                                 \
+    FIELD(int64_t, searched)                                                                       \
     FIELD(int64_t, checked)                                                                        \
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \

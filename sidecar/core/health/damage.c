@@ -70,6 +70,7 @@ void damage_fill_member(const struct view *view, struct member *member)
     member->checking = (view->pg.checking || view->pg.search_demanded) && leads;
     (void)text_copy(member->unsearched, sizeof(member->unsearched),
                     leads ? view->pg.search_obstacle : "");
+    member->searched = member->checking ? view->pg.searched_revision : 0;
     member->checked = damage_answers_copies(view) ? damage_last_copy_revision(view) + 1 : 0;
 }
 
@@ -79,9 +80,9 @@ static void raise_stuck_search(struct alarms *alarms, const struct view *view)
     const char *where = leader != NULL ? leader->member.unsearched : "";
     alarm_raise(
         alarms, ALARM_TRANSFER_STALLED,
-        "this member keeps its data, because leader %s cannot search for lost files in %s. It "
-        "keeps trying. To replace the data without that search, run \"pgvigilctl reinit %s "
-        "--force\"",
+        "this member keeps its data, because leader %s cannot search for lost files in %s. It keeps "
+        "trying; end any session that blocks it there (docs/runbook.md#transfer-stalled). To replace "
+        "the data without that search, run \"pgvigilctl reinit %s --force\"",
         view->dcs.leader, where[0] != '\0' ? where : "its databases", view->self);
 }
 

@@ -193,19 +193,18 @@ static void await_copy(const struct operation_cycle *cycle, struct journal_entry
         entry->record.failures > 0
             ? server_alarm_or(cycle->server, ALARM_OPERATION_FAILED, cycle->decision->reason)
             : cycle->decision->reason;
+    if (view->memory.search_stuck)
+        obstacle =
+            "the leader cannot search its databases for lost files; see this member's alarm transfer-stalled";
     if (view->pg.dir == DATA_DIR_EMPTY) /* nothing is left to lose */
         journal_expire_in(journal, entry, 0);
     if (entry->inherited && entry->from_leader) {
         journal_end(
             journal, entry, OPERATION_LOST,
             "the sidecar restarted before the leader was copied, and an empty data directory is filled from any configured source; repeat the request");
-    } else if (view->memory.awaits_search) {
-        journal_set_phase(
-            journal, entry, "waiting",
-            view->memory.search_stuck
-                ? "the leader cannot search its databases for lost files; see this member's alarm transfer-stalled"
-                : cycle->decision->reason);
-    } else if (makes_copy(run_current_action(cycle->run))) {
+    } else if (view->memory.awaits_search && !view->memory.search_stuck) {
+        journal_set_phase(journal, entry, "waiting", cycle->decision->reason);
+    } else if (makes_copy(run_current_action(cycle->run)) && !view->memory.search_stuck) {
         journal_set_phase(journal, entry, step_name(run_current_step(cycle->run)->kind),
                           cycle->server->progress != NULL ? cycle->server->progress : "");
     } else if (ended_with_sidecar(view)) {

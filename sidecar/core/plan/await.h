@@ -21,6 +21,8 @@ struct plan_memory {
     int64_t sync_mod_revision; /* of this plan's last write of /sync; 0: none */
     /* The revision of /config when the plan began (L8). Acquiring the leader key compares it. */
     int64_t config_mod_revision;
+    bool reinit; /* these two as in view->requests when the plan began */
+    int64_t reinit_unsearched;
     int64_t data_id_revision; /* of this plan's new data ID, written at data_id_at; 0: none */
     struct mono data_id_at;
     int64_t pause;              /* ID of this plan's request to pause the poolers; 0: none */

@@ -99,17 +99,27 @@ static bool search_is_stuck(const struct view *view, const struct plan_memory *m
                : view_peer(view, view->dcs.leader)->member.unsearched[0] != '\0';
 }
 
-/* No time limit ends this wait, unless the step destroys nothing. */
-static struct gate gate_for_search(const struct view *view, const struct plan *plan,
-                                   enum step_kind kind, const struct plan_memory *memory)
+/* Has something changed that the decision rested on? The settings include the pause. */
+static bool decision_is_outdated(const struct view *view, const struct plan_memory *memory)
 {
-    const struct admin_requests *requests = &view->requests;
-    if (!search_is_unannounced(view, memory) && !view_peer(view, view->dcs.leader)->member.checking)
+    return view->dcs.config_mod_revision != memory->config_mod_revision ||
+           view->requests.reinit != memory->reinit ||
+           view->requests.reinit_unsearched != memory->reinit_unsearched;
+}
+
+/* No time limit ends this wait, unless the step destroys nothing. The leader may still be checking
+ * for a later data ID than this plan's. */
+static struct gate gate_for_search(const struct view *view, enum step_kind kind,
+                                   const struct plan_memory *memory)
+{
+    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
+    if ((!search_is_unannounced(view, memory) && !leader->checking) ||
+        (memory->data_id_revision != 0 && leader->searched >= memory->data_id_revision))
         return open_gate;
-    if (requests->reinit && plan->action == ACT_REWIND)
-        return (struct gate){ GATE_YIELDS, "reinitialization was requested" };
-    bool waived = requests->reinit && requests->reinit_unsearched != 0 &&
-                  requests->reinit_unsearched == view->dcs.leader_create_revision;
+    if (decision_is_outdated(view, memory))
+        return (struct gate){ GATE_YIELDS, "the settings or the request have changed" };
+    bool waived = memory->reinit && memory->reinit_unsearched != 0 &&
+                  memory->reinit_unsearched == view->dcs.leader_create_revision;
     bool harmless = kind == STEP_SET_ASIDE || view->pg.dir == DATA_DIR_EMPTY;
     return waived || (harmless && search_is_stuck(view, memory))
                ? open_gate
@@ -122,8 +132,7 @@ static bool gives_up_data(const struct plan *plan, enum step_kind kind)
            kind == STEP_RECOVER || (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE);
 }
 
-static struct gate gate_for_giving_up_data(const struct view *view, const struct plan *plan,
-                                           const struct step *step,
+static struct gate gate_for_giving_up_data(const struct view *view, const struct step *step,
                                            const struct plan_memory *memory)
 {
     if (view_distrusts_dcs(view) && (!view->requests.reinit || view->requests.reinit_trusted))
@@ -134,7 +143,7 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
         return closed("the leader has stopped or changed, so the data is kept");
     if (step->kind != STEP_SET_ASIDE && damage_forbids_copy(view, step->name))
         return closed("the leader's data is damaged");
-    return gate_for_search(view, plan, step->kind, memory);
+    return gate_for_search(view, step->kind, memory);
 }
 
 /* A node that is told to stop does so with or without a successor (G2). */
@@ -174,7 +183,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     const struct step *step = &plan->steps[at];
     enum step_kind kind = step->kind;
     if (gives_up_data(plan, kind))
-        return gate_for_giving_up_data(view, plan, step, memory);
+        return gate_for_giving_up_data(view, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
         return gate_for_standby_restart(view);
     if (replaces_running_leader(view, plan, kind))

@@ -228,6 +228,7 @@ struct pg_primary_view {
     FIELD(bool, checking)      /* a search for damage that a promotion waits for is under way */   \
     FIELD(bool, unsearched)    /* the last search has yet to cover a database */                   \
     FIELD(bool, search_demanded)        /* data is to be destroyed once a search has done so */    \
+    FIELD(int64_t, searched_revision)   /* of the last data ID that such a search has answered */  \
     TEXT(search_obstacle, LIMIT_REASON) /* where that search is stuck; "": it advances */          \
     FIELD(uint32_t, foreign_timeline)   /* the highest that another server has archived (V3) */    \
     FIELD(uint32_t, newest_history)     /* the last history file in pg_wal before this start */    \

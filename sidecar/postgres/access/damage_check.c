@@ -55,13 +55,18 @@ struct damage_check {
     bool loaded, unsaved, unread; /* loaded: since the server started */
     bool wanted, followed, leader_changed;
     uint32_t occasions;
-    int64_t copy_revision, access_hash, reload_hash;
+    int64_t access_hash, reload_hash;
     int64_t inputs_hash, examined_hash; /* of inputs_sql: the latest, and the one for access_hash */
     struct mono awaited_until, searched_at, repair_due, access_due;
     char closed[LIMIT_REASON], failed[LIMIT_REASON]; /* describe the databases that were skipped */
 
     struct unsearched unsearched;
     bool demanded; /* no data is destroyed until that set is empty */
+    /* A demand never interrupts the search for an earlier one, which might then never end. */
+    struct demand {
+        uint64_t number;
+        int64_t copy_revision;
+    } latest, current, answered;
     struct mono advanced_at;
     struct mono retry_due; /* 0: none is scheduled */
     int64_t retry_ms, retry_patience_ms;
@@ -257,18 +262,19 @@ static void record_damage(struct damage_check *check, const PGresult *lost)
         synchronize_file(check);
 }
 
-/* Class 28 is a refused login, and 55000 a closed database. No retry would change either. */
+/* Class 28 is a refused login, and 55000 a closed database. No retry would change either. But a
+ * server that refuses the list of databases (OID 0) has not been asked at all. */
 static void record_skip(struct damage_check *check, const char *sqlstate)
 {
     struct search *search = &check->search;
-    bool closed = text_starts_with(sqlstate, "28") || text_equal(sqlstate, "55000");
+    bool closed =
+        search->oid != 0 && (text_starts_with(sqlstate, "28") || text_equal(sqlstate, "55000") ||
+                             strstr(search->suspicion, "no password supplied") != NULL);
     char *text = closed ? check->closed : check->failed;
     (void)snprintf(text, LIMIT_REASON, "%u of its databases, such as \"%.63s\": %.200s",
                    closed ? ++search->closed : ++search->failed, search->name, search->suspicion);
     text_make_printable(text);
-    if (closed && search->oid == 0) /* the list of databases */
-        cover(check, 0, INT64_MAX);
-    else if (closed)
+    if (closed)
         cover(check, search->oid, search->oid);
     else if (search->oid != 0)
         unsearched_add(&check->unsearched, search->oid);
@@ -475,18 +481,34 @@ static void list_findings(const struct damage *damage, char ret_list[LIMIT_REASO
                        digest(damage));
 }
 
+static void begin_demanded_search(struct damage_check *check)
+{
+    close_sessions(check);
+    check->current = check->latest;
+    check->unsearched = (struct unsearched){ .from = 0 };
+    check->demanded = check->wanted = true;
+    check->advanced_at = loop_now(check->server->loop);
+    check->failed[0] = '\0';
+    check->retry_ms = check->retry_patience_ms = check->retry_due.ms = 0;
+}
+
 /* A data ID that was written under another leader asks nothing of this member. */
-static void track_demand(struct damage_check *check, const struct view *view)
+static void track_demands(struct damage_check *check, const struct view *view)
 {
     int64_t revision = damage_last_copy_revision(view);
     if (view_other_leads(view)) {
-        check->copy_revision = revision;
+        check->latest.copy_revision = revision;
+        check->current = check->latest;
         check->demanded = false;
-    } else if (damage_answers_copies(view) && revision != check->copy_revision) {
-        check->copy_revision = revision;
-        damage_check_demand(check);
+    } else if (damage_answers_copies(view) && revision != check->latest.copy_revision) {
+        check->latest = (struct demand){ check->latest.number + 1, revision };
     }
-    check->demanded &= !unsearched_is_empty(&check->unsearched);
+    if (check->demanded && unsearched_is_empty(&check->unsearched)) {
+        check->answered = check->current;
+        check->demanded = false;
+    }
+    if (!check->demanded && check->current.number != check->latest.number)
+        begin_demanded_search(check);
 }
 
 static void describe_obstacle(const struct damage_check *check, struct mono now,
@@ -518,7 +540,7 @@ void damage_check_update(struct damage_check *check, struct view *view)
     check->loaded &= pg->state != PG_DOWN;
     for (size_t i = 0; i < damage->n_lost; i++)
         damage->lost[i].restorable &= pg->state == PG_UP;
-    track_demand(check, view);
+    track_demands(check, view);
     if (pg->state == PG_UP || pg->no_session == NO_SESSION_FAILING ||
         pg->stall.login_since.ms != 0) {
         search_if_due(check, view);
@@ -542,26 +564,22 @@ void damage_check_update(struct damage_check *check, struct view *view)
     pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
     pg->unsearched = !unsearched_is_empty(&check->unsearched);
     pg->search_demanded = check->demanded;
+    pg->searched_revision = check->answered.copy_revision;
     describe_obstacle(check, view->now, pg->search_obstacle);
     pg->followed = check->followed =
         pg->state == PG_UP &&
         (check->followed || (pg->standby.streaming && view_other_leads(view)));
 }
 
-void damage_check_demand(struct damage_check *check)
+uint64_t damage_check_demand(struct damage_check *check)
 {
-    close_sessions(check);
-    check->unsearched = (struct unsearched){ .from = 0 };
-    check->demanded = true;
-    check->advanced_at = loop_now(check->server->loop);
-    check->failed[0] = '\0';
-    check->retry_ms = check->retry_patience_ms = check->retry_due.ms = 0;
-    request_search(check);
+    pg_server_changed(check->server);
+    return ++check->latest.number;
 }
 
-bool damage_check_is_demanded(const struct damage_check *check)
+bool damage_check_has_answered(const struct damage_check *check, uint64_t demand)
 {
-    return check->demanded;
+    return check->answered.number >= demand;
 }
 
 const char *damage_check_skipped(const struct damage_check *check)

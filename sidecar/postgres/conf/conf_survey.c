@@ -13,6 +13,7 @@
 
 #define DISABLED "# pgvigil disabled this line ("
 #define TEMPORARY " # set by pgvigil until PostgreSQL has started\n"
+#define SYNCFS_DEFAULT DATA_SYNC_PARAMETER " = 'syncfs' # pgvigil's default\n"
 #define SYNC_NAMES "synchronous_standby_names"
 
 char *conf_setting_key(const char *name, const char *value)
@@ -246,7 +247,7 @@ static char *render_final_conf(struct conf_survey *survey, const struct conf_fil
         generated = include + 1;
     }
     if (include != NULL && survey->syncfs_by_default)
-        conf_add_setting(&conf, DATA_SYNC_PARAMETER, "syncfs");
+        text_add(&conf, SYNCFS_DEFAULT);
     if (include != NULL && survey->copy != NULL) {
         text_add(&conf, "# The base file has errors; see the alarm setting-ignored.\n");
         conf_add_setting(&conf, "include_if_exists", copy_path);
@@ -265,6 +266,14 @@ static bool has_content(const char *path, const char *content, struct text *disk
         return false;
     }
     return disk->len == strlen(content) && strcmp(text_str(disk), content) == 0;
+}
+
+/* A running server keeps the choice of its start, so that no reload waits for a hung tablespace. */
+static bool has_syncfs_default(const char *path)
+{
+    auto_text struct text disk = text_new(CONF_FILE_MAX);
+    return file_read(path, &disk, NULL) == ERR_OK &&
+           strstr(text_str(&disk), SYNCFS_DEFAULT) != NULL;
 }
 
 struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct conf_files *files,
@@ -289,7 +298,8 @@ struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct c
     check_auto_conf(survey, paths, &files->evidence);
     survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->auto_scan);
 
-    survey->syncfs_by_default = data_sync_is_reliable_at(paths->data);
+    survey->syncfs_by_default =
+        moment == CONF_RUNNING ? has_syncfs_default(path) : data_sync_suits_postgres(paths->data);
     survey->conf = render_final_conf(survey, files, copy_path);
     bool same = has_content(path, survey->conf, &survey->edited);
     if (same || !is_edited(&survey->edited))

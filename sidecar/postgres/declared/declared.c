@@ -204,15 +204,17 @@ static bool has_unapplied(const struct declared *declared)
     return declared->states == NULL;
 }
 
-/* One mistake can be repeated in hundreds of databases. */
+/* One mistake can be repeated in hundreds of databases. That must not delay a password. */
 static int64_t slow_retry_delay_ms(const struct declared *declared)
 {
     int64_t delay_ms = 0;
-    for (size_t i = 0; declared->states != NULL && i < declared->file->spec->n; i++)
-        if (declared->states[i] != TASK_SETTLED &&
-            declared->file->spec->tasks[i].kind == TASK_EXTENSION &&
-            delay_ms < RETRY_EXTENSIONS_MAX_MS)
+    for (size_t i = 0; declared->states != NULL && i < declared->file->spec->n; i++) {
+        bool extension = declared->file->spec->tasks[i].kind == TASK_EXTENSION;
+        if (!extension && declared->states[i] == TASK_UNAPPLIED)
+            return RETRY_MAX_MS;
+        if (extension && declared->states[i] != TASK_SETTLED && delay_ms < RETRY_EXTENSIONS_MAX_MS)
             delay_ms += RETRY_EXTENSION_MS;
+    }
     return delay_ms > RETRY_MAX_MS ? delay_ms : RETRY_MAX_MS;
 }
 

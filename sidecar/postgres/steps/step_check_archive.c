@@ -62,6 +62,13 @@ static void on_listed(struct pg_op *op, const char *line)
 static void after_listing(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
+    if (op->step.kind == STEP_CHECK_ARCHIVE && result->code == ERR_TIMEOUT &&
+        op_state(op, struct survey)->responds) {
+        op_fail(op, ERR_CONFLICT,
+                "the archive could not be listed in time, and may have later WAL; recovering as a "
+                "standby, so that a new timeline begins");
+        return;
+    }
     finish(op, tool_check_result(result, "pgbackrest", &err) != ERR_OK ? err.text : NULL);
 }
 

@@ -23,7 +23,7 @@ bool data_sync_kernel_reports_errors(const char *release)
 }
 
 /* On FUSE and some network file systems, syncfs does not ask the server to sync. */
-bool data_sync_is_reliable_at(const char *path)
+static bool is_reliable_at(const char *path)
 {
     static const uint32_t local[] = { EXT4_SUPER_MAGIC,     XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC,
                                       F2FS_SUPER_MAGIC,     ZFS_MAGIC,       TMPFS_MAGIC,
@@ -72,12 +72,22 @@ static enum err_code visit_volumes(const char *data, volume_fn *visit, struct er
 static enum err_code require_reliable(const char *path, struct err *err)
 {
     (void)err;
-    return data_sync_is_reliable_at(path) ? ERR_OK : ERR_REFUSED;
+    return is_reliable_at(path) ? ERR_OK : ERR_REFUSED;
 }
 
 bool data_sync_is_reliable(const char *data)
 {
     return visit_volumes(data, require_reliable, NULL) == ERR_OK;
+}
+
+bool data_sync_suits_postgres(const char *data)
+{
+    char path[LIMIT_PATH];
+    struct stat top, base, wal;
+    return stat(data, &top) == 0 &&
+           (stat(path_join(path, data, "base"), &base) != 0 || base.st_dev == top.st_dev) &&
+           (lstat(path_join(path, data, "pg_wal"), &wal) != 0 || wal.st_dev == top.st_dev) &&
+           data_sync_is_reliable(data);
 }
 
 enum err_code data_sync(const char *data, struct err *err)

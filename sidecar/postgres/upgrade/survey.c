@@ -15,7 +15,7 @@
 #include "sidecar/postgres/upgrade/used_files.h"
 #include "json/json.h"
 
-enum { LOOKUP_MS = 10000, RESTORE_CHECK_MS = 100000 };
+enum { LOOKUP_MS = 10000, RESTORE_CHECK_MS = 240000 };
 
 static void answer(struct upgrade_survey *survey, enum upgrade_finding finding)
 {

@@ -393,6 +393,10 @@ def search_is_stuck(context):
     command = f"pgvigilctl reinit {old.name} --force"
     wait_for("the alarm", lambda: command in old.alarms()[STALLED], 150, 0.5)
     assert '"app"' in old.alarms()[STALLED] and not old.pids("postgres: startup")
+    new.ctl("pause", "--wait")
+    wait_for("the end of the plan", lambda: not awaits_search(old), 60, 0.3)
+    new.ctl("resume", "--wait")
+    wait_for("the alarm again", lambda: command in old.alarms()[STALLED], 60, 0.5)
     old.ctl(*command.split()[1:])
     context.cluster.wait_sync(120, standby=old)
     lock.close()

@@ -30,7 +30,8 @@ static void damage(void)
 static enum gate_verdict verdict(enum action action, enum step_kind kind)
 {
     const struct plan plan = { action, 1, { { .kind = kind, .name = "b" } }, "b" };
-    return gate_for_step(&view, &plan, 0, &nothing).verdict;
+    const struct plan_memory memory = { .config_mod_revision = view.dcs.config_mod_revision };
+    return gate_for_step(&view, &plan, 0, &memory).verdict;
 }
 
 static bool alarm_has(const char *words)
@@ -315,6 +316,7 @@ START_TEST(a_rewind_waits_until_the_leader_has_seen_its_data_id)
     const struct plan plan = { ACT_REWIND, 1, { { .kind = STEP_REWIND, .name = "b" } } };
     view_of_stopped(&view);
     struct plan_memory memory = { .data_id_revision = 50, .data_id_at = view.now };
+    memory.config_mod_revision = view.dcs.config_mod_revision;
     ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
     other()->checked = 51;
     ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_OPEN);
@@ -340,6 +342,11 @@ static void wait_for_search(enum action action, enum step_kind kind)
     gate_note_wait(&view, &waiting);
 }
 
+static enum gate_verdict next_verdict(void)
+{
+    return gate_for_step(&view, &waiting.plan, 1, &waiting.memory).verdict;
+}
+
 static bool reports_stuck_search(void)
 {
     static struct alarms alarms;
@@ -359,10 +366,40 @@ START_TEST(a_stuck_search_keeps_the_data_until_a_reinit_that_knows_of_it)
     wait_for_search(ACT_RECLONE, STEP_REMOVE_DATA);
     ck_assert(waiting.at == 0 && reports_stuck_search());
     reinit_request(&view, false);
-    ck_assert_int_eq(verdict(ACT_REWIND, STEP_REWIND), GATE_YIELDS);
-    ck_assert_int_eq(verdict(ACT_RECLONE, STEP_REMOVE_DATA), GATE_OPEN);
+    ck_assert_int_eq(next_verdict(), GATE_YIELDS);
+    wait_for_search(ACT_RECLONE, STEP_REMOVE_DATA);
+    ck_assert(waiting.at == 1);
     view.dcs.leader_create_revision++;
-    ck_assert_int_eq(verdict(ACT_RECLONE, STEP_REMOVE_DATA), GATE_PENDING);
+    wait_for_search(ACT_RECLONE, STEP_REMOVE_DATA);
+    ck_assert_int_eq(next_verdict(), GATE_PENDING);
+    view.requests.reinit = false; /* it has expired */
+    ck_assert_int_eq(next_verdict(), GATE_YIELDS);
+}
+END_TEST
+
+START_TEST(a_waiting_rewind_yields_to_new_settings_and_to_a_reinit)
+{
+    view_of_stopped(&view);
+    wait_for_search(ACT_REWIND, STEP_REWIND);
+    ck_assert_int_eq(next_verdict(), GATE_PENDING);
+    if (_i == 0)
+        view.dcs.config_mod_revision++;
+    else
+        reinit_request(&view, false);
+    ck_assert_int_eq(next_verdict(), GATE_YIELDS);
+}
+END_TEST
+
+START_TEST(a_rewind_does_not_wait_for_the_search_of_a_later_data_id)
+{
+    view_of_stopped(&view);
+    wait_for_search(ACT_REWIND, STEP_REWIND);
+    waiting.memory.data_id_revision = 50;
+    other()->checked = 61;
+    other()->searched = 49;
+    ck_assert_int_eq(next_verdict(), GATE_PENDING);
+    other()->searched = 50;
+    ck_assert_int_eq(next_verdict(), GATE_OPEN);
 }
 END_TEST
 
@@ -398,6 +435,8 @@ int main(void)
     tcase_add_test(tests, a_rewind_waits_until_the_leader_has_seen_its_data_id);
     tcase_add_test(tests, a_stuck_search_keeps_the_data_until_a_reinit_that_knows_of_it);
     tcase_add_loop_test(tests, a_stuck_search_holds_no_step_that_destroys_nothing, 0, 2);
+    tcase_add_loop_test(tests, a_waiting_rewind_yields_to_new_settings_and_to_a_reinit, 0, 2);
+    tcase_add_test(tests, a_rewind_does_not_wait_for_the_search_of_a_later_data_id);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -43,7 +43,7 @@ START_TEST(wal_and_tablespaces_are_covered)
     struct err err;
     path_join(link, place.data, _i == 0 ? "pg_wal" : "pg_tblspc/16384");
     ck_assert_int_eq(symlink("/proc", link), 0);
-    ck_assert(!data_sync_is_reliable(place.data));
+    ck_assert(!data_sync_is_reliable(place.data) && !data_sync_suits_postgres(place.data));
     ck_assert(unlink(link) == 0 && symlink("/nowhere", link) == 0);
     ck_assert_int_eq(data_sync(place.data, &err), ERR_SYSTEM);
     ck_assert_ptr_nonnull(strstr(err.text, link));
@@ -59,10 +59,10 @@ START_TEST(the_users_method_wins)
         file_replace_unsynced(path_join(path, place.data, files[_i]), own, strlen(own), 0600, NULL),
         ERR_OK);
     struct conf_survey *survey =
-        conf_survey_new(&place, &(struct conf_files){ .conf = conf }, CONF_RUNNING);
-    bool reliable = data_sync_is_reliable_at(place.data);
+        conf_survey_new(&place, &(struct conf_files){ .conf = conf }, CONF_STARTING);
+    bool reliable = data_sync_is_reliable(place.data);
     ck_assert(conf_survey_uses_syncfs(survey) == (reliable && _i == 0));
-    ck_assert((strstr(survey->conf, "'syncfs'\ninclude 'base.conf'") != NULL) == reliable);
+    ck_assert((strstr(survey->conf, "default\ninclude 'base.conf'") != NULL) == reliable);
     conf_survey_free(survey);
 }
 END_TEST
