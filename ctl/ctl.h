@@ -240,7 +240,7 @@ ctl_cmd_fn ctl_cmd_flush;
 ctl_cmd_fn ctl_cmd_pause;
 ctl_cmd_fn ctl_cmd_resume;
 ctl_cmd_fn ctl_cmd_demote_cluster;
-ctl_cmd_fn ctl_cmd_promote_cluster, ctl_cmd_dismiss;
+ctl_cmd_fn ctl_cmd_promote_cluster, ctl_cmd_dismiss, ctl_cmd_stop, ctl_cmd_start;
 ctl_cmd_fn ctl_cmd_history;
 ctl_cmd_fn ctl_cmd_operations;
 ctl_cmd_fn ctl_cmd_show_config;

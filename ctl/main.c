@@ -61,6 +61,8 @@ static const struct {
       "Rehearse and run a major upgrade of PostgreSQL" },
     { "reconnect", ctl_cmd_reconnect, "",
       "Renew the poolers' server connections, as after a schema change" },
+    { "stop", ctl_cmd_stop, "MEMBER", "Stop a member's PostgreSQL, and keep it stopped", true },
+    { "start", ctl_cmd_start, "MEMBER", "Let a stopped member start again", true },
     { "pause", ctl_cmd_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
     { "resume", ctl_cmd_resume, "[--wait]", "Enable automatic failover again" },
     { "demote-cluster", ctl_cmd_demote_cluster,

@@ -102,11 +102,27 @@ static void advise_rewind(struct check *check)
     check->advice = printable(text_str(&advice));
 }
 
+/* Without etcd, postgres-down quotes the member's reason, which has the same command. */
+static void report_stopped_members(struct check *check)
+{
+    const char *name;
+    json_t *stopped;
+    json_object_foreach (json_at_path(check->survey, "etcd.stopped"), name, stopped) {
+        auto_text struct text remedy =
+            text_newf(LIMIT_REASON, "Run \"pgvigilctl start %s\" when it may run again.", name);
+        if (json_is_true(stopped))
+            check_add_finding(
+                check, (struct finding){ LEVEL_WARNING, "member-stopped", name, text_str(&remedy) },
+                "an administrator has stopped %s", name);
+    }
+}
+
 void check_members(struct check *check)
 {
     size_t i, answered = count_responding_members(check->members);
     json_t *member;
     check_controller(check); /* first, because it knows why a member is missing */
+    report_stopped_members(check);
     if (json_array_size(check->members) == 0)
         check_add_finding(
             check,

@@ -195,8 +195,9 @@ static void read_key(const struct request *request, const char *key, const struc
     else if (strcmp(key, KEY_CONFIG) == 0)
         json_object_update_new(
             request->target,
-            json_pack("{s:b,s:b}", "pause", settings_read_pause(value) == SETTINGS_PAUSE_ON,
-                      "pause_unreadable", settings_read_pause(value) == SETTINGS_PAUSE_UNKNOWN));
+            json_pack("{s:b,s:b,s:O*}", "pause", settings_read_pause(value) == SETTINGS_PAUSE_ON,
+                      "pause_unreadable", settings_read_pause(value) == SETTINGS_PAUSE_UNKNOWN,
+                      "stopped", json_object_get(value, "stopped_members")));
 }
 
 static void on_keys(void *arg, const struct etcd_range_result *result)

@@ -5,7 +5,7 @@
  *   scope, now     the cluster's name; seconds since 1970
  *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`
  *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else
- *                  `leader`, `pause`, `pause_unreadable` and `controller` (cluster/problems.h);
+ *                  `leader`, `pause`, `pause_unreadable`, `stopped` and `controller` (cluster/problems.h);
  *                  `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]
  *   certificates   [{kind, member, where} with {not_before, not_after}, {plaintext} or {error}]
  *

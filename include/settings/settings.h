@@ -37,6 +37,7 @@ struct settings {
     int64_t synchronous_node_count;
     bool failsafe_mode;
     bool pause;
+    json_t *stopped_members; /* {name: true}, or NULL */
     /* This cluster is a copy, and must not use the original's archive or remote servers (E7). */
     bool isolated;
     int64_t member_slots_ttl_s;

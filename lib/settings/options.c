@@ -419,6 +419,10 @@ static const struct option rows[] = {
     DCS_ROW("pause", OPTION_BOOL, pause, .fallback = "false",
             .help = "maintenance mode: no automatic promotion, demotion or start; the "
                     "primary keeps running without etcd"),
+    DCS_ROW(
+        "stopped_members", OPTION_TREE, stopped_members,
+        .help =
+            "members whose PostgreSQL stays stopped, each with the value true; `pgvigilctl stop` and `start` change it"),
     DCS_ROW("pooler_pause_timeout", OPTION_DURATION, pooler_pause_timeout_s, .min = 1, .max = 20,
             .fallback = "2",
             .help = "how long a planned stop of the primary waits for the poolers' running "

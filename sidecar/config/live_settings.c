@@ -264,6 +264,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .remote_apply = settings->remote_apply,
         /* A clone is harmless during a pause, and brings the leader's last valid settings. */
         .pause = settings->pause && !(live->repair.forced_pause && live->no_data),
+        .stopped = json_true_at(settings->stopped_members, local->name),
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,
         .clone_on_divergence = settings->clone_on_divergence,

@@ -28,6 +28,7 @@ static const struct {
     { "stop-standby", rule_stop_standby },
     { "stop-release", rule_release_key_on_shutdown },
     { "stopped", rule_shutdown_complete },
+    { "stop-member", rule_stop_member },
     { "dizzy", rule_time_jump },
     { "sync-wake", rule_sync_wake },
     { "store-unread", rule_dcs_not_loaded },

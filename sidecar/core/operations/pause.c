@@ -105,6 +105,8 @@ static const char *reason_to_stop_unmanaged(const struct view *view)
 {
     if (!view->policy.pause)
         return "the cluster is not paused";
+    if (view->policy.stopped)
+        return "\"pgvigilctl stop\" has stopped this member";
     if (unmanaged_primary_seen(view) && view_other_leads(view))
         return "another member is the leader";
     if (is_giving_up_key(view))

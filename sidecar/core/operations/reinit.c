@@ -29,6 +29,8 @@ static const char *objection_to_copying_leader(const struct view *view)
 
 const char *reinit_objection(const struct view *view, bool from_remote, bool basebackup)
 {
+    if (view->policy.stopped)
+        return "this member is stopped; run \"pgvigilctl start\" for it first";
     if (restore_kept_data_was_moved_back(view))
         return RESTORE_MOVED_BACK;
     return from_remote ? objection_to_copying_remote(view, basebackup)

@@ -191,13 +191,13 @@ static void judge_server(const struct operation_cycle *cycle, struct journal_ent
                                                     "PostgreSQL was not restarted; see the log")));
 }
 
-/* The rules restart no server that needs a new clone, so the request would wait until it expires. */
-static void refuse_if_clone_is_needed(const struct operation_cycle *cycle,
-                                      struct journal_entry *entry)
+/* The rules restart no server that needs a new clone or is to stay stopped, so the request would wait
+ * until it expires. */
+static void refuse_if_rules_ignore(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     struct journal *journal = cycle->journal;
-    mono_track_since(&entry->since, cycle->decision->needs_reinit && !cycle->run->running,
-                     journal->now);
+    bool ignored = cycle->decision->needs_reinit || cycle->view->policy.stopped;
+    mono_track_since(&entry->since, ignored && !cycle->run->running, journal->now);
     if (!mono_true_for(entry->since, journal->now, CHECK_MS))
         return;
     cycle->view->requests.restart = false;
@@ -221,7 +221,7 @@ static void await_restart(const struct operation_cycle *cycle, struct journal_en
     else if (view->requests.restart || view->pg.state != PG_UP)
         journal_set_phase(journal, entry, "waiting", cycle->decision->reason);
     if (view->requests.restart)
-        refuse_if_clone_is_needed(cycle, entry);
+        refuse_if_rules_ignore(cycle, entry);
     else
         judge_server(cycle, entry);
     if (entry->record.outcome != OPERATION_PENDING || !journal_has_expired(journal, entry))

@@ -37,6 +37,7 @@ rule_fn rule_stop_primary;
 rule_fn rule_stop_standby;
 rule_fn rule_release_key_on_shutdown;
 rule_fn rule_shutdown_complete;
+rule_fn rule_stop_member;
 
 /* Mostly reasons to wait (rules_wait.c). */
 rule_fn rule_time_jump;

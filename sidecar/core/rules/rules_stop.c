@@ -1,12 +1,12 @@
-/* Rules for a stop that the guard reported, or SIGTERM to a sidecar with its own guards (G2). */
+/* Rules for a stop that the guard reported, or SIGTERM to a sidecar with its own guards (G2), and
+ * for "pgvigilctl stop". */
 #include "sidecar/core/rules/rules.h"
 
 enum { EXIT_DELAY_MS = 2000 }; /* how long a stopped former primary delays its exit */
 
-/* Stopping the primary's container or pod causes a switchover. */
-bool rule_stop_primary(const struct view *view, struct decision *decision)
+static bool hand_over_and_stop(const struct view *view, struct decision *decision)
 {
-    if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
+    if (!view_is_primary(view) || !view_holds_lease(view))
         return false;
     /* Release waiting commits before and during the checkpoint, too (S5). No standby is removed
      * here, because that could leave no successor. */
@@ -17,6 +17,12 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
                         successor != NULL ? "ready to take over: "
                                           : "no standby is ready to take over",
                         successor != NULL ? successor->member.name : "");
+}
+
+/* Stopping the primary's container or pod causes a switchover. */
+bool rule_stop_primary(const struct view *view, struct decision *decision)
+{
+    return view->guard.stop_requested && hand_over_and_stop(view, decision);
 }
 
 /* A synchronous standby asks to be removed from /sync before a clean shutdown (S5). */
@@ -57,4 +63,22 @@ bool rule_shutdown_complete(const struct view *view, struct decision *decision)
             "PostgreSQL is down; delaying exit while clients may still be routed here");
     return set_decision(decision, ACT_STOPPED,
                         "PostgreSQL is down and this member does not hold the leader key");
+}
+
+/* PostgreSQL stops as for a shutdown, but the sidecar and etcd keep running. A rewind or clone that
+ * is under way finishes first, because waiting preempts no plan. */
+bool rule_stop_member(const struct view *view, struct decision *decision)
+{
+    if (!view->policy.stopped)
+        return false;
+    bool ended = !view->guard.tree_alive || view_cannot_commit(view);
+    if (ended && view->lease.owns_key && view->dcs.reachable)
+        return set_decision(decision, ACT_RELEASE, "a stop was requested and PostgreSQL is down");
+    if (ended || view->pg.stall.killed_since.ms != 0)
+        return set_decision(
+            decision, ACT_WAIT,
+            "an administrator has stopped this member; \"pgvigilctl start %s\" starts it again",
+            view->self);
+    return hand_over_and_stop(view, decision) ||
+           set_decision(decision, ACT_LEAVE, "a stop was requested");
 }

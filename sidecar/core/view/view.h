@@ -55,6 +55,7 @@ struct guard_view {
     FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                    \
     FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */             \
     FIELD(bool, pause)                                                                                     \
+    FIELD(bool, stopped) /* stopped_members names this member */                                           \
     FIELD(bool, failsafe)                                                                                  \
     FIELD(bool, use_rewind)                                                                                \
     FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */                     \

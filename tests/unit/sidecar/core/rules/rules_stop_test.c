@@ -37,6 +37,27 @@ START_TEST(stop_comes_before_waiting)
 }
 END_TEST
 
+START_TEST(a_stopped_member_hands_over_and_stays_down)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.stopped = true;
+    view.policy.pause = _i == 1;
+    DECIDES(&view, "stop-member", ACT_HANDOVER);
+    view.guard.tree_alive = false;
+    view.pg.state = PG_DOWN;
+    DECIDES(&view, "stop-member", ACT_RELEASE);
+    view_of_standby(&view);
+    view.policy.stopped = true;
+    DECIDES(&view, "stop-member", ACT_LEAVE);
+    view.guard.tree_alive = false;
+    view.pg.state = PG_DOWN;
+    view.requests.restart = true;
+    struct decision decision = DECIDES(&view, "stop-member", ACT_WAIT);
+    SAYS(decision, "pgvigilctl start");
+}
+END_TEST
+
 /* L7: what is not held is not handed over. */
 START_TEST(no_handover_without_the_lease)
 {
@@ -112,6 +133,7 @@ int main(void)
     tcase_add_test(tests, stop_comes_before_waiting);
     tcase_add_test(tests, no_handover_without_the_lease);
     tcase_add_test(tests, standby_leaves);
+    tcase_add_loop_test(tests, a_stopped_member_hands_over_and_stays_down, 0, 2);
     tcase_add_test(tests, order_of_the_end);
     tcase_add_test(tests, former_primary_stays_for_its_successor);
     suite_add_tcase(suite, tests);
