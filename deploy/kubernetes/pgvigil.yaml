@@ -428,7 +428,7 @@ metadata:
     app.kubernetes.io/version: "1.1.0"
     helm.sh/chart: pgvigil-1.1.0
   annotations:
-    pgvigil/revision: "75340ab079f42986"
+    pgvigil/revision: "e71f0d7c25cf82ca"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -485,7 +485,7 @@ metadata:
     app.kubernetes.io/version: "1.1.0"
     helm.sh/chart: pgvigil-1.1.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"75340ab079f42986\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"e71f0d7c25cf82ca\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -848,7 +848,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 75340ab079f42986 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout e71f0d7c25cf82ca --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.1.0
           imagePullPolicy: Never
           securityContext: 
@@ -910,7 +910,7 @@ metadata:
     app.kubernetes.io/version: "1.1.0"
     helm.sh/chart: pgvigil-1.1.0
   annotations:
-    pgvigil/revision: "75340ab079f42986"
+    pgvigil/revision: "e71f0d7c25cf82ca"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1096,7 +1096,7 @@ metadata:
     app.kubernetes.io/version: "1.1.0"
     helm.sh/chart: pgvigil-1.1.0
   annotations:
-    pgvigil/revision: "75340ab079f42986"
+    pgvigil/revision: "e71f0d7c25cf82ca"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
