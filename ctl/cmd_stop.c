@@ -7,7 +7,7 @@
 #include "cluster/rest.h"
 #include "ctl/ctl.h"
 
-enum { STOP_WAIT_MS = 180000, POLL_MS = 500 };
+enum { STOP_WAIT_MS = 180000, POLL_MS = 500, ASK_MS = 2000 };
 
 static const char setting[] = "stopped_members";
 
@@ -31,35 +31,58 @@ static bool write_setting(struct ctl *ctl, const struct ctl_cluster *cluster, co
     return false;
 }
 
-static bool is_down(const json_t *member)
+/* Has the member seen the order, and finished all that it was doing? */
+static bool confirms_stop(struct ctl *ctl, const json_t *member)
 {
-    static const char *const states[] = { "stopped", "crashed", "start failed", "restart failed" };
-    for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
-        if (text_equal(json_string_at(member, "state"), states[i]))
-            return true;
-    return false;
+    auto_json json_t *status = ctl_get_json(ctl, ctl_member_url(member), REST_PATRONI, ASK_MS);
+    const json_t *own = json_object_get(status, "pgvigil");
+    return text_equal(json_string_at(own, "rule"), "stop-member") &&
+           text_equal(json_string_at(own, "action"), "wait") &&
+           json_string_at(own, "running") == NULL;
 }
 
+static int report_stop(const struct ctl_cluster *cluster, const char *name, bool confirmed)
+{
+    printf("Success: %s %s until you run \"pgvigilctl start %s\"\n", name,
+           confirmed ? "is stopped, and stays so"
+                     : "does not report, and another member leads. Its server may still run; it "
+                       "stops when its sidecar reaches etcd, and stays stopped",
+           name);
+    if (cluster->pause && cluster->leader == NULL)
+        printf("The cluster is paused, so no standby takes over; run \"pgvigilctl failover "
+               "--candidate MEMBER\"\n");
+    return CTL_OK;
+}
+
+/* A member that does not report may be a primary that a pause or failsafe mode keeps running. */
 static int wait_until_stopped(struct ctl *ctl, const char *name)
 {
     struct mono until = mono_add(clock_mono(), STOP_WAIT_MS);
     for (; mono_before(clock_mono(), until); loop_run_for(ctl->loop, POLL_MS)) {
         auto_cluster struct ctl_cluster cluster = { 0 };
-        if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
+        if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || text_equal(cluster.leader, name))
             continue;
         const json_t *member = ctl_cluster_member(&cluster, name);
-        if (member != NULL && (member == ctl_cluster_leader(&cluster) || !is_down(member)))
-            continue;
-        printf("Success: %s %s until you run \"pgvigilctl start %s\"\n", name,
-               member != NULL
-                   ? "is stopped, and stays so"
-                   : "no longer reports. It stops when it reaches etcd, and stays stopped",
-               name);
-        return CTL_OK;
+        if (member != NULL ? confirms_stop(ctl, member) : cluster.leader != NULL)
+            return report_stop(&cluster, name, member != NULL);
+        if (member == NULL && cluster.pause)
+            break;
     }
-    return ctl_fail("%s has not reported its stop within %d s; its disk may hang, or it may run a "
-                    "release before 1.1.0. The order stays until you run \"pgvigilctl start %s\"",
-                    name, STOP_WAIT_MS / 1000, name);
+    return ctl_fail(
+        "%s has not confirmed its stop, so its server may still run; make sure that it "
+        "is down before a failover. It may also be finishing a rewind or a clone, or "
+        "run a release before 1.1.0. The order stays until you run \"pgvigilctl start %s\"",
+        name, name);
+}
+
+static const char *consequence(const struct ctl_cluster *cluster, const char *name)
+{
+    if (ctl_cluster_member(cluster, name) == NULL)
+        return "No data member of that name reports now, so the order applies when one does.";
+    if (!text_equal(cluster->leader, name))
+        return "It cannot take over or confirm commits until you start it.";
+    return cluster->pause ? "It leads a paused cluster, so writes stop until you run a failover."
+                          : "It is the leader, so writes stop unless a standby can take over.";
 }
 
 int ctl_cmd_stop(struct ctl *ctl)
@@ -70,14 +93,8 @@ int ctl_cmd_stop(struct ctl *ctl)
         return CTL_USAGE;
     if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
-    const json_t *member = ctl_cluster_member(&cluster, name);
-    if (member == NULL)
-        return ctl_fail("%s is not a data member that reports to etcd; see \"pgvigilctl list\"",
-                        name);
     if (!ctl_confirm(ctl, "Are you sure you want to stop PostgreSQL on %s? %s", name,
-                     member == ctl_cluster_leader(&cluster)
-                         ? "It is the leader, so writes stop unless a standby can take over."
-                         : "It cannot take over or confirm commits until you start it."))
+                     consequence(&cluster, name)))
         return ctl_fail("Aborted stop");
     return write_setting(ctl, &cluster, name, true) ? wait_until_stopped(ctl, name) : CTL_FAILED;
 }

@@ -420,7 +420,7 @@ static const struct option rows[] = {
             .help = "maintenance mode: no automatic promotion, demotion or start; the "
                     "primary keeps running without etcd"),
     DCS_ROW(
-        "stopped_members", OPTION_TREE, stopped_members,
+        "stopped_members", OPTION_TREE, stopped_members, .shape = OPTION_OBJECT,
         .help =
             "members whose PostgreSQL stays stopped, each with the value true; `pgvigilctl stop` and `start` change it"),
     DCS_ROW("pooler_pause_timeout", OPTION_DURATION, pooler_pause_timeout_s, .min = 1, .max = 20,

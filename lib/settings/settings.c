@@ -141,6 +141,13 @@ static enum err_code validate_settings(const struct settings *settings, struct e
         return err_set(
             err, ERR_INVALID,
             "config: archive_ignore_before: expected the name of a WAL segment or history file, such as 00000002.history");
+    const char *member;
+    json_t *stopped;
+    json_object_foreach (settings->stopped_members, member, stopped)
+        if (!json_is_true(stopped))
+            return err_set(
+                err, ERR_INVALID,
+                "config: stopped_members: expected true for each member; use \"pgvigilctl stop\" and \"pgvigilctl start\"");
     if (settings->synchronous_mode != SYNC_OFF && !settings->use_slots)
         return err_set(err, ERR_INVALID,
                        "config: synchronous_mode needs postgresql.use_slots, because standbys "

@@ -114,7 +114,7 @@ static void finish_restore(struct dcs_op *op)
     if (upgrade_is_active(&record)) {
         dcs_op_end(
             op, 409,
-            "a restore or an upgrade is under way; see \"pgvigilctl operations\". If it waits for a member that cannot be cloned, reinitialize or stop that member");
+            "a restore or an upgrade is under way; see \"pgvigilctl operations\". If it waits for a member that cannot be cloned, reinitialize that member or shut it down");
     } else if (!restore_is_unfinished(&record)) {
         dcs_op_end(op, 200, "no restore is left to finish");
     } else if (moved_back != NULL) {

@@ -228,7 +228,9 @@ void live_settings_update(struct live_settings *live, const struct config *local
     if (config == NULL)
         return;
     struct settings_repair repair;
-    (void)json_object_del(config, "pause"); /* a pause does not survive the loss of etcd's data */
+    /* These do not survive the loss of etcd's data, without which nobody could end them. */
+    (void)json_object_del(config, "pause");
+    (void)json_object_del(config, "stopped_members");
     settings_repair(config, live->repair.known, &repair);
     apply_dynamic_config(live, local, repair, source_name);
 }
@@ -264,6 +266,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .remote_apply = settings->remote_apply,
         /* A clone is harmless during a pause, and brings the leader's last valid settings. */
         .pause = settings->pause && !(live->repair.forced_pause && live->no_data),
+        .any_stopped = json_object_size(settings->stopped_members) > 0,
         .stopped = json_true_at(settings->stopped_members, local->name),
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,

@@ -179,7 +179,7 @@ static enum await check_script_may_continue(const struct view *view, enum step_k
     if (kind == STEP_BEFORE_STOP)
         return AWAIT_YES;
     bool lost = !view->lease.owns_key || (view->lease.held_once && !view_holds_lease(view));
-    return lost || view->guard.stop_requested ? AWAIT_FAILED : AWAIT_YES;
+    return lost || view_is_told_to_stop(view) ? AWAIT_FAILED : AWAIT_YES;
 }
 
 static enum await check_server_is_primary(const struct view *view)
@@ -223,7 +223,7 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
     if (kind == STEP_RESTORE && !upgrade_is_pending(record))
         return AWAIT_FAILED;
     if ((kind == STEP_PG_UPGRADE || kind == STEP_RESTORE) &&
-        (view->guard.stop_requested || !entitled))
+        (view_is_told_to_stop(view) || !entitled))
         return AWAIT_FAILED;
     return done_if(view->pg.dir != DATA_DIR_UNKNOWN);
 }

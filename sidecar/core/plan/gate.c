@@ -152,7 +152,7 @@ static bool replaces_running_leader(const struct view *view, const struct plan *
 {
     return (kind == STEP_PAUSE_POOLERS || kind == STEP_STOP_FAST || kind == STEP_KILL_TREE) &&
            plan->successor[0] != '\0' && view->pg.state == PG_UP && view_is_primary(view) &&
-           !view->guard.stop_requested && (kind != STEP_KILL_TREE || plan->action == ACT_RELEASE);
+           !view_is_told_to_stop(view) && (kind != STEP_KILL_TREE || plan->action == ACT_RELEASE);
 }
 
 /* Once /sync is reset, no other member may lead (S4). */
@@ -182,6 +182,9 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
 {
     const struct step *step = &plan->steps[at];
     enum step_kind kind = step->kind;
+    if (view->policy.stopped &&
+        (gives_up_data(plan, kind) || kind == STEP_START_STANDBY || kind == STEP_START_PRIMARY))
+        return (struct gate){ GATE_YIELDS, "a stop was requested" };
     if (gives_up_data(plan, kind))
         return gate_for_giving_up_data(view, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)

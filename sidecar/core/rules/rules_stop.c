@@ -65,8 +65,8 @@ bool rule_shutdown_complete(const struct view *view, struct decision *decision)
                         "PostgreSQL is down and this member does not hold the leader key");
 }
 
-/* PostgreSQL stops as for a shutdown, but the sidecar and etcd keep running. A rewind or clone that
- * is under way finishes first, because waiting preempts no plan. */
+/* PostgreSQL stops as for a shutdown, but the sidecar and etcd keep running. A running pg_rewind or clone
+ * finishes first; the gate ends a plan that has not begun one. */
 bool rule_stop_member(const struct view *view, struct decision *decision)
 {
     if (!view->policy.stopped)
@@ -74,6 +74,8 @@ bool rule_stop_member(const struct view *view, struct decision *decision)
     bool ended = !view->guard.tree_alive || view_cannot_commit(view);
     if (ended && view->lease.owns_key && view->dcs.reachable)
         return set_decision(decision, ACT_RELEASE, "a stop was requested and PostgreSQL is down");
+    if (!view->guard.tree_alive && view->dcs.reachable && rule_resume_fencing(view, decision))
+        return true;
     if (ended || view->pg.stall.killed_since.ms != 0)
         return set_decision(
             decision, ACT_WAIT,

@@ -223,6 +223,9 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
 {
     const char *refused =
         upgrade_is_restore(request) ? restore_refusal(view, request) : refusal(view, request);
+    if (refused == NULL && view->policy.any_stopped)
+        refused =
+            "a member is stopped, and could not take part; \"pgvigilctl doctor\" names it, and \"pgvigilctl start\" starts it";
     const char *why = refused != NULL ? refused : reason_to_wait(view, request);
     if (why != NULL) {
         (void)text_copy(ret_why, LIMIT_REASON, why);
@@ -252,6 +255,8 @@ const char *upgrade_revert_objection(const struct view *view)
         return "no upgrade is between its commit and its end; restore a backup to return to an earlier version";
     if (view->policy.pause)
         return "the cluster is paused, so the new version may be started by hand; run \"pgvigilctl resume\"";
+    if (view->policy.stopped)
+        return "this member is stopped; run \"pgvigilctl start\" for it first";
     if (dcs->leader_exists)
         return "the cluster has a leader; stop that member, and repeat the command when its key has expired";
     for (size_t i = 0; i < dcs->n_peers; i++)

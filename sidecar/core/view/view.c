@@ -175,6 +175,11 @@ bool view_has_confirmed_wal(const struct view *view)
     return end >= view->dcs.confirmed_lsn && history_contains_confirmed(view);
 }
 
+bool view_is_told_to_stop(const struct view *view)
+{
+    return view->guard.stop_requested || view->policy.stopped;
+}
+
 bool view_wal_was_reset_beside_peer(const struct view *view)
 {
     return view->pg.down.wal_reset && view->dcs.n_peers > 0;

@@ -55,6 +55,7 @@ struct guard_view {
     FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                    \
     FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */             \
     FIELD(bool, pause)                                                                                     \
+    FIELD(bool, any_stopped)                                                                               \
     FIELD(bool, stopped) /* stopped_members names this member */                                           \
     FIELD(bool, failsafe)                                                                                  \
     FIELD(bool, use_rewind)                                                                                \
@@ -343,6 +344,8 @@ bool view_distrusts_dcs(const struct view *view);
 lsn_t view_position_to_contain(const struct view *view);
 /* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
 bool view_has_confirmed_wal(const struct view *view);
+/* By a shutdown of the member, or by "pgvigilctl stop". */
+bool view_is_told_to_stop(const struct view *view);
 /* pg_resetwal imitates a shutdown beyond all WAL, but another copy has the commits that it lost. */
 bool view_wal_was_reset_beside_peer(const struct view *view);
 /*

@@ -59,6 +59,8 @@ def in_pause(context):
     primary.exec(f"{BIN}/pg_ctl", "stop", "-D", PGDATA, "-m", "immediate")
     primary.exec(f"{BIN}/pg_resetwal", "-f", PGDATA)
     primary.ctl("resume")
-    assert context.cluster.wait_leader(90, other_than=primary) is standby
     wait_alarm(primary, "start-failed", "pg_resetwal")
+    wait_alarm(standby, "no-primary", "/sync does not name")
+    standby.ctl("failover", "--candidate", standby.name, "--force")
+    assert context.cluster.wait_leader(90, other_than=primary) is standby
     assert not context.writer.missing(standby)

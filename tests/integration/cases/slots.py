@@ -153,6 +153,7 @@ def at_replica_level(context):
     cluster = context.up(ttl=5)
     old, new = roles(cluster)
     if int(PG) < 19:
+        context.load(pause=0.01)
         patch(cluster, {"slots": {"cdc": CDC}})
         wait_alarm(old, "slot-failing", "wal_level")
         return None

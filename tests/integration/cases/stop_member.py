@@ -9,7 +9,7 @@ from . import case
 
 def is_stopped(node):
     status = node.rest("/patroni")[1]
-    return status["state"] == "stopped" and "pgvigilctl start" in status["pgvigil"]["reason"]
+    return status["state"] in ("stopped", "crashed") and "pgvigilctl start" in status["pgvigil"]["reason"]
 
 
 @case("stop-member")
@@ -17,7 +17,10 @@ def stop_member(context):
     """A primary hands over. It stays stopped in a new container, keeps its etcd vote, and returns on request."""
     old, new = up(context)
     cluster = context.cluster
-    assert "is not a data member" in new.ctl("stop", "nobody", "--force", ok=False)
+    assert "does not report" in new.ctl("stop", "absent", "--force")
+    new.ctl("start", "absent")
+    for wrong in ([old.name], {old.name: "true"}):
+        assert new.rest("/config", "PATCH", {"stopped_members": wrong})[0] == 400
     assert "was not stopped" in new.ctl("start", old.name, ok=False)
     for _ in range(2):
         assert "is stopped" in new.ctl("stop", old.name, "--force")
@@ -45,7 +48,7 @@ def hung(context):
     old, new = up(context, dcs={"primary_stall_timeout": 0})
     new.ctl("pause", "--wait")
     stop_postmaster(old)
-    assert "is stopped" in new.ctl("stop", old.name, "--force")
+    assert "no standby takes over" in new.ctl("stop", old.name, "--force")
     new.ctl("failover", "--candidate", new.name, "--force")
     assert context.cluster.wait_leader(60, other_than=old) is new
     new.ctl("resume")
@@ -67,3 +70,19 @@ def every(context):
         primary.ctl("start", node.name)
     rejoined(context, standby)
     assert context.settle() is primary
+
+
+@case("stop-member-after-pause")
+def after_pause(context):
+    """A primary that went down in a pause and is then stopped does not keep its standby from taking over."""
+    old, new = up(context)
+    new.ctl("pause", "--wait")
+    old.kill()
+    old.start()
+    wait_for("the restarted sidecar", lambda: old.rest("/patroni")[1]["pgvigil"]["rule"] == "pause", 60, 0.3)
+    new.ctl("stop", old.name, "--force")
+    new.ctl("resume")
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    new.ctl("start", old.name)
+    rejoined(context, old)
+    assert context.settle() is new

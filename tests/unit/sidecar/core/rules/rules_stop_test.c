@@ -2,6 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -55,6 +56,19 @@ START_TEST(a_stopped_member_hands_over_and_stays_down)
     view.requests.restart = true;
     struct decision decision = DECIDES(&view, "stop-member", ACT_WAIT);
     SAYS(decision, "pgvigilctl start");
+}
+END_TEST
+
+START_TEST(a_stopped_member_keeps_its_data)
+{
+    static const enum step_kind kinds[] = { STEP_REWIND, STEP_REMOVE_DATA, STEP_START_STANDBY };
+    struct view view;
+    struct plan plan = { .action = ACT_REWIND, .steps = { { .kind = kinds[_i], .name = "a" } } };
+    const struct plan_memory memory = { 0 };
+    view_of_standby(&view);
+    ck_assert_int_ne(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_YIELDS);
+    view.policy.stopped = true;
+    ck_assert_int_eq(gate_for_step(&view, &plan, 0, &memory).verdict, GATE_YIELDS);
 }
 END_TEST
 
@@ -133,6 +147,7 @@ int main(void)
     tcase_add_test(tests, stop_comes_before_waiting);
     tcase_add_test(tests, no_handover_without_the_lease);
     tcase_add_test(tests, standby_leaves);
+    tcase_add_loop_test(tests, a_stopped_member_keeps_its_data, 0, 3);
     tcase_add_loop_test(tests, a_stopped_member_hands_over_and_stays_down, 0, 2);
     tcase_add_test(tests, order_of_the_end);
     tcase_add_test(tests, former_primary_stays_for_its_successor);
