@@ -65,7 +65,7 @@ size_t slot_copies_find_undeclared(const struct slot_input *input, bool kubernet
 {
     const struct pg_slot_fact *first = NULL;
     size_t n = 0;
-    if (slots_task_role(input) != TASK_ROLE_LEAD || input->leader_is_standby || !input->use_slots)
+    if (slots_task_role(input) != TASK_ROLE_LEAD || input->leader_is_standby)
         return 0;
     for (size_t i = 0; i < input->facts->n_slots; i++)
         if (is_undeclared(input, &input->facts->slots[i]) && n++ == 0)
@@ -77,6 +77,7 @@ size_t slot_copies_find_undeclared(const struct slot_input *input, bool kubernet
         text_addf(message, " (and %zu more)", n - 1);
     text_add(message, " asks for failover, but is not declared, so the next switchover or failover "
                       "can lose it. To keep it at its position, ");
+    text_add(message, input->use_slots ? "" : "turn on postgresql.use_slots and ");
     add_declaration(message, first, kubernetes);
     return n;
 }

@@ -434,6 +434,9 @@ START_TEST(the_chart_declares_an_undeclared_slot)
     lead();
     ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 1);
     ck_assert_ptr_nonnull(strstr(text_str(&message), "--set-json 'settings.slots.cdc={\"type\""));
+    scene.use_slots = false;
+    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 1);
+    ck_assert_ptr_nonnull(strstr(text_str(&message), "turn on postgresql.use_slots"));
 }
 END_TEST
 
