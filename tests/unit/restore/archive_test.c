@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "restore/options.h"
+#include "settings/backup.h"
 #include "tests/unit/support/suite.h"
 
 #define HISTORY "--file=0000000A.history"
@@ -36,13 +37,13 @@ static const struct {
     { { "archive-get", HISTORY, "--path=F", "--no-recovery" }, "", "", 0, "archive-get\n" },
     { { "archive-get", HISTORY, "--path=F", "--newest-timeline=9" }, "", "", 1, "" },
     { { "archive-get", HISTORY, "--path=F", "--newest-timeline=10" }, "", "", 0, "archive-get\n" },
-    { { "archive-list" }, "", "*) echo {};;", 1, "" },
+    { { "archive-list" }, "", "*) echo {};;", 1, ARCHIVE_LIST_RESPONDS "\n" },
     { { "archive-list" },
       "",
       "*'/demo '*) echo '{\"17-10\":0,\"17-8\":0}';; *'/17-8 '*) echo '{\"0D\":0}';;"
       "*'/17-10 '*) echo '{\"0A\":0,\"0B\":0,\"0C.history\":0}';; */0B*) echo '{\"0B1\":0}';;",
       0,
-      "0A\n0B\n0C.history\n0B1\n0D\n" },
+      ARCHIVE_LIST_RESPONDS "\n0A\n0B\n0C.history\n0B1\n0D\n" },
 };
 
 static void put_file(const char *name, const char *content)

@@ -206,7 +206,8 @@ START_TEST(nothing_is_forgotten)
     size_t run = 0;
     for (size_t i = 0; i < sizeof(*view) - offsetof(struct view, guard); i++) {
         run = was[i] != is[i] ? run + 1 : 0;
-        ck_assert_msg(run < 8, "offset %zu after guard", i);
+        if (run >= 8) /* an assertion that passes costs a system call */
+            ck_abort_msg("offset %zu after guard", i);
     }
     free(view);
     free(copy);
