@@ -2,8 +2,6 @@
 import contextlib
 import ssl
 
-import pg8000.native
-
 from lab import released
 from lab.cluster import IMAGE, PG, wait_for
 from lab.pooler import APP, APP_PASSWORD, start_pooler
@@ -35,6 +33,8 @@ NEED_RECONNECT = ("revoke connect on database closed from {r}",
 
 def identity(server, user, password, database="postgres", **more):
     """The role's OID, or None if the login is refused. An error after the login fails the case."""
+    import pg8000.native  # the image of "make check" lacks it, and imports every case
+
     try:
         connection = pg8000.native.Connection(user, host=server.ip, port=server.pg_port, password=password,
                                               database=database, timeout=30, **{"ssl_context": False, **more})

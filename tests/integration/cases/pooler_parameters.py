@@ -1,6 +1,4 @@
 """Our PgBouncer gives each client its own parameters back, exactly and as data."""
-import pg8000.native
-
 from lab.cluster import PG, wait_for
 from lab.pooler import APP, APP_PASSWORD, install_shipped_pgbouncer, new_pooler, start_pooler
 from lab.tls import FILES, put_files
@@ -44,6 +42,8 @@ def check(client, other, name, wanted):
 
 def check_longest_path(pooler, other):
     """It exceeds a socket's buffers, and libpq's limit for a report."""
+    import pg8000.native  # the image of "make check" lacks it, and imports every case
+
     path = "s," * 2_000_000 + "s"
     client = pg8000.native.Connection(APP, pooler.ip, "postgres", pooler.pg_port, APP_PASSWORD, timeout=60,
                                       ssl_context=False)
