@@ -74,6 +74,7 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
     sidecar_apply_passwords(sidecar, config);
     sidecar_watch_passwords(sidecar, config);
     sidecar_tls_reload(sidecar, config);
+    etcd_member_note_reload(sidecar->etcd_member);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
@@ -91,6 +92,27 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
         sidecar->former_config = former; /* components built at startup still point into it */
     else
         config_free(former);
+}
+
+static void note_unapplied_keys(struct sidecar *sidecar, const struct config *config)
+{
+    auto_text struct text keys = text_new(LIMIT_FILE);
+    const struct config *startup =
+        sidecar->former_config != NULL ? sidecar->former_config : sidecar->config;
+    config_list_restart_keys(startup, config, &keys);
+    if (!text_copy(sidecar->unapplied, sizeof(sidecar->unapplied), text_str(&keys)))
+        (void)text_copy(sidecar->unapplied + sizeof(sidecar->unapplied) - 4, 4, "...");
+    if (keys.len > 0)
+        log_warn("reload: these changes take effect only with a restart: %s", text_str(&keys));
+}
+
+void sidecar_add_restart_alarm(const struct sidecar *sidecar, struct alarms *alarms)
+{
+    if (sidecar->unapplied[0] != '\0')
+        alarm_raise(alarms, ALARM_RESTART_PENDING,
+                    "a reload cannot apply the change of %s. Restart this member's sidecar, which "
+                    "keeps PostgreSQL and etcd running, or undo the change",
+                    sidecar->unapplied);
 }
 
 void sidecar_reload(struct sidecar *sidecar)
@@ -120,9 +142,7 @@ void sidecar_reload(struct sidecar *sidecar)
         return;
     }
     log_warn_lines("reload", text_str(&warnings));
-    if (config_needs_restart(sidecar->config, config))
-        log_warn("reload: changes in the pgvigil and etcd3 sections take effect when the "
-                 "sidecar restarts");
+    note_unapplied_keys(sidecar, config);
     apply_reloaded_config(sidecar, config);
     if (!sidecar->options.witness)
         sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_RELOAD });

@@ -170,7 +170,6 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
             "PostgreSQL cannot load its SSL configuration: %s. It keeps running with the previous one, but may not start again; correct the ssl parameters or the file",
             ssl_error);
     etcd_health_add_alarm(sidecar->etcd_health, alarms);
-    etcd_member_add_alarm(sidecar->etcd_member, alarms);
     backups_add_alarms(sidecar->backups, alarms);
     alarm_raise(alarms, ALARM_CONFIG_INVALID, "%s", live_settings_alarm(sidecar->settings));
     scripts_add_alarm(&sidecar->scripts, alarms);
@@ -179,6 +178,8 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
                     "%s. This member cannot become leader; make the device usable, or change "
                     "watchdog.mode",
                     watchdog_link_error(sidecar->watchdog));
+    sidecar_add_restart_alarm(sidecar, alarms);
+    etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, alarms);
     sidecar_tls_add_alarms(sidecar, alarms);
     pooler_polls_add_alarm(sidecar->pooler_polls, alarms);
     pooler_role_add_alarm(sidecar->pooler_role, alarms);
@@ -361,8 +362,10 @@ static void run_witness_cycle(struct sidecar *sidecar)
     report_operations(sidecar, (struct server_report){ .state = MEMBER_STOPPED });
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
     member_key_publish_witness(sidecar->publish, sidecar->config);
-    alarm_clear(&sidecar->alarms, ALARM_VERSION_MISMATCH);
-    etcd_member_add_alarm(sidecar->etcd_member, &sidecar->alarms);
+    for (enum alarm_code code = 0; code < ALARM_MAX; code++)
+        alarm_clear(&sidecar->alarms, code);
+    sidecar_add_restart_alarm(sidecar, &sidecar->alarms);
+    etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, &sidecar->alarms);
     snapshot_update(sidecar->snapshot);
     if (sidecar->stopping &&
         !stops_key_delays_stop(sidecar->cluster, &sidecar->stop_delay, true, sidecar->view.now) &&

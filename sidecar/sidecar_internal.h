@@ -45,6 +45,7 @@ struct sidecar {
     struct config *config;
     /* the startup configuration, kept after a reload because components point into it */
     struct config *former_config;
+    char unapplied[LIMIT_REASON]; /* the keys that a reload has changed in vain; "": none */
     struct tags tags;
     struct live_settings *settings;
     struct file_watch *certificates;
@@ -112,6 +113,7 @@ struct sidecar {
 };
 
 /* reload.c */
+void sidecar_add_restart_alarm(const struct sidecar *sidecar, struct alarms *alarms);
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 

@@ -6,11 +6,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/tls.h"
 #include "controller/pki/pki.h"
 #include "http/certificate.h"
 #include "json/json.h"
-
-#define CA_NAME_PREFIX "pgvigil "
 
 enum { CLOCK_SKEW_MS = 2000 };
 

@@ -55,6 +55,8 @@
     X(RECONCILE_FAILED, "reconcile-failed")                                                        \
     X(SLOT_UNDECLARED, "slot-undeclared")                                                          \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
+    X(VOTER_NOT_CONFIGURED, "voter-not-configured")                                                \
+    X(RESTART_PENDING, "restart-pending")                                                          \
     X(PLAINTEXT, "plaintext")                                                                      \
     X(LEFT_BEHIND, "left-behind")
 

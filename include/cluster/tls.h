@@ -20,3 +20,6 @@ struct tls_report {
     bool rest;               /* the member's REST API accepts HTTPS */
     bool https;              /* the member's api_url is https */
 };
+
+/* The common name of a CA that the controller makes begins with this. */
+#define CA_NAME_PREFIX "pgvigil "

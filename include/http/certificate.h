@@ -16,6 +16,12 @@ struct certificate_requirements {
 enum err_code certificate_check(const struct http_tls_pem *pem,
                                 const struct certificate_requirements *needs, struct err *err);
 
+/* True if the first certificate of `pem` is valid now, and one of the `authorities` has issued it. */
+bool certificate_is_trusted(const char *pem, const char *authorities);
+/* True if `pem` has an unexpired certificate that `other` lacks. Those whose common name begins with
+ * `exempt`, which may be NULL, do not count. */
+bool certificate_has_further_authority(const char *pem, const char *other, const char *exempt);
+
 /* Writes as many hex digits as fit of a digest of the certificates in `pem`. The digest does not
  * depend on their order or formatting, and is "" if there are none. */
 void certificate_digest(const char *pem, char *ret_digest, size_t size);

@@ -225,8 +225,9 @@ bool config_use_tls(struct config *config, const struct config_tls_use *use);
 /* Returns the scheme that this member publishes for its REST API, "https" or "http". */
 const char *config_rest_scheme(const struct config *config);
 
-/* True if the section `pgvigil` or `etcd3` has changed. The sidecar reads those only at startup. */
-bool config_needs_restart(const struct config *former, const struct config *config);
+/* Appends the keys that differ and that a sidecar reads only at its start, separated by commas. */
+void config_list_restart_keys(const struct config *startup, const struct config *config,
+                              struct text *to);
 
 /* Returns the setting that makes `config` describe a different member, cluster or volume than
  * `former`, or NULL if there is none. A running sidecar cannot apply such a change, because its

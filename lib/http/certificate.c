@@ -6,6 +6,8 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
+#include "base/text.h"
+
 /* Parses all certificates in `pem`. Never returns NULL. Free with sk_X509_pop_free. */
 static STACK_OF(X509) * read_certificates(const char *pem)
 {
@@ -80,6 +82,46 @@ enum err_code certificate_check(const struct http_tls_pem *pem,
     sk_X509_pop_free(trusted, X509_free);
     ERR_clear_error();
     return code;
+}
+
+bool certificate_is_trusted(const char *pem, const char *authorities)
+{
+    STACK_OF(X509) *chain = read_certificates(pem);
+    STACK_OF(X509) *trusted = read_certificates(authorities);
+    bool good = sk_X509_num(chain) > 0 &&
+                verify_for_purpose(chain, trusted, X509_PURPOSE_SSL_SERVER, NULL) == ERR_OK;
+    sk_X509_pop_free(chain, X509_free);
+    sk_X509_pop_free(trusted, X509_free);
+    ERR_clear_error();
+    return good;
+}
+
+static bool has_certificate(STACK_OF(X509) * all, const X509 *cert)
+{
+    for (int i = 0; i < sk_X509_num(all); i++)
+        if (X509_cmp(sk_X509_value(all, i), cert) == 0)
+            return true;
+    return false;
+}
+
+bool certificate_has_further_authority(const char *pem, const char *other, const char *exempt)
+{
+    STACK_OF(X509) *all = read_certificates(pem);
+    STACK_OF(X509) *known = read_certificates(other);
+    bool found = false;
+    for (int i = 0; i < sk_X509_num(all) && !found; i++) {
+        const X509 *cert = sk_X509_value(all, i);
+        char name[256] = "";
+        (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, name,
+                                        sizeof(name));
+        found = X509_cmp_current_time(X509_get0_notAfter(cert)) > 0 &&
+                !has_certificate(known, cert) &&
+                (exempt == NULL || !text_starts_with(name, exempt));
+    }
+    sk_X509_pop_free(all, X509_free);
+    sk_X509_pop_free(known, X509_free);
+    ERR_clear_error();
+    return found;
 }
 
 void certificate_digest(const char *pem, char *ret_digest, size_t size)

@@ -167,9 +167,46 @@ static bool same_section(const struct config *former, const struct config *confi
     return one == NULL || other == NULL ? one == other : json_equal(one, other) != 0;
 }
 
-bool config_needs_restart(const struct config *former, const struct config *config)
+static bool is_read_only_at_start(const struct config *config, const char *key)
 {
-    return !same_section(former, config, "pgvigil") || !same_section(former, config, "etcd3");
+    static const char *const reloaded[] = { "pgvigil.roles_file", "pgvigil.upgrade_program",
+                                            "pgvigil.check_addresses" };
+    static const char *const prefixes[] = {
+        "pgvigil.",
+        "etcd3.",
+        "log.type",
+        "restapi.listen",
+        "restapi.verify_client",
+        "ctl.cacert",
+        "ctl.certfile",
+        "ctl.keyfile",
+        "ctl.insecure",
+        "postgresql.bin_",
+        "postgresql.config_dir",
+        "postgresql.pgpass",
+    };
+    for (size_t i = 0; i < sizeof(reloaded) / sizeof(reloaded[0]); i++)
+        if (text_equal(key, reloaded[i]))
+            return false;
+    for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+        if (text_starts_with(key, prefixes[i]))
+            return true;
+    /* Without ctl.cacert, this is also the CA for the requests to other members. */
+    return text_equal(key, "restapi.cafile") && config->ctl.cacert == NULL;
+}
+
+void config_list_restart_keys(const struct config *startup, const struct config *config,
+                              struct text *to)
+{
+    const struct option_table table = option_table();
+    bool switches_https = (startup->restapi.certfile == NULL) != (config->restapi.certfile == NULL);
+    for (size_t i = 0; i < table.n; i++) {
+        const char *key = table.rows[i].path;
+        bool fixed = is_read_only_at_start(config, key) ||
+                     (switches_https && text_equal(key, "restapi.certfile"));
+        if (fixed && !same_section(startup, config, key))
+            text_addf(to, "%s%s", to->len > 0 ? ", " : "", key);
+    }
 }
 
 const char *config_changed_identity_key(const struct config *former, const struct config *config)

@@ -39,6 +39,18 @@ static char *key_of_member(const struct dcs_op *op, const char *folder)
     return text_take(&text);
 }
 
+/* The message of voter-not-configured begins with that voter's name. */
+static bool has_vote(const struct dcs_op *op)
+{
+    const struct config_managed_etcd *managed = &op->dcs->spec.config->managed;
+    const struct api_state *state = op->dcs->spec.state(op->dcs->spec.arg);
+    auto_text struct text name = text_newf(LIMIT_PATH, "%s ", op->candidate);
+    for (size_t i = 0; i < managed->n; i++)
+        if (text_equal(managed->members[i].name, op->candidate))
+            return true;
+    return text_starts_with(state->alarms.message[ALARM_VOTER_NOT_CONFIGURED], text_str(&name));
+}
+
 static void finish_removal(struct dcs_op *op, bool had_keys)
 {
     struct control_dcs *control = op->dcs;
@@ -51,7 +63,10 @@ static void finish_removal(struct dcs_op *op, bool had_keys)
     log_info("rest: administrator removed member %s; %s", op->candidate,
              had_slot ? "dropping its replication slot" : "it had no replication slot");
     control_dcs_notify_changed(control);
-    dcs_op_endf(op, 200, "%s is removed", op->candidate);
+    dcs_op_endf(op, 200, "%s is removed%s", op->candidate,
+                has_vote(op) ? " as a data member, but keeps its vote in etcd; see "
+                               "docs/operate/maintenance.md#move-an-etcd-vote-to-a-new-machine"
+                             : "");
 }
 
 static void on_deleted(void *arg, const struct etcd_txn_result *result)

@@ -198,8 +198,9 @@ void actor_give_up_raft_leadership(struct actor *actor)
 
 static void start_etcd(struct actor *actor, enum etcd_begin begin, const char *initial_cluster)
 {
-    etcd_child_start(actor->io->child, begin, listens_choose_protocols(actor->listens),
-                     initial_cluster);
+    enum member_listens listens = listens_choose_protocols(actor->listens);
+    loaded_files_note_start(actor->io->loaded, listens != MEMBER_LISTENS_PLAIN);
+    etcd_child_start(actor->io->child, begin, listens, initial_cluster);
 }
 
 /* Formats etcd's --initial-cluster. etcd compares only the URLs, but the names must be unique. */

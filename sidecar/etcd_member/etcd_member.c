@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/etcd_member/act.h"
+#include "sidecar/etcd_member/member_alarms.h"
 #include "sidecar/etcd_member/observe.h"
 #include "sidecar/etcd_member/peer_status.h"
 #include "json/json.h"
@@ -150,10 +151,22 @@ const struct etcd_member_status *etcd_member_status(const struct etcd_member *me
     return &member->published;
 }
 
-void etcd_member_add_alarm(const struct etcd_member *member, struct alarms *alarms)
+void etcd_member_add_alarms(const struct etcd_member *member, const struct config *config,
+                            struct alarms *alarms)
 {
-    if (member != NULL && member->published.wrong_series)
+    if (member == NULL)
+        return;
+    if (member->published.wrong_series)
         alarm_raise(alarms, ALARM_VERSION_MISMATCH, "%s", member->warning);
+    member_alarms_add_unconfigured(&member->view, &config->managed, alarms);
+    if (member->view.guard.alive)
+        member_alarms_add_loaded(loaded_files_difference(member->io.loaded), alarms);
+}
+
+void etcd_member_note_reload(struct etcd_member *member)
+{
+    if (member != NULL)
+        loaded_files_refresh(member->io.loaded);
 }
 
 /* --- the cycle --- */
@@ -375,6 +388,7 @@ struct etcd_member *etcd_member_new(const struct etcd_member_spec *spec)
     member->stop_asked = MONO_NEVER;
     member->observer = observer_new(io, &member->view);
     io->disk = member_disk_new(spec->loop, spec->config, request_cycle, member);
+    io->loaded = loaded_files_new(spec->loop, spec->config, spec->changed, spec->arg);
     io->child = etcd_child_new(&(struct etcd_child_spec){
         .loop = spec->loop,
         .config = spec->config,
@@ -412,6 +426,7 @@ struct etcd_member *etcd_member_free(struct etcd_member *member)
     actor_free(member->actor);
     etcd_child_free(member->io.child);
     member_disk_free(member->io.disk);
+    loaded_files_free(member->io.loaded);
     free(member);
     return NULL;
 }

@@ -58,8 +58,11 @@ struct etcd_member_status {
     bool secure;      /* the whole etcd cluster refuses plaintext (E6) */
 };
 const struct etcd_member_status *etcd_member_status(const struct etcd_member *member);
-/* Raises version-mismatch for an etcd that is older than its cluster. `member` may be NULL. */
-void etcd_member_add_alarm(const struct etcd_member *member, struct alarms *alarms);
+/* Raises the alarms for an etcd that is older than its cluster, or differs from `config`, which is the
+ * latest configuration. In these two functions, `member` may be NULL. */
+void etcd_member_add_alarms(const struct etcd_member *member, const struct config *config,
+                            struct alarms *alarms);
+void etcd_member_note_reload(struct etcd_member *member);
 
 /*
  * For raft leader placement: reports the PostgreSQL leader, and whether raft leadership may be

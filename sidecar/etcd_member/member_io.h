@@ -5,6 +5,7 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/etcd_member/etcd_child.h"
+#include "sidecar/etcd_member/loaded_files.h"
 #include "sidecar/etcd_member/member_disk.h"
 
 struct member_io {
@@ -15,6 +16,7 @@ struct member_io {
     const struct http_tls *etcd_tls, *peer_tls;
     struct etcd_child *child;
     struct member_disk *disk;
+    struct loaded_files *loaded;
     const struct member_view *view; /* of the latest cycle */
     struct source *cycle;           /* trigger it to run the cycle soon */
 };

@@ -116,6 +116,16 @@ START_TEST(examples_of_the_documents)
 }
 END_TEST
 
+static const char *restart_keys(const struct config *startup, const struct config *config)
+{
+    static char keys[1000];
+    struct text text = text_new(sizeof(keys) - 1);
+    config_list_restart_keys(startup, config, &text);
+    text_copy(keys, sizeof(keys), text_str(&text));
+    text_done(&text);
+    return keys;
+}
+
 /* Nothing waits where the file is the same: a section that it lacks has not changed either. */
 START_TEST(what_needs_a_restart)
 {
@@ -123,12 +133,17 @@ START_TEST(what_needs_a_restart)
     struct config *same = config_of(managed, "");
     struct config *as_external = config_of(external, "");
     struct config *tagged = config_of(external, "tags: {nofailover: true}\n");
-    ck_assert(!config_needs_restart(as_managed, same));
-    ck_assert(!config_needs_restart(as_external, tagged));
-    ck_assert(config_needs_restart(as_managed, as_external));
-    ck_assert(config_needs_restart(as_external, as_managed));
+    struct config *changed = config_of(external, "log: {type: json, level: DEBUG}\n"
+                                                 "ctl: {insecure: true}\n");
+    ck_assert_str_eq(restart_keys(as_managed, same), "");
+    ck_assert_str_eq(restart_keys(as_external, tagged), "");
+    ck_assert_str_eq(restart_keys(as_external, changed), "log.type, ctl.insecure");
+    ck_assert_ptr_nonnull(strstr(restart_keys(as_managed, as_external), "pgvigil.etcd.members"));
+    ck_assert_ptr_nonnull(strstr(restart_keys(as_external, as_managed), "etcd3."));
+    json_object_set_new(json_object_get(same->tree, "pgvigil"), "roles_file", json_string("/r"));
     json_object_set_new(json_object_get(same->tree, "pgvigil"), "cpu_limited", json_true());
-    ck_assert(config_needs_restart(as_managed, same));
+    ck_assert_str_eq(restart_keys(as_managed, same), "pgvigil.cpu_limited");
+    config_free(changed);
     config_free(as_managed);
     config_free(same);
     config_free(as_external);
