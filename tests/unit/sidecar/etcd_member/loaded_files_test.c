@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "controller/pki/pki.h"
 #include "tests/unit/support/etcd_server.h"
