@@ -182,7 +182,7 @@ bool view_is_told_to_stop(const struct view *view)
 
 bool view_wal_was_reset_beside_peer(const struct view *view)
 {
-    return view->pg.down.wal_reset && view->dcs.n_peers > 0;
+    return view->pg.down.wal_reset && view->dcs.n_peers > 0 && view->dcs.optime != LSN_NONE;
 }
 
 bool view_may_have_confirmed_wal(const struct view *view)

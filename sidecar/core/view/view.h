@@ -346,7 +346,8 @@ lsn_t view_position_to_contain(const struct view *view);
 bool view_has_confirmed_wal(const struct view *view);
 /* By a shutdown of the member, or by "pgvigilctl stop". */
 bool view_is_told_to_stop(const struct view *view);
-/* pg_resetwal imitates a shutdown beyond all WAL, but another copy has the commits that it lost. */
+/* pg_resetwal imitates a shutdown beyond all WAL, but another copy has the commits that it lost.
+ * A server that is adopted with wal_level=minimal looks the same, but has published no position. */
 bool view_wal_was_reset_beside_peer(const struct view *view);
 /*
  * The local history contains the confirmed position, but the last checkpoint of this stopped

@@ -599,6 +599,9 @@ START_TEST(last_leader_resumes_after_pg_resetwal_only_as_a_single_instance)
     ck_assert(rule_resume_as_primary(&view, &decision));
     view.pg.down.wal_reset = true;
     ck_assert(!rule_resume_as_primary(&view, &decision));
+    struct view adopted = view;
+    adopted.dcs.optime = LSN_NONE;
+    ck_assert(!view_wal_was_reset_beside_peer(&adopted));
     view.dcs.n_peers = 0;
     ck_assert(rule_resume_as_primary(&view, &decision));
 }
