@@ -3,14 +3,15 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 
 enum {
     ROUND_MS = 10000,
     STREAMING_ROUND_MS = 60000,
-    /* The session holds a snapshot while a command hangs, and that can hold up replay. */
-    AFTER_HANG_MS = 120000,
+    /* The session holds a snapshot while a command hangs, and that can hold up a stream's replay. */
+    AFTER_HANG_MS = 300000,
     /* A former primary can still archive what it had written. An alarm needs less proof that a
      * timeline lives than a dismissal does. */
     LEFT_GROWS_MS = 20000,
@@ -119,7 +120,9 @@ static bool own_timeline_grows(struct archive_survey *survey, const struct surve
                                const struct view *view)
 {
     lsn_t replayed = view->pg.standby.replayed;
-    if (!history_has_diverged(view, HISTORY_OF_ARCHIVE) || replayed == LSN_NONE)
+    enum conflict_kind conflict = conflict_of(view).kind;
+    bool may_be_copy = conflict == CONFLICT_LEFT_GROWS || conflict == CONFLICT_ON_DISMISSED;
+    if (!history_has_diverged(view, HISTORY_OF_ARCHIVE) || replayed == LSN_NONE || may_be_copy)
         return false;
     const struct branch_mark rival = branch_beyond(&view->archive.timeline, &view->pg.timeline);
     if (!branch_equal(&rival, &survey->rival)) {
@@ -205,11 +208,19 @@ bool archive_survey_runs(const struct view *view)
            remote_is_wal_source(view);
 }
 
+static bool round_is_due(const struct archive_survey *survey, const struct view *view)
+{
+    int64_t streaming_ms = survey->hung ? AFTER_HANG_MS : STREAMING_ROUND_MS;
+    return survey->began.ms == 0 || mono_diff(view->now, survey->began) >=
+                                        (view->pg.standby.streaming ? streaming_ms : ROUND_MS);
+}
+
 /* The newest history is read again, because its files can be deleted and the numbers used anew. */
 static void begin_round(struct archive_survey *survey, const struct view *view)
 {
     survey->in_round = true;
-    survey->due = mono_add(view->now, view->pg.standby.streaming ? STREAMING_ROUND_MS : ROUND_MS);
+    survey->hung = false;
+    survey->began = view->now;
     survey->next_history =
         survey->n > 0 && !survey->lost_newest ? newest_number(survey) : survey->own + 1;
     /* A stream has shown which timeline the source is on. */
@@ -219,7 +230,7 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
 bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,
                               struct wal_file *ret_file)
 {
-    if (!survey->in_round && (survey->own == 0 || mono_before(view->now, survey->due)))
+    if (!survey->in_round && (survey->own == 0 || !round_is_due(survey, view)))
         return false;
     if (!survey->in_round)
         begin_round(survey, view);
@@ -264,7 +275,7 @@ void archive_survey_handle_fetch(struct archive_survey *survey, const struct fet
         return;
     if (fetch->outcome == FETCH_BROKEN) {
         survey->in_round = false;
-        survey->due = mono_add(now, AFTER_HANG_MS);
+        survey->hung = true;
     } else if (survey->next_history != 0) {
         archive_survey_note(survey, fetch);
         survey->lost_newest =

@@ -33,8 +33,8 @@ struct archive_survey {
     uint32_t own; /* this member's timeline, when it was last known */
     size_t n;
 
-    bool in_round;
-    struct mono due;
+    bool in_round, hung;   /* `hung`: the last round ended with a command that did not finish */
+    struct mono began;     /* 0: never */
     uint32_t next_history; /* 0: this round has read them */
     bool lost_newest;      /* the last round did not get the newest history again */
     size_t next_left;

@@ -249,3 +249,21 @@ def followed_copy(context):
     wait_same_rows(context, primary, leader, other)
     for node in (leader, other):
         assert node.sql("select to_regclass('of_copy')") == [(None,)] and CONFLICT not in node.alarms()
+
+
+@case("archive-site-repair-fails")
+def repair_fails(context):
+    """The backup cannot be restored. The old data is kept, and the site can still be promoted with it."""
+    old, new, leader, other = sites(context)
+    archive_discarded_segment(old, new)
+    wait_for("the discarded commit", lambda: other.sql("select count(*) from discarded"), 60, 0.3)
+    fail_over(old, new)
+    wait_alarm(leader, CONFLICT)
+    leader.exec("mv", "/shared/base", "/shared/away")
+    leader.ctl("reinit", leader.name, "--force")
+    wait_alarm(other, CONFLICT, f"pgvigilctl reinit {other.name}")
+    kept, = old_directories(leader)
+    leader.exec("test", "-s", f"{kept}/global/pg_control")
+    other.ctl("dismiss", "timeline", "2", "--force")
+    wait_for("the promotion", lambda: other.ctl("promote-cluster", "--force", timeout=120), 120, 1)
+    assert wait_primary([leader, other]).sql("select count(*) from discarded") == [(0,)]

@@ -80,8 +80,12 @@ START_TEST(an_ordinary_archive_is_asked_for_one_file_in_each_round)
     ck_assert_uint_eq(archive.fetches, 6);
     ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 && hidden == 0);
     archive = (struct archive){ .hangs = true };
-    run_for(60);
+    view.pg.standby.streaming = true;
+    run_for(300);
     ck_assert_uint_eq(archive.fetches, 1);
+    view.pg.standby.streaming = false;
+    run_for(1);
+    ck_assert_uint_eq(archive.fetches, 2);
 }
 END_TEST
 
@@ -179,6 +183,19 @@ START_TEST(only_lasting_growth_with_a_new_commit_dismisses_a_timeline)
 }
 END_TEST
 
+START_TEST(the_growth_of_what_may_be_a_copy_dismisses_nothing)
+{
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    branch_marks_put(&view.dcs.branches, branch_left_by(&view.pg.timeline, 1));
+    archive.forks[3] = AHEAD;
+    run_for(100);
+    replay_segments(5);
+    facts.last_commit = facts.now;
+    run_for(1);
+    ck_assert(view.archive.timeline.tli == 3 && view.archive.finding.tli == 0);
+}
+END_TEST
+
 START_TEST(a_timeline_that_was_left_is_reported_if_it_goes_on)
 {
     view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
@@ -236,6 +253,7 @@ int main(void)
     tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
     tcase_add_test(tests, only_the_newest_histories_are_kept);
     tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
+    tcase_add_test(tests, the_growth_of_what_may_be_a_copy_dismisses_nothing);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
