@@ -213,7 +213,8 @@ static bool needs_copy_of_remote(const struct api_state *state)
         view->pg.state == PG_UP)
         return false;
     return (view->pg.dir == DATA_DIR_EMPTY && view->dcs.initialize != 0) ||
-           view->pg.down.rewinding || alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
+           view->pg.down.rewinding || alarm_active(&state->alarms, ALARM_REINIT_REQUIRED) ||
+           alarm_active(&state->alarms, ALARM_TIMELINE_CONFLICT);
 }
 
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)

@@ -66,7 +66,7 @@ static bool cannot_keep_data(const struct view *view)
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;
         bool sound = view->dcs.peers[i].has_key && member->streaming && !member->damaged;
-        if (sound && member->timeline == view->pg.timeline.tli &&
+        if (sound && member->timeline == view->pg.timeline.tli && view->pg.state == PG_UP &&
             member->receive_lsn >= view->pg.standby.replayed)
             return false;
     }

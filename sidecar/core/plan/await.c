@@ -231,7 +231,6 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
 /* These steps are complete as soon as their operation succeeds. They are listed explicitly so that
  * the compiler reports a step kind that is missing from the switch. */
 #define STEPS_WITHOUT_CONDITION(X)                                                                 \
-    X(FETCH_HISTORIES)                                                                             \
     X(REJECT_HISTORY)                                                                              \
     X(CREATE_INITIALIZE)                                                                           \
     X(WRITE_INITIALIZE)                                                                            \
@@ -290,6 +289,8 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_INSTALL_NEW_CLUSTER:
     case STEP_BASE_BACKUP:
         return check_data_directory_ready(view, step);
+    case STEP_FETCH_HISTORIES: /* the start depends on what it has put into pg_wal */
+        return done_if(view->pg.dir != DATA_DIR_UNKNOWN);
     case STEP_GUARD_DEADLINE:
         return check_guard_has_deadline(view);
     case STEP_SUSPEND_FENCING:

@@ -189,5 +189,6 @@ void plan_rewind(struct plan_builder *plan)
     if (!remote_is_wal_source(view))
         add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
     add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->lsn = admission_fork_lsn(view);
+    add_fetch_histories(plan);
     add_start_as_standby(plan);
 }

@@ -206,6 +206,12 @@ enum admission admission_of(const struct view *view)
 
 void admission_update_memory(struct view *view)
 {
+    const struct pg_view *pg = &view->pg;
+    if (pg->state == PG_UP || pg->in_backup || pg->dir == DATA_DIR_EMPTY ||
+        !view->policy.remote_archive)
+        view->memory.record_at = LSN_NONE;
+    else if (fork_search_result(view) == FORK_SEARCH_RECORD && pg->later_wal == 0)
+        view->memory.record_at = pg->down.continues_at;
     if (view->guard.tree_alive || view->pg.state != PG_DOWN)
         return;
     view->memory.admission = admission_of(view);

@@ -111,6 +111,47 @@ static bool is_misled(const struct view *view, const struct timeline *local)
     return !leader_has_later && view->remote.timeline.tli <= own && is_dismissed(view, local);
 }
 
+/* ---- the segment with the fork ---- */
+
+/* The new timeline's segment may never come. The wait ends if the old timeline goes on, as after the
+ * promotion of a copy, and for a promotion, which needs the WAL up to the fork. */
+static bool awaits_fork_segment(const struct timeline *aim, const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (aim->n == 0 || pg->held || view->policy.promoting || is_dismissed(view, aim))
+        return false;
+    for (uint32_t i = 0; i < aim->n; i++) {
+        const struct branch_mark left = branch_left_by(aim, aim->entries[i].tli);
+        const struct branch_mark *mark = branch_marks_find(&view->dcs.branches, &left);
+        if (mark != NULL && !mark->dismissed)
+            return false;
+    }
+    return pg->state != PG_UP ||
+           (pg->timeline.tli < aim->tli && timeline_contains(aim, &pg->timeline, pg->position));
+}
+
+/* After pg_rewind the control file names the new timeline, but replay begins before the fork. */
+static void track_aim(struct archive_survey *survey, const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->state == PG_DOWN && pg->dir == DATA_DIR_VALID)
+        survey->aim = pg->down.later_history.tli == 0 && pg->in_backup ? pg->timeline
+                                                                       : pg->down.later_history;
+    if (!awaits_fork_segment(&survey->aim, view))
+        survey->aim.tli = survey->aim.n = 0;
+}
+
+static void hide_fork_segment(const struct timeline *aim, uint64_t size,
+                              struct hidden_files *hidden)
+{
+    for (uint32_t i = aim->n; size != 0 && i-- > 0 && hidden->n_segments < SURVEY_SEGMENTS_MAX;) {
+        uint64_t segment = aim->entries[i].switch_at / size;
+        if (segment == aim->entries[aim->n - 1].switch_at / size)
+            hidden->segments[hidden->n_segments++] =
+                (struct wal_file){ aim->entries[i].tli, segment };
+    }
+}
+
 /* ---- which timeline grows ---- */
 
 /* Has this member's timeline outlived the fork that it has passed? Segments that arrive late or are
@@ -144,7 +185,7 @@ static bool own_timeline_grows(struct archive_survey *survey, const struct surve
 static void track_left_timelines(struct archive_survey *survey, const struct view *view,
                                  uint64_t segment_size)
 {
-    const struct timeline *own = &view->pg.timeline;
+    const struct timeline *own = survey->aim.tli != 0 ? &survey->aim : &view->pg.timeline;
     for (uint32_t i = 0; i < SURVEY_LEFT_MAX; i++) {
         struct branch_mark branch = { .tli = 0 };
         if (i < own->n)
@@ -176,8 +217,8 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     return (struct branch_mark){ .tli = 0 };
 }
 
-uint32_t archive_survey_update(struct archive_survey *survey, const struct survey_facts *facts,
-                               struct view *view)
+struct hidden_files archive_survey_update(struct archive_survey *survey,
+                                          const struct survey_facts *facts, struct view *view)
 {
     if (view->pg.timeline.tli != 0)
         survey->own = view->pg.timeline.tli;
@@ -191,11 +232,13 @@ uint32_t archive_survey_update(struct archive_survey *survey, const struct surve
     }
     if (branch_marks_find(&view->dcs.branches, &survey->rival) != NULL)
         survey->rival.tli = 0; /* if the dismissal is undone, the growth must be seen again */
+    track_aim(survey, view);
     view->archive.finding = find_growth(survey, facts, view);
     view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
-    uint32_t hidden = choose_hidden(survey, view);
-    if (hidden > view->archive.newest)
-        view->archive.newest = hidden;
+    struct hidden_files hidden = { .history = choose_hidden(survey, view) };
+    hide_fork_segment(&survey->aim, facts->segment_size, &hidden);
+    if (hidden.history > view->archive.newest)
+        view->archive.newest = hidden.history;
     return hidden;
 }
 

@@ -11,7 +11,8 @@
 
 enum {
     SURVEY_HISTORIES_MAX = 64,
-    SURVEY_LEFT_MAX = 2, /* the last timelines that this member has left */
+    SURVEY_SEGMENTS_MAX = 4, /* forks within one segment */
+    SURVEY_LEFT_MAX = 2,     /* the last timelines that this member has left */
 };
 
 struct archived_history {
@@ -32,6 +33,8 @@ struct left_timeline {
 struct archive_survey {
     uint32_t own; /* this member's timeline, when it was last known */
     size_t n;
+    struct timeline
+        aim; /* of the last start, until recovery has passed its last fork; tli 0: none */
 
     bool in_round, hung;   /* `hung`: the last round ended with a command that did not finish */
     struct mono began;     /* 0: never */
@@ -60,10 +63,18 @@ struct survey_facts {
 void archive_survey_reset(struct archive_survey *survey);
 /* Takes the result of any fetch, by whichever module. */
 void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
-/* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. Returns the timeline
- * whose history restore_command must not deliver, or 0: recovery aims at the newest that it finds. */
-uint32_t archive_survey_update(struct archive_survey *survey, const struct survey_facts *facts,
-                               struct view *view);
+/* The files that restore_command must not deliver. */
+struct hidden_files {
+    uint32_t history; /* of a dismissed timeline, because recovery aims at the newest; 0: none */
+    /* The earlier timelines' files of the segment with the fork. If recovery cannot get the new
+     * timeline's yet, it reads one of these, and does not stop at the fork (XLogFileReadAnyTLI). */
+    size_t n_segments;
+    struct wal_file segments[SURVEY_SEGMENTS_MAX];
+};
+
+/* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. */
+struct hidden_files archive_survey_update(struct archive_survey *survey,
+                                          const struct survey_facts *facts, struct view *view);
 
 /* A running member that follows the remote asks in rounds. A promotion has its own search. */
 bool archive_survey_runs(const struct view *view);

@@ -29,8 +29,8 @@ static uint32_t first_growing_entry(const struct view *view)
 struct conflict conflict_of(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline, *later = &view->archive.timeline;
-    if (!view->policy.remote_archive || !is_running_standby_leader(view) ||
-        remote_primary_decides(view))
+    bool follows = is_running_standby_leader(view) || remote_start_is_slow(view);
+    if (!view->policy.remote_archive || !follows || remote_primary_decides(view))
         return (struct conflict){ CONFLICT_NONE };
     const struct branch_mark *dismissed =
         branch_marks_dismissal(&view->dcs.branches, own, view->pg.position);
@@ -89,7 +89,8 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
 /* A stream that works shows the source's timeline, and its growth will dismiss the other. */
 static bool is_reported(const struct view *view)
 {
-    bool has_no_stream = !view->policy.remote_streams || view->pg.standby.follow_stuck;
+    bool has_no_stream =
+        !view->policy.remote_streams || view->pg.standby.follow_stuck || remote_start_is_slow(view);
     return conflict_of(view).kind != CONFLICT_NONE && (has_no_stream || view->policy.promoting);
 }
 

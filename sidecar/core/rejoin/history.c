@@ -98,16 +98,25 @@ enum history_source history_followed(const struct view *view)
     return view->policy.remote_streams ? HISTORY_OF_REMOTE : HISTORY_OF_ARCHIVE;
 }
 
+/* With an archive, a diverged member starts without a hold (archive_start.h), and may never open. */
+static bool may_never_open(const struct view *view)
+{
+    return view->policy.remote_archive && remote_start_is_slow(view) && !view->pg.in_backup;
+}
+
+/* A slow start with a number that is used twice is only reported, so that its rows can be saved. */
 static const struct timeline *history_of_remote(const struct view *view)
 {
-    bool known = cannot_follow_remote(view) && view->remote.system_id == view->pg.system_id;
+    bool stuck = cannot_follow_remote(view) ||
+                 (may_never_open(view) && !remote_reuses_timeline_number(view));
+    bool known = stuck && view->remote.system_id == view->pg.system_id;
     return known ? &view->remote.timeline : NULL;
 }
 
 static const struct timeline *history_of_archive(const struct view *view)
 {
     bool reads = view->policy.remote_archive && view_standby_is_running(view);
-    return reads ? &view->archive.timeline : NULL;
+    return reads || may_never_open(view) ? &view->archive.timeline : NULL;
 }
 
 /* Judges a member whose WAL position is past the point where the source's timeline forked. That is
@@ -125,6 +134,13 @@ static enum history_verdict verdict_past_fork(const struct view *view,
     return HISTORY_NEEDS_SEARCH;
 }
 
+/* The control file of a standby that has not opened can lag behind a record that is known. */
+static lsn_t end_of_known_wal(const struct view *view)
+{
+    lsn_t end = view_position_to_contain(view), record = view->memory.record_at;
+    return view->pg.state == PG_STARTING && record != LSN_NONE && record >= end ? record + 1 : end;
+}
+
 static enum history_verdict compare_with(const struct view *view, const struct timeline *history)
 {
     const struct pg_view *pg = &view->pg;
@@ -132,7 +148,7 @@ static enum history_verdict compare_with(const struct view *view, const struct t
         return HISTORY_UNKNOWN;
     if (timeline_equal(history, &pg->timeline))
         return HISTORY_SAME;
-    if (!timeline_contains(history, &pg->timeline, view_position_to_contain(view)))
+    if (!timeline_contains(history, &pg->timeline, end_of_known_wal(view)))
         return verdict_past_fork(view, history);
     return pg->state == PG_DOWN && pg->held ? HISTORY_UNKNOWN : HISTORY_SAME;
 }

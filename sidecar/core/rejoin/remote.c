@@ -52,17 +52,18 @@ bool cannot_follow_remote(const struct view *view)
     return pg->held || (pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream));
 }
 
-/* A server whose checkpoint record was overwritten by the remote's WAL never finishes its start. */
-static bool start_is_slow(const struct view *view)
+bool remote_start_is_slow(const struct view *view)
 {
-    return view->pg.state == PG_STARTING && view->pg.in_recovery && !view_standby_is_closed(view) &&
+    bool starting =
+        view->pg.state == PG_STARTING && view->pg.in_recovery && !view_standby_is_closed(view);
+    return starting && remote_is_wal_source(view) &&
            mono_diff(view->now, view->pg.state_since) > SLOW_START_MS;
 }
 
 bool remote_history_is_needed(const struct view *view)
 {
     return cannot_follow_remote(view) ||
-           (remote_is_wal_source(view) && remote_is_usable(view, true) && start_is_slow(view));
+           (remote_is_usable(view, true) && remote_start_is_slow(view));
 }
 
 bool remote_reuses_timeline_number(const struct view *view)

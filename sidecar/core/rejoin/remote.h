@@ -27,7 +27,10 @@ bool standby_leader_is_unfenced(const struct view *view);
 bool cluster_demotion_in_progress(const struct view *view);
 /* This member should stream from the remote, and its server cannot start or stream, or is held. */
 bool cannot_follow_remote(const struct view *view);
-/* That, or its start is slow, so the remote must be asked for its timeline history. */
+/* This member follows the remote, and its start may never finish: a diverged standby gets no WAL that
+ * would let it open, and the remote's WAL can have overwritten its checkpoint record. */
+bool remote_start_is_slow(const struct view *view);
+/* Either holds, so the remote must be asked for its timeline history. */
 bool remote_history_is_needed(const struct view *view);
 /* The remote has a different timeline with the local one's number, so only a clone can follow it. */
 bool remote_reuses_timeline_number(const struct view *view);

@@ -224,7 +224,9 @@ struct catch_up_memory {
     /* the verdict on a held server before its start, and the fork that it was for */              \
     FIELD(enum admission, admission)                                                               \
     FIELD(lsn_t, admission_fork)                                                                   \
-    FIELD(bool, record_past_fork)      /* the search before this start has found one */            \
+    FIELD(bool, record_past_fork) /* the search before this start has found one */                 \
+    /* where a search has found one at a history that was then rejected, until the server opens */ \
+    FIELD(lsn_t, record_at)                                                                        \
     FIELD(bool, clone_unproven)        /* this member was cloned and has not streamed since */     \
     FIELD(unsigned, clones)            /* since replay last advanced on a stream */                \
     FIELD(struct mono, disputes_since) /* see struct decision; 0: it does not */                   \

@@ -288,16 +288,16 @@ static bool leaves_restart_to_sidecar(const struct conf_input *input)
             parameters_get(input->parameters, "restart_after_crash") == NULL);
 }
 
-/* PostgreSQL has no setting for "the latest timeline except this one". */
+/* PostgreSQL has no setting that keeps recovery from a timeline or a segment. */
 static void override_restore_command(struct text *conf, const struct conf_input *input)
 {
     const char *command = parameters_get(input->parameters, "restore_command");
+    bool hides = input->hidden_files != NULL && input->hidden_files[0] != '\0';
     if (input->bypass_archive || input->role->without_archive) {
         conf_add_setting(conf, "restore_command", "");
-    } else if (input->hidden_history != 0 && command != NULL && command[0] != '\0') {
-        auto_text struct text hiding =
-            text_newf(CONF_FILE_MAX, "case %%f in %08X.history) exit 1;; esac; %s",
-                      input->hidden_history, command);
+    } else if (hides && command != NULL && command[0] != '\0') {
+        auto_text struct text hiding = text_newf(CONF_FILE_MAX, "case %%f in %s) exit 1;; esac; %s",
+                                                 input->hidden_files, command);
         conf_add_setting(conf, "restore_command", text_str(&hiding));
     }
 }

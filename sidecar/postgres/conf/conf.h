@@ -53,17 +53,19 @@ void conf_add_setting(struct text *conf, const char *name, const char *value);
 
 void conf_files_done(struct conf_files *files);
 
+enum { CONF_HIDDEN_MAX = 256 };
+
 struct conf_input {
     const struct config *config;
     const struct settings *settings;
     const struct pg_paths *paths;
     const struct parameters *parameters;
     const struct conf_role *role;
-    const char *hostaddr;    /* the upstream's IP addresses, as in conf_target */
-    const char *remote_slot; /* standby_cluster.primary_slot_name; NULL: none */
-    bool bypass_archive;     /* a standby runs without restore_command */
-    uint32_t hidden_history; /* see conf_hide_history */
-    bool diverged;           /* it runs past the fork without a hold (W3) */
+    const char *hostaddr;     /* the upstream's IP addresses, as in conf_target */
+    const char *remote_slot;  /* standby_cluster.primary_slot_name; NULL: none */
+    bool bypass_archive;      /* a standby runs without restore_command */
+    const char *hidden_files; /* NULL or "": none; see conf_hide_files */
+    bool diverged;            /* it runs past the fork without a hold (W3) */
     /* This standby, or a standby that streams from it, keeps logical slots. */
     bool slot_feedback;
     bool slot_sync;     /* the standby keeps logical slots by slot synchronization */

@@ -30,7 +30,7 @@ struct pg_conf {
     bool compare_again;
     bool files_differ;
     bool reload_due;
-    uint32_t hidden_history;
+    char hidden_files[CONF_HIDDEN_MAX];
     bool archive_due; /* that reload adds the restore_command which the start has left out */
     bool writing;
     bool checked; /* see conf_validated */

@@ -98,11 +98,11 @@ void conf_set_archive(struct pg_conf *conf, struct archive_access archive)
     conf->archive = archive;
 }
 
-void conf_hide_history(struct pg_conf *conf, uint32_t tli)
+void conf_hide_files(struct pg_conf *conf, const char *names)
 {
-    if (conf->hidden_history == tli)
+    if (text_equal(conf->hidden_files, names))
         return;
-    conf->hidden_history = tli;
+    (void)text_copy(conf->hidden_files, sizeof(conf->hidden_files), names);
     conf_compare_with_disk(conf);
 }
 

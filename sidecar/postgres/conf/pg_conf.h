@@ -38,8 +38,8 @@ const char *conf_local_host(const struct pg_conf *conf); /* for local connection
 /* ---- inputs from other modules, which take effect at the next conf_compare_with_disk ---- */
 
 void conf_set_archive(struct pg_conf *conf, struct archive_access archive);
-/* Keeps a standby cluster's restore_command from delivering that timeline's history; 0: none. */
-void conf_hide_history(struct pg_conf *conf, uint32_t tli);
+/* Keeps a standby's restore_command from delivering these WAL files, separated by "|". */
+void conf_hide_files(struct pg_conf *conf, const char *names);
 void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync); /* see conf_input */
 /* `fill` replaces the password file whenever the files are generated. */
 typedef void conf_pgpass_fn(const void *arg, struct conf_files *files);

@@ -144,7 +144,7 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
         .hostaddr = upstream_address_list(conf->upstream_address),
         .remote_slot = json_string_at(conf->remote_recovery, "primary_slot_name"),
         .bypass_archive = conf->archive.bypassed,
-        .hidden_history = conf->hidden_history,
+        .hidden_files = conf->hidden_files,
         .diverged = conf->archive.diverged,
         .slot_feedback = conf->slot_feedback,
         .slot_sync = conf->slot_sync,

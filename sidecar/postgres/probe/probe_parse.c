@@ -427,7 +427,7 @@ static void track_streaming(struct probe_state *next, bool has_upstream, struct 
                  (facts->streaming && facts->replayed != next->stream_lost_at);
     if (works || !has_upstream) {
         next->not_streaming_since = MONO_NEVER;
-    } else if (!facts->streaming && next->not_streaming_since.ms == MONO_NEVER.ms) {
+    } else if (!facts->streaming && mono_is_never(next->not_streaming_since)) {
         next->not_streaming_since = now;
         next->stream_lost_at = facts->replayed;
     }
@@ -495,7 +495,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     struct mono *shown_until = &round->next.shown_streaming_until;
     if (facts->streaming)
         *shown_until = MONO_NEVER;
-    else if (shown_until->ms == MONO_NEVER.ms)
+    else if (mono_is_never(*shown_until))
         *shown_until = mono_add(now, SHOWN_STREAMING_MS);
     facts->shown_streaming = mono_before(now, *shown_until);
     track_streaming(&round->next, strcmp(column(result, COL_CONNINFO), "t") == 0, now);

@@ -109,11 +109,24 @@ static void follow_settings(struct archive_watch *watch, const struct view *view
     archive_survey_reset(&watch->survey);
 }
 
+static void hide_files(struct archive_watch *watch, const struct hidden_files *hidden,
+                       uint64_t segment_size)
+{
+    char name[WAL_NAME_MAX];
+    auto_text struct text names = text_new(CONF_HIDDEN_MAX);
+    if (hidden->history != 0)
+        text_add(&names, wal_file_name((struct wal_file){ hidden->history, WAL_HISTORY }, 1, name));
+    for (size_t i = 0; i < hidden->n_segments; i++)
+        text_addf(&names, "%s%s", names.len > 0 ? "|" : "",
+                  wal_file_name(hidden->segments[i], segment_size, name));
+    conf_hide_files(watch->conf, text_str(&names));
+}
+
 void archive_watch_update(struct archive_watch *watch, struct view *view)
 {
     follow_settings(watch, view);
     watch_local_history(watch, view);
-    uint32_t hidden = 0;
+    struct hidden_files hidden = { .history = 0 };
     const struct survey_facts facts = {
         .segment_size = watch->found->control_known ? watch->found->control.segment_size : 0,
         .now = clock_wall(),
@@ -124,7 +137,7 @@ void archive_watch_update(struct archive_watch *watch, struct view *view)
         hidden = archive_survey_update(&watch->survey, &facts, view);
     else
         view->archive = (struct archive_view){ .newest = 0 };
-    conf_hide_history(watch->conf, hidden);
+    hide_files(watch, &hidden, facts.segment_size);
     if (watch->command == NULL || facts.segment_size == 0 || !archive_survey_runs(view)) {
         watch->fetch = archive_fetch_free(watch->fetch);
         session_close(watch->session);

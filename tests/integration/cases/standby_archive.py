@@ -267,3 +267,26 @@ def repair_fails(context):
     other.ctl("dismiss", "timeline", "2", "--force")
     wait_for("the promotion", lambda: other.ctl("promote-cluster", "--force", timeout=120), 120, 1)
     assert wait_primary([leader, other]).sql("select count(*) from discarded") == [(0,)]
+
+
+@case("archive-site-first-segment-late")
+def first_segment_late(context):
+    """The site starts when the archive has the history file and the discarded segment, but not its successor."""
+    old, new, leader, other = sites(context)
+    commit_and_archive(old)
+    wait_same_rows(context, old, leader, other)
+    other.stop()
+    leader.stop()
+    old.sql("insert into t values (0)", timeout=60)
+    archive_discarded_segment(old, new)
+    old.kill()
+    wait_for("the promotion", lambda: answers(new, "/primary"), 60, 0.2)
+    new.heal()
+    wait_archived(context.cluster, {"00000002.history"})
+    context.cluster.start([leader, other])
+    leader, other = wait_site([leader, other], "in archive recovery")
+    wait_renewals(leader, 4)
+    commit_and_archive(new, 500)
+    wait_same_rows(context, new, leader, other)
+    wait_for("the plain command", lambda: leader.sql("show restore_command") == [(RESTORE,)], 30, 0.3)
+    assert not any(node.alarms() for node in (leader, other))

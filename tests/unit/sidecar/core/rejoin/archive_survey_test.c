@@ -10,7 +10,7 @@ enum { SEGMENT = 1 << 24, PASSED = VIEW_LSN - 8, AHEAD = VIEW_LSN + 8, TIMELINES
 static struct view view;
 static struct archive_survey survey;
 static struct survey_facts facts;
-static uint32_t hidden;
+static struct hidden_files hidden;
 static struct timeline local;
 static struct archive {
     lsn_t forks[TIMELINES]; /* where each timeline leaves the first; LSN_NONE: it has no history */
@@ -78,7 +78,8 @@ START_TEST(an_ordinary_archive_is_asked_for_one_file_in_each_round)
 {
     run_for(60);
     ck_assert_uint_eq(archive.fetches, 6);
-    ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 && hidden == 0);
+    ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 &&
+              hidden.history == 0);
     archive = (struct archive){ .hangs = true };
     view.pg.standby.streaming = true;
     run_for(300);
@@ -106,20 +107,20 @@ START_TEST(a_dismissed_history_is_hidden_until_a_later_one_needs_it)
 {
     archive.forks[2] = PASSED;
     dismiss(2);
-    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view), 2);
+    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view).history, 2);
     run_for(1);
-    ck_assert(view.archive.timeline.tli == 0 && hidden == 2);
+    ck_assert(view.archive.timeline.tli == 0 && hidden.history == 2);
     ck_assert_uint_eq(view.archive.newest, 2);
     archive.forks[3] = AHEAD;
     run_for(10);
-    ck_assert(view.archive.timeline.tli == 3 && hidden == 0);
+    ck_assert(view.archive.timeline.tli == 3 && hidden.history == 0);
     archive.forks[4] = PASSED;
     dismiss(4);
     run_for(10);
-    ck_assert(view.archive.timeline.tli == 3 && hidden == 4);
+    ck_assert(view.archive.timeline.tli == 3 && hidden.history == 4);
     view.remote.timeline.tli = 4;
     run_for(1);
-    ck_assert_uint_eq(hidden, 0);
+    ck_assert_uint_eq(hidden.history, 0);
 }
 END_TEST
 
@@ -154,7 +155,7 @@ START_TEST(the_source_can_use_a_dismissed_number_again)
     run_for(1);
     archive = (struct archive){ .forks[2] = AHEAD };
     run_for(20);
-    ck_assert(view.archive.timeline.tli == 2 && hidden == 3);
+    ck_assert(view.archive.timeline.tli == 2 && hidden.history == 3);
 }
 END_TEST
 
@@ -227,6 +228,43 @@ START_TEST(late_segments_of_a_former_primary_are_no_growth)
 }
 END_TEST
 
+static void start_aiming_at(lsn_t fork)
+{
+    view.pg.state = PG_DOWN;
+    view.pg.down.later_history = (struct timeline){ 3, 2, { { 1, fork }, { 2, fork + 8 } } };
+    run_for(1);
+    view.pg.down.later_history = (struct timeline){ .tli = 0 };
+    view.pg.state = PG_UP;
+    run_for(60);
+    ck_assert(hidden.n_segments == 2 && hidden.segments[1].tli == 1);
+    ck_assert_uint_eq(hidden.segments[1].segment, fork / SEGMENT);
+}
+
+START_TEST(the_old_timelines_segment_is_hidden_until_the_fork_is_passed)
+{
+    start_aiming_at(AHEAD);
+    view.pg.timeline = survey.aim;
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+}
+END_TEST
+
+START_TEST(a_promotion_or_the_old_timelines_growth_ends_the_wait_for_the_new_segment)
+{
+    start_aiming_at(AHEAD);
+    view.policy.promoting = true;
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+    view.policy.promoting = false;
+    start_aiming_at(AHEAD);
+    for (int i = 0; i < 4; i++, archive.end++)
+        run_for(10);
+    branch_marks_put(&view.dcs.branches, view.archive.finding);
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+}
+END_TEST
+
 START_TEST(only_the_newest_histories_are_kept)
 {
     for (uint32_t tli = 2 * SURVEY_HISTORIES_MAX; tli > 1; tli--)
@@ -254,6 +292,9 @@ int main(void)
     tcase_add_test(tests, only_the_newest_histories_are_kept);
     tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
     tcase_add_test(tests, the_growth_of_what_may_be_a_copy_dismisses_nothing);
+    tcase_add_test(tests, the_old_timelines_segment_is_hidden_until_the_fork_is_passed);
+    tcase_add_test(tests,
+                   a_promotion_or_the_old_timelines_growth_ends_the_wait_for_the_new_segment);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -148,6 +148,26 @@ START_TEST(either_side_of_a_growing_fork_can_be_dismissed)
 }
 END_TEST
 
+/* With too many subtransactions, it waits for WAL that a diverged member never gets. */
+START_TEST(a_member_that_does_not_open_is_judged_by_the_search_before_its_start)
+{
+    view.dcs.leader_exists = view.lease.owns_key = false;
+    view.lease.create_revision = view.guard.create_revision = view.guard.lease_id = 0;
+    view.dcs.holder.released = true;
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = mono_add(view.now, -6000);
+    view.pg.position = forked.entries[0].switch_at - 8;
+    ck_assert(!alarm_says("timeline"));
+    view.memory.record_at = forked.entries[0].switch_at;
+    ck_assert(alarm_says("pgvigilctl reinit a"));
+    view.policy.remote_streams = true;
+    view.remote = (struct remote_view){ view.pg.system_id, forked };
+    DECIDES(&view, "follow-remote", ACT_REWIND);
+    view.pg.in_backup = true;
+    DECIDES(&view, "starting", ACT_WAIT);
+}
+END_TEST
+
 START_TEST(a_held_leader_needs_a_new_copy_for_any_later_timeline)
 {
     view.pg.held = true;
@@ -172,6 +192,7 @@ int main(void)
     tcase_add_test(tests, without_space_the_old_data_must_survive_on_another_member);
     tcase_add_test(tests, either_side_of_a_growing_fork_can_be_dismissed);
     tcase_add_test(tests, a_held_leader_needs_a_new_copy_for_any_later_timeline);
+    tcase_add_test(tests, a_member_that_does_not_open_is_judged_by_the_search_before_its_start);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
