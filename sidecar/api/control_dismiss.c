@@ -51,8 +51,7 @@ static void dismiss_timeline(struct dcs_op *op, const struct view *view, uint32_
     }
     if (!undo && branch.tli != 0)
         branch_marks_put(&branches, branch);
-    (void)snprintf(op->candidate, sizeof(op->candidate), "%u",
-                   !undo && branch.tli != 0 ? branch.tli : tli);
+    (void)snprintf(op->candidate, sizeof(op->candidate), "%u", tli);
     branch_marks_write(&value, &branches);
     (void)cluster_get(op->dcs->spec.cluster, KEY_BRANCHES, &key);
     dcs_op_write(op, KEY_BRANCHES, text_str(&value), key.mod_revision, on_written);

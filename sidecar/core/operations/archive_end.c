@@ -9,6 +9,7 @@ enum {
     /* A primary can be lost before it has archived the files of the timelines that it skipped. */
     ABSENT_HISTORIES_MAX = 3,
     ABSENT_AFTER_SKIPPED_MAX = 32, /* more than a promotion skips (V3) */
+    DISCARDED_SEGMENTS = 4,        /* a failover seldom discards as many */
     HISTORY_FILES_MAX = 64,        /* the most timelines to skip that do not continue this one */
 };
 
@@ -21,6 +22,14 @@ static struct wal_file segment_file(const struct archive_end *search, uint64_t s
         if (timeline->entries[i].switch_at >= (segment + 1) * search->segment_size)
             return (struct wal_file){ .tli = timeline->entries[i].tli, .segment = segment };
     return (struct wal_file){ .tli = timeline->tli, .segment = segment };
+}
+
+static struct wal_file file_of_left_timeline(const struct archive_end *search)
+{
+    const struct timeline_entry *left = &search->timeline.entries[search->timeline.n - 1];
+    uint64_t past_fork = left->switch_at / search->segment_size + DISCARDED_SEGMENTS;
+    return (struct wal_file){ left->tli,
+                              past_fork > search->missing ? past_fork : search->missing };
 }
 
 const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX])
@@ -38,6 +47,8 @@ const char *archive_end_next_file(const struct archive_end *search, char ret_nam
         file = segment_file(search, search->missing + 1);
     else if (search->stage == STAGE_CHILD_TIMELINE)
         file = (struct wal_file){ .tli = later, .segment = current };
+    else if (search->stage == STAGE_LEFT_TIMELINE)
+        file = file_of_left_timeline(search);
     else if (search->stage == STAGE_EARLIER_SEGMENT)
         file = segment_file(search, search->missing - 1 - search->tried);
     return wal_file_name(file, search->segment_size, ret_name);
@@ -77,6 +88,17 @@ static enum archive_verdict verdict_for_later_timeline(const struct archive_end 
     return search->absent > 0 ? ARCHIVE_HAS_GAP : ARCHIVE_HAS_MORE;
 }
 
+/* A timeline that has a mark is dismissed, or in conflict already. */
+static enum archive_stage stage_after_histories(const struct archive_end *search)
+{
+    const struct timeline *own = &search->timeline;
+    if (own->n == 0 || search->remote_confirmed)
+        return STAGE_EARLIER_SEGMENT;
+    const struct branch_mark left = branch_left_by(own, own->entries[own->n - 1].tli);
+    return branch_marks_find(&search->branches, &left) == NULL ? STAGE_LEFT_TIMELINE
+                                                               : STAGE_EARLIER_SEGMENT;
+}
+
 /* Handles the fetch of a later timeline's history file. Skips a timeline that recovery does not follow:
  * one that is dismissed, or that forked before the current position (core/rejoin/conflict.h). */
 static enum archive_verdict handle_history_result(struct archive_end *search,
@@ -85,7 +107,7 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
     unsigned absent_max = search->after_skipped ? ABSENT_AFTER_SKIPPED_MAX : ABSENT_HISTORIES_MAX;
     if (fetch->outcome == FETCH_NOTHING)
         return search->remote_confirmed || ++search->absent >= absent_max
-                   ? enter_stage(search, STAGE_EARLIER_SEGMENT)
+                   ? enter_stage(search, stage_after_histories(search))
                    : try_next_history_file(search);
     search->after_skipped = fetch->outcome == FETCH_SKIPPED;
     if (search->after_skipped)
@@ -129,6 +151,9 @@ enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const 
         return handle_history_result(search, fetch);
     case STAGE_CHILD_TIMELINE:
         return found ? verdict_for_later_timeline(search) : try_next_history_file(search);
+    case STAGE_LEFT_TIMELINE:
+        return fetch_has_data(fetch) ? ARCHIVE_HAS_MORE
+                                     : enter_stage(search, STAGE_EARLIER_SEGMENT);
     case STAGE_EARLIER_SEGMENT:
         return handle_earlier_segment_result(search, found);
     case STAGE_RECHECK:

@@ -4,7 +4,10 @@
  * That command reports a missing file and a failure in the same way. The end of the archive is
  * therefore accepted only if all of these hold: the next segment and the one after it are missing,
  * with the same exit status; the next timelines' history files are missing; an earlier segment can
- * be fetched; and the next segment is still missing after that. */
+ * be fetched; and the next segment is still missing after that.
+ *
+ * It also looks whether the timeline that the standby has left has more WAL than its own, as when it
+ * has followed a promoted copy. The search then ends in STAGE_LEFT_TIMELINE with ARCHIVE_HAS_MORE. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,6 +24,7 @@ enum archive_stage {
     STAGE_AFTER_NEXT,
     STAGE_HISTORY,
     STAGE_CHILD_TIMELINE,
+    STAGE_LEFT_TIMELINE,
     STAGE_EARLIER_SEGMENT,
     STAGE_RECHECK,
 };

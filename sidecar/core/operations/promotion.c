@@ -60,11 +60,6 @@ static const char *archive_obstacle(const struct view *view)
         return "recovery may be aiming at a dismissed timeline until \"pgvigilctl restart\"";
     if (!view->policy.remote_archive || view->drain.remote == REMOTE_IS_PRIMARY)
         return NULL;
-    /* Recovery has yet to leave a timeline that ends in a partial record, or to reach its fork. */
-    lsn_t fork = timeline_divergence(&view->archive.timeline, &view->pg.timeline);
-    if (view->drain.archive == ARCHIVE_ENDS && fork != LSN_NONE && fork < view->pg.position &&
-        !history_has_diverged(view, HISTORY_OF_ARCHIVE))
-        return obstacles[ARCHIVE_HAS_MORE];
     return obstacles[view->drain.archive];
 }
 

@@ -53,9 +53,12 @@ void reinit_request(struct view *view, bool from_leader)
     requests->reinit_emptied = false;
 }
 
+/* Without a host, nothing shows beforehand that the replica method works. */
 bool reinit_moves_data_aside(const struct view *view)
 {
-    return view->requests.reinit_keeps_data && !view->requests.reinit_emptied && !view->pg.no_space;
+    bool wanted = view->requests.reinit_keeps_data || !view->policy.remote_streams;
+    bool has_data = view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding;
+    return wanted && has_data && !view->requests.reinit_emptied && !view->pg.no_space;
 }
 
 /* Without space, the old data can only survive on a member that has all of it. */

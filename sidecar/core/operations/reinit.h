@@ -20,6 +20,5 @@ void reinit_note_step(struct view *view, const struct step *last, struct effects
 void reinit_advance(const struct operation_cycle *cycle, struct journal_entry *entry);
 void reinit_record_step(struct journal *journal, struct journal_entry *entry,
                         const struct ended *end);
-/* A copy of the remote that settles a timeline conflict may fail, and then the old data is all that the
- * cluster has. */
+/* A copy of the remote may fail, and then the old data is all that the cluster has. */
 bool reinit_moves_data_aside(const struct view *view);

@@ -23,6 +23,21 @@ bool archive_start_asks(const struct view *view)
     return archive_start_applies(view) && is_stopped_standby(view) && !view->memory.archive_asked;
 }
 
+bool archive_start_bars(const struct branch_marks *branches, const struct timeline *history,
+                        const struct timeline *backup, lsn_t position)
+{
+    bool lacks_backup = backup != NULL && timeline_comparable(history, backup) &&
+                        !timeline_contains(history, backup, position);
+    return lacks_backup || branch_marks_dismissal(branches, history, UINT64_MAX) != NULL;
+}
+
+bool archive_start_bars_here(const struct view *view, const struct timeline *history)
+{
+    const struct pg_view *pg = &view->pg;
+    return archive_start_bars(&view->dcs.branches, history, pg->in_backup ? &pg->timeline : NULL,
+                              pg->position);
+}
+
 /* It applies under another leader too, or that member would be held when it leads again. If a server
  * has that history, the comparison is with the server's. */
 uint32_t archive_start_rejects(const struct view *view)
@@ -30,7 +45,7 @@ uint32_t archive_start_rejects(const struct view *view)
     const struct timeline *later = &view->pg.down.later_history;
     if (!view->policy.remote_archive || !is_stopped_standby(view) || view->pg.down.on_later_history)
         return 0;
-    bool dismissed = branch_marks_dismissal(&view->dcs.branches, later, UINT64_MAX) != NULL;
+    bool barred = archive_start_bars_here(view, later);
     bool passed = admission_history(view) == later && admission_holds(view);
-    return dismissed || passed ? later->tli : 0;
+    return barred || passed ? later->tli : 0;
 }

@@ -10,5 +10,10 @@
 bool archive_start_applies(const struct view *view);
 /* It is stopped, and has yet to ask for the later histories. */
 bool archive_start_asks(const struct view *view);
+/* Must recovery not even see this history? A base backup starts with restore_command, and PostgreSQL
+ * refuses that if the newest history lacks its checkpoint. `backup` is its timeline, or NULL. */
+bool archive_start_bars(const struct branch_marks *branches, const struct timeline *history,
+                        const struct timeline *backup, lsn_t position);
+bool archive_start_bars_here(const struct view *view, const struct timeline *history);
 /* Returns the timeline whose history must leave the stopped server's pg_wal, or 0. */
 uint32_t archive_start_rejects(const struct view *view);

@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -17,6 +18,10 @@ enum {
     LEFT_GROWS_MS = 20000,
     OWN_GROWS_MS = 60000,
     OWN_GROWS_SEGMENTS = 2,
+    STANDS_STILL_MS = 45000,
+    /* A skipped number can lack its history file. Every few rounds look past such a gap. */
+    GAP_MAX = 2,
+    GAP_ROUNDS = 3,
 };
 
 /* ---- the later histories ---- */
@@ -69,7 +74,8 @@ static const struct archived_history *newest_candidate(const struct archive_surv
                                                        const struct view *view)
 {
     for (size_t i = survey->n; i-- > 0;)
-        if (survey->later[i].timeline.n > 0 && !is_dismissed(view, &survey->later[i].timeline))
+        if (survey->later[i].timeline.n > 0 &&
+            !archive_start_bars_here(view, &survey->later[i].timeline))
             return &survey->later[i];
     return NULL;
 }
@@ -85,7 +91,7 @@ static uint32_t choose_hidden(const struct archive_survey *survey, const struct 
         wanted = view->remote.timeline.tli;
     for (size_t i = 0; i < survey->n; i++)
         if (survey->later[i].timeline.tli > wanted &&
-            is_dismissed(view, &survey->later[i].timeline))
+            archive_start_bars_here(view, &survey->later[i].timeline))
             return wanted + 1;
     uint32_t lowest = 0;
     for (size_t i = 0; i < all->n; i++) {
@@ -188,7 +194,9 @@ static void track_left_timelines(struct archive_survey *survey, const struct vie
     const struct timeline *own = survey->aim.tli != 0 ? &survey->aim : &view->pg.timeline;
     for (uint32_t i = 0; i < SURVEY_LEFT_MAX; i++) {
         struct branch_mark branch = { .tli = 0 };
-        if (i < own->n)
+        if (i == SURVEY_SIBLING)
+            branch = survey->sibling;
+        else if (i < own->n)
             branch = branch_left_by(own, own->entries[own->n - 1 - i].tli);
         if (branch_marks_find(&view->dcs.branches, &branch) != NULL)
             branch = (struct branch_mark){ .tli = 0 };
@@ -220,8 +228,12 @@ static struct branch_mark find_growth(struct archive_survey *survey,
 struct hidden_files archive_survey_update(struct archive_survey *survey,
                                           const struct survey_facts *facts, struct view *view)
 {
-    if (view->pg.timeline.tli != 0)
+    if (view->pg.timeline.tli != 0 && view->pg.timeline.tli != survey->own) {
         survey->own = view->pg.timeline.tli;
+        survey->skipped = survey->own - 1;
+        survey->sibling = (struct branch_mark){ .tli = 0 };
+        survey->in_round = false; /* a fetch under way is for the former timeline */
+    }
     while (survey->n > 0 && survey->later[0].timeline.tli <= survey->own)
         forget_history(survey, 0);
     const struct archived_history *candidate = newest_candidate(survey, view);
@@ -232,6 +244,11 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
     }
     if (branch_marks_find(&view->dcs.branches, &survey->rival) != NULL)
         survey->rival.tli = 0; /* if the dismissal is undone, the growth must be seen again */
+    if (view->pg.standby.replayed != survey->replayed || survey->replayed_at.ms == 0) {
+        survey->replayed = view->pg.standby.replayed;
+        survey->replayed_at = view->now;
+    }
+    view->archive.stands_still = mono_true_for(survey->replayed_at, view->now, STANDS_STILL_MS);
     track_aim(survey, view);
     view->archive.finding = find_growth(survey, facts, view);
     view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
@@ -263,6 +280,7 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
 {
     survey->in_round = true;
     survey->hung = false;
+    survey->gap = ++survey->rounds % GAP_ROUNDS == 0 ? GAP_MAX : 0;
     survey->began = view->now;
     survey->next_history =
         survey->n > 0 && !survey->lost_newest ? newest_number(survey) : survey->own + 1;
@@ -283,6 +301,11 @@ bool archive_survey_next_file(struct archive_survey *survey, const struct view *
     }
     for (; survey->next_left < SURVEY_LEFT_MAX; survey->next_left++) {
         const struct left_timeline *left = &survey->left[survey->next_left];
+        if (survey->next_left == SURVEY_SIBLING && survey->sibling.tli == 0 &&
+            timeline_was_skipped(&view->pg.timeline, survey->skipped)) {
+            *ret_file = (struct wal_file){ survey->skipped, WAL_HISTORY };
+            return true;
+        }
         if (left->branch.tli != 0 && !left->grows) {
             *ret_file = (struct wal_file){ left->branch.tli, left->next + left->skip };
             return true;
@@ -311,6 +334,33 @@ static bool advance_left_timeline(struct left_timeline *left, bool found, struct
     return false;
 }
 
+static void handle_history(struct archive_survey *survey, const struct fetch *fetch)
+{
+    bool found = fetch->history.tli != 0;
+    archive_survey_note(survey, fetch);
+    if (found || survey->next_history <= newest_number(survey))
+        survey->lost_newest = !found;
+    bool goes_on = found || survey->gap > 0;
+    survey->gap -= !found && goes_on;
+    survey->next_history = goes_on ? survey->next_history + 1 : 0;
+}
+
+/* A missing history is asked for again in the next round. */
+static void handle_skipped_history(struct archive_survey *survey, const struct fetch *fetch)
+{
+    if (fetch->history.n > 0)
+        survey->sibling = branch_of_timeline(&fetch->history, fetch->history.tli);
+    else if (fetch->history.tli != 0)
+        survey->skipped--;
+    if (fetch->history.n > 0 || fetch->history.tli == 0)
+        survey->next_left++;
+}
+
+void archive_survey_note_outgrown(struct archive_survey *survey)
+{
+    survey->left[0].grows = survey->left[0].branch.tli != 0;
+}
+
 void archive_survey_handle_fetch(struct archive_survey *survey, const struct fetch *fetch,
                                  struct mono now)
 {
@@ -320,10 +370,9 @@ void archive_survey_handle_fetch(struct archive_survey *survey, const struct fet
         survey->in_round = false;
         survey->hung = true;
     } else if (survey->next_history != 0) {
-        archive_survey_note(survey, fetch);
-        survey->lost_newest =
-            fetch->history.tli == 0 && survey->next_history <= newest_number(survey);
-        survey->next_history = fetch->history.tli != 0 ? survey->next_history + 1 : 0;
+        handle_history(survey, fetch);
+    } else if (survey->next_left == SURVEY_SIBLING && survey->sibling.tli == 0) {
+        handle_skipped_history(survey, fetch);
     } else if (advance_left_timeline(&survey->left[survey->next_left], fetch_has_data(fetch),
                                      now)) {
         survey->next_left++;

@@ -12,7 +12,9 @@
 enum {
     SURVEY_HISTORIES_MAX = 64,
     SURVEY_SEGMENTS_MAX = 4, /* forks within one segment */
-    SURVEY_LEFT_MAX = 2,     /* the last timelines that this member has left */
+    /* It watches the last two timelines that this member has left, and the last that it has passed over. */
+    SURVEY_SIBLING = 2,
+    SURVEY_LEFT_MAX = 3,
 };
 
 struct archived_history {
@@ -39,15 +41,19 @@ struct archive_survey {
     bool in_round, hung;   /* `hung`: the last round ended with a command that did not finish */
     struct mono began;     /* 0: never */
     uint32_t next_history; /* 0: this round has read them */
+    unsigned rounds, gap;  /* `gap`: how many more missing histories this round looks past */
     bool lost_newest;      /* the last round did not get the newest history again */
     size_t next_left;
+    uint32_t skipped;           /* the next number below `own` to ask for */
+    struct branch_mark sibling; /* the timeline that was found there; tli 0: none yet */
     struct left_timeline left[SURVEY_LEFT_MAX];
 
     /* The branch that this member has diverged from, and the growth of its own timeline since. */
     struct branch_mark rival;
     struct mono rival_since;
     struct wall rival_since_wall;
-    lsn_t grows_from;
+    lsn_t grows_from, replayed;
+    struct mono replayed_at;
 
     struct archived_history later[SURVEY_HISTORIES_MAX]; /* ascending */
 };
@@ -61,6 +67,8 @@ struct survey_facts {
 };
 
 void archive_survey_reset(struct archive_survey *survey);
+/* The timeline that this member has left last has more WAL than its own. */
+void archive_survey_note_outgrown(struct archive_survey *survey);
 /* Takes the result of any fetch, by whichever module. */
 void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
 /* The files that restore_command must not deliver. */

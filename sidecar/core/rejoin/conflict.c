@@ -12,18 +12,25 @@ static bool remote_primary_decides(const struct view *view)
            (view->remote.system_id != 0 && view->remote.system_id == view->pg.system_id);
 }
 
-/* Returns the index of the first entry in the local history whose timeline goes on, or its length. */
-static uint32_t first_growing_entry(const struct view *view)
+/* Returns the mark of a timeline that goes on, and that this member has left or has passed over. */
+static const struct branch_mark *growing_branch(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    uint32_t i = 0;
-    for (; view->dcs.branches.n > 0 && i < own->n; i++) {
-        const struct branch_mark left = branch_left_by(own, own->entries[i].tli);
-        const struct branch_mark *mark = branch_marks_find(&view->dcs.branches, &left);
-        if (mark != NULL && !mark->dismissed)
-            return i;
+    for (size_t i = 0; i < view->dcs.branches.n; i++) {
+        const struct branch_mark *mark = &view->dcs.branches.marks[i],
+                                 left = branch_left_by(own, mark->tli);
+        if (!mark->dismissed && (branch_equal(mark, &left) || timeline_was_skipped(own, mark->tli)))
+            return mark;
     }
-    return own->n;
+    return NULL;
+}
+
+/* Recovery leaves a timeline that ends in a partial record by itself. But the search for the archive's
+ * end skips that history, and a promotion must not come first. */
+static bool has_passed_fork(const struct view *view)
+{
+    return history_has_diverged(view, HISTORY_OF_ARCHIVE) ||
+           (view->drain.archive == ARCHIVE_ENDS && history_of_archive_lacks_bytes(view));
 }
 
 struct conflict conflict_of(const struct view *view)
@@ -34,13 +41,12 @@ struct conflict conflict_of(const struct view *view)
         return (struct conflict){ CONFLICT_NONE };
     const struct branch_mark *dismissed =
         branch_marks_dismissal(&view->dcs.branches, own, view->pg.position);
-    uint32_t left = first_growing_entry(view);
+    const struct branch_mark *growing = growing_branch(view);
     if (dismissed != NULL)
         return (struct conflict){ CONFLICT_ON_DISMISSED, dismissed->tli, dismissed->from };
-    if (left < own->n)
-        return (struct conflict){ CONFLICT_LEFT_GROWS, own->entries[left].tli,
-                                  own->entries[left].switch_at };
-    if (history_has_diverged(view, HISTORY_OF_ARCHIVE))
+    if (growing != NULL)
+        return (struct conflict){ CONFLICT_LEFT_GROWS, growing->tli, growing->from };
+    if (has_passed_fork(view))
         return (struct conflict){ CONFLICT_FORKED, later->tli, timeline_divergence(later, own) };
     return (struct conflict){ CONFLICT_NONE };
 }
@@ -49,8 +55,11 @@ struct conflict conflict_of(const struct view *view)
 static uint32_t followed_instead(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    uint32_t next = first_growing_entry(view) + 1;
-    return next < own->n ? own->entries[next].tli : own->tli;
+    const struct branch_mark *growing = growing_branch(view);
+    for (uint32_t i = 0; growing != NULL && i < own->n; i++)
+        if (own->entries[i].tli > growing->tli)
+            return own->entries[i].tli;
+    return own->tli;
 }
 
 void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
@@ -74,9 +83,9 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
     else if (conflict.kind == CONFLICT_LEFT_GROWS)
         (void)snprintf(
             ret_text, ALARM_TEXT_MAX,
-            "timeline %u goes on growing in the archive, although this member has left it at %s. If it has "
-            "followed a promoted copy, run \"pgvigilctl dismiss timeline %u\", and then %s. If the source has "
-            "failed over, stop its former primary, and run \"pgvigilctl dismiss timeline %u\"",
+            "timeline %u goes on in the archive after %s, but this member follows another. If that "
+            "is a promoted copy's, run \"pgvigilctl dismiss timeline %u\", and then %s. If it is the source's, "
+            "stop any server that archives the other, and run \"pgvigilctl dismiss timeline %u\"",
             conflict.tli, fork, followed_instead(view), repair, conflict.tli);
     else
         (void)snprintf(
@@ -86,11 +95,12 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
             conflict.tli, repair, conflict.tli);
 }
 
-/* A stream that works shows the source's timeline, and its growth will dismiss the other. */
+/* A stream that delivers WAL shows the source's timeline, and that growth will dismiss the other. An
+ * idle one can come from a standby with the same discarded WAL. */
 static bool is_reported(const struct view *view)
 {
-    bool has_no_stream =
-        !view->policy.remote_streams || view->pg.standby.follow_stuck || remote_start_is_slow(view);
+    bool has_no_stream = !view->policy.remote_streams || view->pg.standby.follow_stuck ||
+                         view->archive.stands_still || remote_start_is_slow(view);
     return conflict_of(view).kind != CONFLICT_NONE && (has_no_stream || view->policy.promoting);
 }
 
@@ -126,12 +136,14 @@ bool conflict_decide_wait(const struct view *view, struct decision *decision)
 struct branch_mark conflict_branch_to_dismiss(const struct view *view, uint32_t tli)
 {
     const struct timeline *own = &view->pg.timeline, *later = &view->archive.timeline;
-    uint32_t left = first_growing_entry(view);
+    const struct branch_mark *growing = growing_branch(view);
     struct branch_mark branch = { .tli = 0 };
-    if (tli == later->tli && history_has_diverged(view, HISTORY_OF_ARCHIVE))
-        branch = branch_beyond(later, own);
-    else if (left < own->n && tli == own->entries[left].tli)
-        branch = branch_left_by(own, tli);
+    bool of_later = has_passed_fork(view) && tli >= branch_beyond(later, own).tli &&
+                    timeline_span_of(later, tli).end != LSN_NONE;
+    if (growing != NULL && tli == growing->tli)
+        branch = *growing;
+    else if (of_later)
+        branch = branch_of_timeline(later, tli);
     else if (own->n > 0 && tli == followed_instead(view))
         branch = branch_of_timeline(own, tli);
     branch.dismissed = true;

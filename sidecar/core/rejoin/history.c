@@ -200,3 +200,10 @@ enum history_verdict history_compare(const struct view *view, enum history_sourc
     return compare_with(view, source == HISTORY_OF_REMOTE ? history_of_remote(view)
                                                           : history_of_archive(view));
 }
+
+bool history_of_archive_lacks_bytes(const struct view *view)
+{
+    const struct timeline *history = history_of_archive(view);
+    return history != NULL && timeline_comparable(history, &view->pg.timeline) &&
+           !timeline_contains(history, &view->pg.timeline, view->pg.position);
+}

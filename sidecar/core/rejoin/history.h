@@ -40,6 +40,8 @@ static inline bool history_has_diverged(const struct view *view, enum history_so
 {
     return history_compare(view, source) == HISTORY_DIVERGED;
 }
+/* This member has received bytes that the archive's history lacks, if only a part of a record. */
+bool history_of_archive_lacks_bytes(const struct view *view);
 /* The source that this member gets its WAL from. */
 enum history_source history_followed(const struct view *view);
 

@@ -59,6 +59,8 @@ static bool decide_repair(const struct view *view, struct decision *decision)
     if (!may_rewind_or_clone(view))
         return false;
     if (remote_reinit_is_due(view)) {
+        if (view->pg.dir == DATA_DIR_UNKNOWN) /* it may be worth keeping */
+            return false;
         decision->keeps_data = reinit_moves_data_aside(view);
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     }

@@ -95,8 +95,9 @@ struct remote_view {
 #define ARCHIVE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
     /* the newest history that is later than this member's and not dismissed; tli 0: none */       \
     FIELD(struct timeline, timeline)                                                               \
-    FIELD(bool, restored)   /* a restore in place has begun it */                                  \
-    FIELD(uint32_t, newest) /* the highest number in use there, dismissed or not */                \
+    FIELD(bool, restored)     /* a restore in place has begun it */                                \
+    FIELD(uint32_t, newest)   /* the highest number in use there, dismissed or not */              \
+    FIELD(bool, stands_still) /* replay has not advanced for most of a minute */                   \
     /* recovery has read a history that is now dismissed, and may aim at it until a restart */     \
     FIELD(bool, misled)                                                                            \
     FIELD(struct branch_mark, finding) /* to be added to pgvigil/branches; tli 0: none */

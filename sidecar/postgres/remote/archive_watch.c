@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/datadir.h"
@@ -19,6 +20,7 @@ struct archive_watch {
     /* The server runs the command, because one that hangs would keep the guard from all others. */
     struct session *session;
     struct archive_fetch *fetch;
+    bool broken; /* the last fetch was */
     struct source *work;
     struct mono read_at;
     struct timeline local; /* see struct survey_facts */
@@ -30,6 +32,11 @@ struct archive_watch {
 static void on_fetched(void *arg, const struct fetch *fetch)
 {
     struct archive_watch *watch = arg;
+    bool broken = fetch->outcome == FETCH_BROKEN;
+    if (broken && !watch->broken)
+        log_warn(
+            "could not ask the archive for later timelines, because restore_command did not finish; retrying");
+    watch->broken = broken;
     archive_survey_handle_fetch(&watch->survey, fetch, loop_now(watch->server->loop));
     watch->fetch = archive_fetch_free(watch->fetch);
     pg_server_changed(watch->server);

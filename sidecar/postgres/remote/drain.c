@@ -159,6 +159,8 @@ static void on_fetched(void *arg, const struct fetch *fetch)
         drain->timeouts++;
     archive_survey_note(drain->survey, fetch);
     enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
+    if (verdict == ARCHIVE_HAS_MORE && drain->search.stage == STAGE_LEFT_TIMELINE)
+        archive_survey_note_outgrown(drain->survey);
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching) {

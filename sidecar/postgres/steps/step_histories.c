@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/archive_survey.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
@@ -16,8 +17,7 @@ struct histories {
     struct archive_survey *survey;
     struct branch_marks branches;
     struct archive_fetch *fetch;
-    uint32_t own, wanted,
-        last; /* this member's, the last that is not dismissed, the last fetched */
+    uint32_t own, wanted, last; /* this member's, the last that is not barred, the last fetched */
 };
 
 static struct histories *histories_of(struct pg_op *op)
@@ -67,7 +67,9 @@ static void on_fetched(void *arg, const struct fetch *fetch)
     if (fetch->outcome == FETCH_BROKEN)
         log_warn(
             "restore_command did not finish, so this member starts without knowing the archive's timelines");
-    if (history->n > 0 && branch_marks_dismissal(&histories->branches, history, UINT64_MAX) == NULL)
+    const struct timeline *backup = scan_result_in_backup(op->found) ? &op->found->timeline : NULL;
+    if (history->n > 0 && !archive_start_bars(&histories->branches, history, backup,
+                                              controldata_wal_position(&op->found->control)))
         histories->wanted = history->tli;
     bool found = history->tli != 0;
     histories->last += found;

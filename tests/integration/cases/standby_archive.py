@@ -27,6 +27,11 @@ until {BIN}/psql -h /tmp -U postgres -c 'create table of_copy ()' 2>/dev/null; d
 """
 
 
+def take_backup(primary):
+    primary.exec("env", f"PGPASSWORD={PASSWORDS['replicator']}", f"{BIN}/pg_basebackup", "-h", primary.ip,
+                 "-U", "replicator", "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
+
+
 def sites(context):
     """Returns the source's primary and standby, and the standby cluster's leader and other member."""
     def edit(node, config):
@@ -42,8 +47,7 @@ def sites(context):
     primary = cluster.wait_healthy()
     context.load().stop()
     primary.sql("create table t (n int)", timeout=60)
-    primary.exec("env", f"PGPASSWORD={PASSWORDS['replicator']}", f"{BIN}/pg_basebackup", "-h", primary.ip,
-                 "-U", "replicator", "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
+    take_backup(primary)
     site = cluster.data[2:]
     cluster.start(site)
     standby, = (node for node in cluster.data[:2] if node is not primary)
@@ -290,3 +294,39 @@ def first_segment_late(context):
     wait_same_rows(context, new, leader, other)
     wait_for("the plain command", lambda: leader.sql("show restore_command") == [(RESTORE,)], 30, 0.3)
     assert not any(node.alarms() for node in (leader, other))
+
+
+@case("archive-site-followed-copy-promotion")
+def followed_copy_then_promoted(context):
+    """The source has long been quiet when the site starts and follows a copy. Only the promotion can notice."""
+    primary, _, leader, other = sites(context)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    other.stop()
+    leader.stop()
+    promote_copy(context.cluster)
+    publish_copy(context.cluster)
+    for _ in range(6):
+        commit_and_archive(primary)
+    leader.start()
+    wait_for("the copy's commit", lambda: leader.sql("select count(*) from of_copy"), 60, 0.3)
+    remove_standby_cluster(leader)
+    wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")
+    leader.ctl("dismiss", "timeline", "2", "--force")
+    leader.ctl("reinit", leader.name, "--force", timeout=60)
+    other.start()
+    wait_same_rows(context, primary, wait_primary([leader, other]))
+
+
+@case("archive-site-backup-after-copy")
+def backup_after_copy(context):
+    """A new copy of the source starts although the archive's newest history forks before its backup."""
+    primary, _, leader, other = sites(context)
+    pass_fork_of_copy(context, primary, [leader, other])
+    primary.exec("rm", "-r", "/shared/base")
+    take_backup(primary)
+    wait_alarm(leader, CONFLICT)
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")

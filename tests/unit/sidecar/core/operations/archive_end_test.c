@@ -172,6 +172,30 @@ START_TEST(another_exit_status_in_the_recheck_is_a_failure)
 }
 END_TEST
 
+static enum archive_verdict search_on_timeline_2(const char *delivered, bool dismissed)
+{
+    char name[WAL_NAME_MAX];
+    struct archive_end search = { { 2, 1, { { 1, POSITION - 8 } } }, POSITION, SEGMENT };
+    enum archive_verdict verdict = ARCHIVE_UNCHECKED;
+    if (dismissed)
+        branch_marks_put(&search.branches, branch_left_by(&search.timeline, 1));
+    while (verdict == ARCHIVE_UNCHECKED) {
+        archive_end_next_file(&search, name);
+        bool has = lists(FILE_4, name) || lists(delivered, name);
+        verdict = archive_end_handle_fetch(
+            &search, &(struct fetch){ has ? FETCH_NEW : FETCH_NOTHING, .data_end = has });
+    }
+    return verdict;
+}
+
+START_TEST(a_timeline_that_was_left_counts_if_it_is_far_ahead)
+{
+    ck_assert_int_eq(search_on_timeline_2("000000010000000000000006", false), ARCHIVE_ENDS);
+    ck_assert_int_eq(search_on_timeline_2("000000010000000000000009", false), ARCHIVE_HAS_MORE);
+    ck_assert_int_eq(search_on_timeline_2("000000010000000000000009", true), ARCHIVE_ENDS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/archive_end");
@@ -182,6 +206,7 @@ int main(void)
     tcase_add_test(tests, skips_a_bounded_number_of_unrelated_timelines);
     tcase_add_test(tests, tries_a_bounded_number_of_earlier_segments);
     tcase_add_test(tests, another_exit_status_in_the_recheck_is_a_failure);
+    tcase_add_test(tests, a_timeline_that_was_left_counts_if_it_is_far_ahead);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

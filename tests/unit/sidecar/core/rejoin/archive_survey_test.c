@@ -14,7 +14,8 @@ static struct hidden_files hidden;
 static struct timeline local;
 static struct archive {
     lsn_t forks[TIMELINES]; /* where each timeline leaves the first; LSN_NONE: it has no history */
-    uint64_t end;           /* the first segment of timeline 1 that is missing */
+    uint64_t end;           /* the first segment of timeline `grows` that is missing */
+    uint32_t grows;
     bool down, hangs;
     unsigned fetches;
 } archive;
@@ -30,7 +31,7 @@ static void setup(void)
     view.pg.standby.replayed = view.pg.position;
     copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
     archive_survey_reset(&survey);
-    archive = (struct archive){ .end = VIEW_LSN / SEGMENT };
+    archive = (struct archive){ .end = VIEW_LSN / SEGMENT, .grows = 1 };
     facts =
         (struct survey_facts){ .segment_size = SEGMENT, .now = { VIEW_NOW_MS }, .local = &local };
     local.tli = 0;
@@ -44,7 +45,7 @@ static struct fetch fetch(struct wal_file file)
     if (!archive.down && file.segment == WAL_HISTORY && archive.forks[file.tli] != LSN_NONE)
         return (struct fetch){ FETCH_NEW,
                                .history = { file.tli, 1, { { 1, archive.forks[file.tli] } } } };
-    bool has = !archive.down && file.tli == 1 && file.segment < archive.end;
+    bool has = !archive.down && file.tli == archive.grows && file.segment < archive.end;
     return (struct fetch){ has ? FETCH_NEW : FETCH_NOTHING, .data_end = has };
 }
 
@@ -74,10 +75,10 @@ static void replay_segments(unsigned n)
     view.pg.position = view.pg.standby.replayed += (lsn_t)n * SEGMENT;
 }
 
-START_TEST(an_ordinary_archive_is_asked_for_one_file_in_each_round)
+START_TEST(an_ordinary_archive_is_asked_for_few_files)
 {
     run_for(60);
-    ck_assert_uint_eq(archive.fetches, 6);
+    ck_assert_uint_eq(archive.fetches, 10);
     ck_assert(view.archive.timeline.tli == 0 && view.archive.finding.tli == 0 &&
               hidden.history == 0);
     archive = (struct archive){ .hangs = true };
@@ -205,7 +206,7 @@ START_TEST(a_timeline_that_was_left_is_reported_if_it_goes_on)
     run_for(30);
     archive.down = false;
     run_for(600);
-    ck_assert(view.archive.finding.tli == 0 && archive.fetches < 400);
+    ck_assert(view.archive.finding.tli == 0 && archive.fetches < 450);
     archive.end++;
     run_for(10);
     ck_assert(view.archive.finding.tli == 1 && view.archive.finding.from == PASSED);
@@ -277,12 +278,44 @@ START_TEST(only_the_newest_histories_are_kept)
 }
 END_TEST
 
+START_TEST(a_timeline_that_was_passed_over_is_watched_too)
+{
+    archive.forks[2] = VIEW_LSN;
+    archive.grows = 2;
+    view.pg.timeline = (struct timeline){ 3, 1, { { 1, PASSED } } };
+    run_for(60);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+    for (int i = 0; i < 4; i++, archive.end++)
+        run_for(10);
+    ck_assert(view.archive.finding.tli == 2 && view.archive.finding.from == VIEW_LSN);
+}
+END_TEST
+
+START_TEST(a_missing_history_does_not_hide_a_later_one)
+{
+    archive.forks[4] = PASSED;
+    run_for(30);
+    ck_assert_uint_eq(view.archive.timeline.tli, 4);
+}
+END_TEST
+
+START_TEST(a_backup_does_not_see_a_history_that_lacks_it)
+{
+    archive.forks[2] = PASSED;
+    run_for(1);
+    view.pg.state = PG_DOWN;
+    view.pg.in_backup = true;
+    run_for(1);
+    ck_assert_uint_eq(hidden.history, 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("archive_survey");
     TCase *tests = tcase_create("archive_survey");
     tcase_add_checked_fixture(tests, setup, NULL);
-    tcase_add_test(tests, an_ordinary_archive_is_asked_for_one_file_in_each_round);
+    tcase_add_test(tests, an_ordinary_archive_is_asked_for_few_files);
     tcase_add_test(tests, a_history_outlasts_the_archives_failure);
     tcase_add_test(tests, a_dismissed_history_is_hidden_until_a_later_one_needs_it);
     tcase_add_test(tests, the_source_can_use_a_dismissed_number_again);
@@ -295,6 +328,9 @@ int main(void)
     tcase_add_test(tests, the_old_timelines_segment_is_hidden_until_the_fork_is_passed);
     tcase_add_test(tests,
                    a_promotion_or_the_old_timelines_growth_ends_the_wait_for_the_new_segment);
+    tcase_add_test(tests, a_timeline_that_was_passed_over_is_watched_too);
+    tcase_add_test(tests, a_missing_history_does_not_hide_a_later_one);
+    tcase_add_test(tests, a_backup_does_not_see_a_history_that_lacks_it);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -96,8 +96,8 @@ START_TEST(a_partial_record_past_the_fork_does_not_hide_the_successor)
 {
     begin_promotion();
     view.pg.standby.replayed = forked.entries[0].switch_at;
-    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
     ck_assert(!promotion_update_memory(&view));
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 2);
 }
 END_TEST
 
@@ -178,6 +178,45 @@ START_TEST(a_held_leader_needs_a_new_copy_for_any_later_timeline)
 }
 END_TEST
 
+START_TEST(the_dismissal_of_a_copy_spares_the_timeline_that_it_descends_from)
+{
+    view.archive.timeline = (struct timeline){ 4, 2, { forked.entries[0], { 2, VIEW_LSN + 8 } } };
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 2);
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 3).tli, 0);
+    branch_marks_put(&view.dcs.branches, conflict_branch_to_dismiss(&view, 4));
+    ck_assert(view.dcs.branches.marks[0].tli == 4);
+    ck_assert_ptr_null(branch_marks_dismissal(&view.dcs.branches, &forked, UINT64_MAX));
+}
+END_TEST
+
+START_TEST(a_growing_timeline_that_was_passed_over_is_a_conflict)
+{
+    view.archive = (struct archive_view){ .newest = 0 };
+    view.pg.timeline = (struct timeline){ 3, 1, { { 1, VIEW_LSN - 16 } } };
+    branch_marks_put(&view.dcs.branches, branch_of_timeline(&forked, 2));
+    ck_assert(alarm_says("dismiss timeline 2") && alarm_says("dismiss timeline 3"));
+    branch_marks_put(&view.dcs.branches, conflict_branch_to_dismiss(&view, 2));
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+}
+END_TEST
+
+START_TEST(an_idle_stream_does_not_overrule_the_archive)
+{
+    view.policy.remote_streams = view.pg.standby.streaming = view.archive.stands_still = true;
+    ck_assert(alarm_says("timeline 2"));
+}
+END_TEST
+
+START_TEST(a_copy_without_a_host_keeps_the_old_data_even_if_no_conflict_is_known)
+{
+    view.archive = (struct archive_view){ .newest = 0 };
+    reinit_request(&view, false);
+    ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.pg.no_space = true;
+    ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conflict");
@@ -193,6 +232,10 @@ int main(void)
     tcase_add_test(tests, either_side_of_a_growing_fork_can_be_dismissed);
     tcase_add_test(tests, a_held_leader_needs_a_new_copy_for_any_later_timeline);
     tcase_add_test(tests, a_member_that_does_not_open_is_judged_by_the_search_before_its_start);
+    tcase_add_test(tests, the_dismissal_of_a_copy_spares_the_timeline_that_it_descends_from);
+    tcase_add_test(tests, a_growing_timeline_that_was_passed_over_is_a_conflict);
+    tcase_add_test(tests, an_idle_stream_does_not_overrule_the_archive);
+    tcase_add_test(tests, a_copy_without_a_host_keeps_the_old_data_even_if_no_conflict_is_known);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -314,7 +314,7 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     view.requests.reinit = view.requests.from_remote = true;
     view.policy.remote_streams = false;
     waits(&view, "no longer has the WAL", true);
-    view.policy.remote_restores = true;
+    view.policy.remote_restores = view.pg.no_space = true;
     PLANS(&view, ACT_RECLONE, "fast stop?, kill, " RECLONE("remove data:" REMOTE_NAME));
 }
 END_TEST
