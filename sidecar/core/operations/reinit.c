@@ -53,27 +53,31 @@ void reinit_request(struct view *view, bool from_leader)
     requests->reinit_emptied = false;
 }
 
-/* Without a host, nothing shows beforehand that the replica method works. */
+static bool another_member_has(const struct view *view, lsn_t position)
+{
+    for (size_t i = 0; view->pg.state == PG_UP && i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        bool sound = view->dcs.peers[i].has_key && member->streaming && !member->damaged;
+        if (sound && member->timeline == view->pg.timeline.tli && member->receive_lsn >= position)
+            return true;
+    }
+    return false;
+}
+
+/* Without a host, nothing shows beforehand that the replica method works, so the last copy stays too. */
 bool reinit_moves_data_aside(const struct view *view)
 {
-    bool wanted = view->requests.reinit_keeps_data || !view->policy.remote_streams;
-    bool has_data = view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding;
-    return wanted && has_data && !view->requests.reinit_emptied && !view->pg.no_space;
+    bool last_copy = !view->policy.remote_streams && !another_member_has(view, LSN_NONE);
+    bool has_data = view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding &&
+                    !view->requests.reinit_emptied;
+    return (view->requests.reinit_keeps_data || last_copy) && has_data && !view->pg.no_space;
 }
 
 /* Without space, the old data can only survive on a member that has all of it. */
 static bool cannot_keep_data(const struct view *view)
 {
-    if (!view->requests.reinit_keeps_data || view->requests.reinit_emptied || !view->pg.no_space)
-        return false;
-    for (size_t i = 0; i < view->dcs.n_peers; i++) {
-        const struct member *member = &view->dcs.peers[i].member;
-        bool sound = view->dcs.peers[i].has_key && member->streaming && !member->damaged;
-        if (sound && member->timeline == view->pg.timeline.tli && view->pg.state == PG_UP &&
-            member->receive_lsn >= view->pg.standby.replayed)
-            return false;
-    }
-    return true;
+    return view->requests.reinit_keeps_data && !view->requests.reinit_emptied &&
+           view->pg.no_space && !another_member_has(view, view->pg.standby.replayed);
 }
 
 /* In a pause, nothing else would start the server that the request has stopped. */

@@ -207,10 +207,12 @@ START_TEST(an_idle_stream_does_not_overrule_the_archive)
 }
 END_TEST
 
-START_TEST(a_copy_without_a_host_keeps_the_old_data_even_if_no_conflict_is_known)
+START_TEST(a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_known)
 {
     view.archive = (struct archive_view){ .newest = 0 };
     reinit_request(&view, false);
+    ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.dcs.n_peers = 0;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.pg.no_space = true;
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
@@ -235,7 +237,7 @@ int main(void)
     tcase_add_test(tests, the_dismissal_of_a_copy_spares_the_timeline_that_it_descends_from);
     tcase_add_test(tests, a_growing_timeline_that_was_passed_over_is_a_conflict);
     tcase_add_test(tests, an_idle_stream_does_not_overrule_the_archive);
-    tcase_add_test(tests, a_copy_without_a_host_keeps_the_old_data_even_if_no_conflict_is_known);
+    tcase_add_test(tests, a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_known);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
