@@ -340,8 +340,8 @@ static json_t *search_json(struct backups *backups)
     }
     if (!is_primary(backups))
         backups->demand = 0;
-    if (backups->demand == 0)
-        return json_object();
+    if (backups->demand == 0) /* a restart forgets the demand, but searches again */
+        return json_pack("{s:b}", "pending", is_primary(backups) && backups->view->pg.unsearched);
     return json_pack("{s:I,s:b,s:s}", "start", (json_int_t)backups->searched_for_s, "pending",
                      !damage_check_has_answered(check, backups->demand), "obstacle",
                      backups->view->pg.search_obstacle);
