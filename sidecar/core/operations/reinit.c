@@ -86,7 +86,7 @@ static void cancel(struct view *view, const char *why, struct effects *effects)
     struct admin_requests *requests = &view->requests;
     requests->reinit = false;
     requests->restart |= view->policy.pause && requests->reinit_was_up && !view->guard.tree_alive &&
-                         !requests->reinit_emptied;
+                         !requests->reinit_emptied && !view->policy.stopped;
     (void)text_copy(requests->reinit_canceled, sizeof(requests->reinit_canceled), why);
     effects->reinit_canceled = true;
 }
@@ -94,6 +94,8 @@ static void cancel(struct view *view, const char *why, struct effects *effects)
 static const char *reason_to_cancel(const struct view *view)
 {
     const struct admin_requests *requests = &view->requests;
+    if (view->policy.stopped)
+        return "an administrator has stopped this member";
     if (requests->reinit_trusted && view_distrusts_dcs(view))
         return "etcd has been replaced or restored";
     if (restore_kept_data_was_moved_back(view))
