@@ -19,6 +19,7 @@ enum {
     OWN_GROWS_MS = 60000,
     OWN_GROWS_SEGMENTS = 2,
     STANDS_STILL_MS = 45000,
+    BACKUP_WAITS_MS = 120000,
     /* A skipped number can lack its history file. Every few rounds look past such a gap. */
     GAP_MAX = 2,
     GAP_ROUNDS = 3,
@@ -147,12 +148,22 @@ static void track_aim(struct archive_survey *survey, const struct view *view)
         survey->aim.tli = survey->aim.n = 0;
 }
 
-static void hide_fork_segment(const struct timeline *aim, uint64_t size,
-                              struct hidden_files *hidden)
+/* A backup can need its own timeline's segment to become consistent, and until then nothing shows
+ * which timeline grows. So its recovery goes on as PostgreSQL's would, and is judged afterwards. */
+static bool backup_stays_closed(const struct view *view)
 {
+    return view->pg.state == PG_STARTING && view->pg.in_backup &&
+           mono_diff(view->now, view->pg.state_since) >= BACKUP_WAITS_MS;
+}
+
+static void hide_fork_segment(const struct archive_survey *survey, const struct view *view,
+                              uint64_t size, struct hidden_files *hidden)
+{
+    const struct timeline *aim = &survey->aim;
+    uint32_t needed = backup_stays_closed(view) ? survey->own : 0;
     for (uint32_t i = aim->n; size != 0 && i-- > 0 && hidden->n_segments < SURVEY_SEGMENTS_MAX;) {
         uint64_t segment = aim->entries[i].switch_at / size;
-        if (segment == aim->entries[aim->n - 1].switch_at / size)
+        if (segment == aim->entries[aim->n - 1].switch_at / size && aim->entries[i].tli != needed)
             hidden->segments[hidden->n_segments++] =
                 (struct wal_file){ aim->entries[i].tli, segment };
     }
@@ -253,7 +264,7 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
     view->archive.finding = find_growth(survey, facts, view);
     view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
     struct hidden_files hidden = { .history = choose_hidden(survey, view) };
-    hide_fork_segment(&survey->aim, facts->segment_size, &hidden);
+    hide_fork_segment(survey, view, facts->segment_size, &hidden);
     if (hidden.history > view->archive.newest)
         view->archive.newest = hidden.history;
     return hidden;
@@ -282,8 +293,10 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
     survey->hung = false;
     survey->gap = ++survey->rounds % GAP_ROUNDS == 0 ? GAP_MAX : 0;
     survey->began = view->now;
-    survey->next_history =
-        survey->n > 0 && !survey->lost_newest ? newest_number(survey) : survey->own + 1;
+    /* The source can still take a number that was missing below a known history. */
+    bool from_newest = survey->n > 0 && !survey->lost_newest &&
+                       (survey->gap == 0 || survey->n == newest_number(survey) - survey->own);
+    survey->next_history = from_newest ? newest_number(survey) : survey->own + 1;
     /* A stream has shown which timeline the source is on. */
     survey->next_left = view->pg.standby.streaming ? SURVEY_LEFT_MAX : 0;
 }

@@ -266,6 +266,33 @@ START_TEST(a_promotion_or_the_old_timelines_growth_ends_the_wait_for_the_new_seg
 }
 END_TEST
 
+START_TEST(a_backup_does_not_stay_closed_for_the_new_segment)
+{
+    start_aiming_at(AHEAD);
+    view.pg.state = PG_STARTING;
+    view.pg.state_since = view.now;
+    view.pg.in_backup = _i == 1;
+    run_for(100);
+    ck_assert_uint_eq(hidden.n_segments, 2);
+    run_for(30);
+    ck_assert_uint_eq(hidden.n_segments, view.pg.in_backup ? 1 : 2);
+    ck_assert_uint_eq(hidden.segments[0].tli, 2);
+}
+END_TEST
+
+START_TEST(a_number_below_a_dismissed_timeline_is_found_later)
+{
+    archive.forks[3] = PASSED;
+    run_for(60);
+    dismiss(3);
+    run_for(60);
+    ck_assert_uint_eq(hidden.history, 2);
+    archive.forks[2] = AHEAD;
+    run_for(60);
+    ck_assert(view.archive.timeline.tli == 2 && hidden.history == 3);
+}
+END_TEST
+
 START_TEST(only_the_newest_histories_are_kept)
 {
     for (uint32_t tli = 2 * SURVEY_HISTORIES_MAX; tli > 1; tli--)
@@ -323,6 +350,8 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_left_is_reported_if_it_goes_on);
     tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
     tcase_add_test(tests, only_the_newest_histories_are_kept);
+    tcase_add_loop_test(tests, a_backup_does_not_stay_closed_for_the_new_segment, 0, 2);
+    tcase_add_test(tests, a_number_below_a_dismissed_timeline_is_found_later);
     tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
     tcase_add_test(tests, the_growth_of_what_may_be_a_copy_dismisses_nothing);
     tcase_add_test(tests, the_old_timelines_segment_is_hidden_until_the_fork_is_passed);
