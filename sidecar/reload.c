@@ -106,15 +106,6 @@ static void note_unapplied_keys(struct sidecar *sidecar, const struct config *co
         log_warn("reload: these changes take effect only with a restart: %s", text_str(&keys));
 }
 
-void sidecar_add_restart_alarm(const struct sidecar *sidecar, struct alarms *alarms)
-{
-    if (sidecar->unapplied[0] != '\0')
-        alarm_raise(alarms, ALARM_RESTART_PENDING,
-                    "a reload cannot apply the change of %s. Restart this member's sidecar, which "
-                    "keeps PostgreSQL and etcd running, or undo the change",
-                    sidecar->unapplied);
-}
-
 void sidecar_reload(struct sidecar *sidecar)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);

@@ -113,7 +113,6 @@ struct sidecar {
 };
 
 /* reload.c */
-void sidecar_add_restart_alarm(const struct sidecar *sidecar, struct alarms *alarms);
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 

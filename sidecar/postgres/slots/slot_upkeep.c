@@ -9,6 +9,7 @@
 #include "base/platform.h"
 #include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
+#include "sidecar/postgres/slots/slot_advice.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 #include "sidecar/postgres/version.h"
 
@@ -139,7 +140,7 @@ static void report_copies(struct slot_upkeep *upkeep, const struct slot_input *i
     auto_text struct text message = text_new(LIMIT_LOG_LINE);
     (void)text_copy(upkeep->lacks, sizeof(upkeep->lacks), copies.lacks);
     (void)text_copy(upkeep->saves, sizeof(upkeep->saves), copies.saves);
-    if (slot_copies_find_undeclared(input, platform_is_kubernetes(), &message) > 0)
+    if (slot_advise_declaration(input, platform_is_kubernetes(), &message) > 0)
         alarm_raise(upkeep->server->alarms, ALARM_SLOT_UNDECLARED, "%s", text_str(&message));
     else
         alarm_clear(upkeep->server->alarms, ALARM_SLOT_UNDECLARED);

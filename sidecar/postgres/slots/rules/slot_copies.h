@@ -1,6 +1,5 @@
 #pragma once
 /* Finds the logical slots that a change of the primary would lose. No I/O. */
-#include "base/text.h"
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 
 /* The first declared slot of each kind, or "". */
@@ -12,6 +11,6 @@ struct slot_copies {
 struct slot_copies slot_copies_compare(const struct slot_input *input);
 
 /* On the primary, counts the slots whose consumers have asked for failover, but which nobody has
- * declared. If there are any, appends a message with the command that declares the first. */
-size_t slot_copies_find_undeclared(const struct slot_input *input, bool kubernetes,
-                                   struct text *message);
+ * declared. Sets `ret_first` if there are any. */
+size_t slot_copies_find_undeclared(const struct slot_input *input,
+                                   const struct pg_slot_fact **ret_first);

@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
+#include "sidecar/postgres/slots/slot_advice.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -430,12 +431,12 @@ START_TEST(the_chart_declares_an_undeclared_slot)
 {
     auto_text struct text message = text_new(LIMIT_LOG_LINE);
     add_slot("cdc", true)->failover = true;
-    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 0);
+    ck_assert_uint_eq(slot_advise_declaration(&scene, true, &message), 0);
     lead();
-    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 1);
+    ck_assert_uint_eq(slot_advise_declaration(&scene, true, &message), 1);
     ck_assert_ptr_nonnull(strstr(text_str(&message), "--set-json 'settings.slots.cdc={\"type\""));
     scene.use_slots = false;
-    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, true, &message), 1);
+    ck_assert_uint_eq(slot_advise_declaration(&scene, true, &message), 1);
     ck_assert_ptr_nonnull(strstr(text_str(&message), "turn on postgresql.use_slots"));
 }
 END_TEST
