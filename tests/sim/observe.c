@@ -457,6 +457,8 @@ struct machine_event observe_fill(struct sim *sim, int i)
         view->guard.gone = sim->guard[i].apart && !view->guard.tree_alive;
     }
     view->tags.nofailover = sim->no_failover[i];
+    /* In some seeds, the administrator also stops the member that is tagged. */
+    view->policy.stopped = sim->no_failover[i] && sim->seed % 97 == 0;
     fill_dcs(sim, i);
     observe_pg(sim, i);
     upgrade_observe(sim, i);
