@@ -1,5 +1,4 @@
 /* dismiss: gives up a timeline in a standby cluster's archive, or a member that its promotion waits for. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/rest.h"
@@ -41,14 +40,5 @@ int ctl_cmd_dismiss(struct ctl *ctl)
             "Are you sure you want to dismiss %s %s? A promotion gives up the commits that only it has.",
             args->names[0], args->names[1]))
         return ctl_fail("Aborted dismissal");
-    auto_answer struct ctl_answer answer =
-        ctl_member_request(ctl, "POST", leader, REST_DISMISS, body, DISMISS_TIMEOUT_MS);
-    if (answer.code != ERR_OK)
-        return ctl_fail("%s: %s", answer.url, answer.error);
-    if (answer.status == 501)
-        return ctl_fail("the leader runs a version without this command; finish the upgrade first");
-    if (answer.status != 200)
-        return ctl_fail("status %d: %s", answer.status, answer.body);
-    printf("Success: %s\n", answer.body);
-    return CTL_OK;
+    return ctl_command_leader(ctl, leader, REST_DISMISS, body, DISMISS_TIMEOUT_MS);
 }

@@ -102,6 +102,9 @@ struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const ch
 /* The same for a request that no other member may carry out. */
 struct ctl_answer ctl_member_request(struct ctl *ctl, const char *method, const json_t *member,
                                      const char *path, const json_t *body, int64_t timeout_ms);
+/* Posts a command to the leader, prints its reply, and returns the exit status. */
+int ctl_command_leader(struct ctl *ctl, const json_t *leader, const char *path, const json_t *body,
+                       int64_t timeout_ms);
 /* The JSON body of a response with status 200 (new reference), or NULL. */
 json_t *ctl_answer_json(const struct ctl_answer *answer);
 /* The JSON body of a GET, whatever the HTTP status (new reference), or NULL. */
