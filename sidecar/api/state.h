@@ -98,7 +98,7 @@ struct api_timeline_skip {
     char id[LIMIT_NAME]; /* the value that acknowledges it; "": there is nothing to report */
     uint32_t from, to;
     bool streamed;         /* a client has stored the WAL without replaying it */
-    bool noted;            /* pgvigil/receiver says so */
+    bool noted;            /* pgvigil/receiver records it */
     char name[LIMIT_NAME]; /* that client's application_name, or else an idle slot */
 };
 

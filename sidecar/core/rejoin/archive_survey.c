@@ -286,7 +286,7 @@ static bool round_is_due(const struct archive_survey *survey, const struct view 
                                         (view->pg.standby.streaming ? streaming_ms : ROUND_MS);
 }
 
-/* The newest history is read again, because its files can be deleted and the numbers used anew. */
+/* The newest history is read again, because its files can be deleted and the numbers reused. */
 static void begin_round(struct archive_survey *survey, const struct view *view)
 {
     survey->in_round = true;

@@ -95,7 +95,7 @@ def roles_rechecked(context):
 
 @case("pooler-login-failing")
 def login_failing(context):
-    """pg_hba.conf, or a wrong password, locks a pooler out. Its metric says so, and doctor if it trusts the report."""
+    """pg_hba.conf, or a wrong password, locks a pooler out. Its metric shows it, and doctor a trusted report."""
     cluster, pooler = set_up(context)
     sound = start_pooler(cluster, 2, pgbouncer={"hba": [f"host all {APP} 0.0.0.0/0 scram-sha-256"]})
     context.others.append(sound)
