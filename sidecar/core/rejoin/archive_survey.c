@@ -293,9 +293,11 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
     survey->hung = false;
     survey->gap = ++survey->rounds % GAP_ROUNDS == 0 ? GAP_MAX : 0;
     survey->began = view->now;
-    /* The source can still take a number that was missing below a known history. */
-    bool from_newest = survey->n > 0 && !survey->lost_newest &&
-                       (survey->gap == 0 || survey->n == newest_number(survey) - survey->own);
+    /* The source can still take a number that was missing below a known history. Another round asks
+     * for that than the one that looks past the newest. */
+    bool from_newest =
+        survey->n > 0 && !survey->lost_newest &&
+        (survey->rounds % GAP_ROUNDS != 1 || survey->n == newest_number(survey) - survey->own);
     survey->next_history = from_newest ? newest_number(survey) : survey->own + 1;
     /* A stream has shown which timeline the source is on. */
     survey->next_left = view->pg.standby.streaming ? SURVEY_LEFT_MAX : 0;
@@ -351,7 +353,7 @@ static void handle_history(struct archive_survey *survey, const struct fetch *fe
 {
     bool found = fetch->history.tli != 0;
     archive_survey_note(survey, fetch);
-    if (found || survey->next_history <= newest_number(survey))
+    if (found || survey->next_history == newest_number(survey))
         survey->lost_newest = !found;
     bool goes_on = found || survey->gap > 0;
     survey->gap -= !found && goes_on;

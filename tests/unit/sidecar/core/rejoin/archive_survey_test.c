@@ -5,7 +5,7 @@
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
-enum { SEGMENT = 1 << 24, PASSED = VIEW_LSN - 8, AHEAD = VIEW_LSN + 8, TIMELINES = 8 };
+enum { SEGMENT = 1 << 24, PASSED = VIEW_LSN - 8, AHEAD = VIEW_LSN + 8, TIMELINES = 12 };
 
 static struct view view;
 static struct archive_survey survey;
@@ -293,6 +293,16 @@ START_TEST(a_number_below_a_dismissed_timeline_is_found_later)
 }
 END_TEST
 
+START_TEST(missing_numbers_below_do_not_shorten_the_search_above)
+{
+    archive.forks[4] = PASSED;
+    run_for(60);
+    archive.forks[6] = AHEAD;
+    run_for(60);
+    ck_assert_uint_eq(view.archive.newest, 6);
+}
+END_TEST
+
 START_TEST(only_the_newest_histories_are_kept)
 {
     for (uint32_t tli = 2 * SURVEY_HISTORIES_MAX; tli > 1; tli--)
@@ -350,6 +360,7 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_left_is_reported_if_it_goes_on);
     tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
     tcase_add_test(tests, only_the_newest_histories_are_kept);
+    tcase_add_test(tests, missing_numbers_below_do_not_shorten_the_search_above);
     tcase_add_loop_test(tests, a_backup_does_not_stay_closed_for_the_new_segment, 0, 2);
     tcase_add_test(tests, a_number_below_a_dismissed_timeline_is_found_later);
     tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
