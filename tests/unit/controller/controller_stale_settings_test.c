@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "tests/unit/support/controller_world.h"
 #include "tests/unit/support/lossy_proxy.h"
+#include "tests/unit/support/rest_client.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
 #include "json/json.h"
@@ -148,19 +149,36 @@ START_TEST(a_rollback_of_a_promotion_demotes_after_a_restart)
 }
 END_TEST
 
-/* Another controller has recorded the promotion, and the cluster was then demoted by hand. */
+static void give_lease_to(const char *holder)
+{
+    kube_api_put(
+        world.api, "/apis/coordination.k8s.io/v1/namespaces/x/leases/db-controller",
+        json_pack("{s:{s:s,s:i}}", "spec", "holderIdentity", holder, "leaseDurationSeconds", 3600));
+}
+
+static bool stands_by(void)
+{
+    struct rest_client client = { .loop = world.loop,
+                                  .http = world.http,
+                                  .port = controller_port(world.controllers[0]) };
+    rest_expect(&client, "GET /readyz", NULL, 200, NULL);
+    return strstr(client.body, "standing by") != NULL;
+}
+
+/* Another controller has recorded the promotion, and the cluster was then demoted by hand. As in a
+ * real election, that controller acts only after this one has stopped. */
 START_TEST(a_former_holder_of_the_lease_does_not_promote_again)
 {
     static const char demoted[] = "{\"ttl\":5,\"standby_cluster\":{\"host\":\"b\"}}";
     static char key[] = "check_timeline";
     promote_through_the_values();
-    kube_api_put(
-        world.api, "/apis/coordination.k8s.io/v1/namespaces/x/leases/db-controller",
-        json_pack("{s:{s:s,s:i}}", "spec", "holderIdentity", "c-1", "leaseDurationSeconds", 2));
+    give_lease_to("c-1");
+    WAIT_UNTIL(world.loop, stands_by());
     world_key(&world, "pgvigil/values", "{\"ttl\":5}");
     world_key(&world, "config", demoted);
     kube_api_put(world.api, "/config", json_loads(demoted, 0, NULL));
     put_promoted_settings("ttl: 5\ncheck_timeline: true\n");
+    give_lease_to("");
     ck_assert(until(world.loop, config_has, key, 20000));
     ck_assert_ptr_nonnull(json_at_path(kube_api_get(world.api, "/config"), "standby_cluster.host"));
 }
