@@ -42,7 +42,7 @@ bool damage_is_within(const char *part, const char *whole)
             return false;
         at += len;
     }
-    return part[0] != '\0';
+    return part[0] != '\0' && strstr(part, DAMAGE_UNTRACKED) == NULL;
 }
 
 bool damage_remember_leader(const struct view *view, char lost[LIMIT_REASON])

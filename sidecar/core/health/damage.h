@@ -13,6 +13,9 @@ int64_t damage_last_copy_revision(const struct view *view);
 /* Does this member search for those who write one? A new sidecar does so before it has the key. */
 bool damage_answers_copies(const struct view *view);
 
+/* In member.lost, marks a digest that does not cover all lost files. It equals no other. */
+#define DAMAGE_UNTRACKED " and more"
+
 /* Does `part` list findings, and `whole` each of them? Both are in the format of member.lost. */
 bool damage_is_within(const char *part, const char *whole);
 /* Keeps the findings of the leader, whose key ends with it. Returns whether they have changed. */

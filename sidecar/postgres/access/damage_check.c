@@ -179,6 +179,7 @@ static void end_search(struct damage_check *check)
     struct damage *damage = &check->damage;
     struct mono now = loop_now(check->server->loop);
     close_sessions(check);
+    check->unsaved |= findings_match_inherited(damage);
     if (damage->n_lost == 0)
         (void)text_copy(
             damage->text, sizeof(damage->text),
@@ -218,46 +219,26 @@ static void forget(struct damage_check *check, int64_t first, int64_t last)
     check->unsaved |= damage->n_lost != before;
 }
 
-static void add_finding(struct damage *damage, struct lost_file file)
-{
-    for (size_t i = 0; i < damage->n_lost; i++)
-        if (damage->lost[i].database == file.database && damage->lost[i].filenode == file.filenode)
-            return;
-    if (damage->n_lost < LOST_FILES_MAX)
-        damage->lost[damage->n_lost++] = file;
-    else
-        damage->untracked = true;
-}
-
-/* Does not depend on the order of the findings. */
-static uint64_t digest(const struct damage *damage)
-{
-    uint64_t sum = damage->n_lost + damage->untracked;
-    for (const struct lost_file *file = damage->lost; file < damage->lost + damage->n_lost; file++)
-        sum += (uint64_t)file->filenode * (uint64_t)file->filenode + (uint64_t)file->database;
-    return sum;
-}
-
 /* `lost` has the rows of check_files, or is NULL. The alarm names a search's first finding. */
 static void record_damage(struct damage_check *check, const PGresult *lost)
 {
     struct search *search = &check->search;
-    uint64_t before = digest(&check->damage);
+    uint64_t before = findings_digest(&check->damage);
     bool unsaved = check->unsaved;
     if (lost != NULL)
         forget(check, search->oid, search->oid);
     else
-        add_finding(&check->damage, (struct lost_file){ .database = search->oid });
+        findings_add(&check->damage, (struct lost_file){ .database = search->oid });
     for (int row = 0; row < PQntuples(lost); row++)
-        add_finding(&check->damage,
-                    (struct lost_file){ search->oid, strtoll(PQgetvalue(lost, row, 1), NULL, 10),
-                                        PQgetvalue(lost, row, 2)[0] == 't' });
+        findings_add(&check->damage,
+                     (struct lost_file){ search->oid, strtoll(PQgetvalue(lost, row, 1), NULL, 10),
+                                         PQgetvalue(lost, row, 2)[0] == 't' });
     if (!search->found)
         (void)snprintf(check->damage.text, LIMIT_REASON, "database \"%.63s\" is damaged: %.200s",
                        search->name, search->suspicion);
     text_make_printable(check->damage.text);
     search->found = true;
-    check->unsaved = unsaved || digest(&check->damage) != before;
+    check->unsaved = unsaved || findings_digest(&check->damage) != before;
     if (check->unsaved)
         synchronize_file(check);
 }
@@ -468,19 +449,6 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     }
 }
 
-/* Writes the findings as member.lost. */
-static void list_findings(const struct damage *damage, char ret_list[LIMIT_REASON])
-{
-    auto_text struct text list = text_new(LIMIT_FILE);
-    for (const struct lost_file *file = damage->lost; file < damage->lost + damage->n_lost; file++)
-        text_addf(&list, "(%" PRId64 "/%" PRId64 ")", file->database, file->filenode);
-    if (list.len < LIMIT_REASON && !damage->untracked)
-        (void)text_copy(ret_list, LIMIT_REASON, text_str(&list));
-    else
-        (void)snprintf(ret_list, LIMIT_REASON, "(%zu files, %" PRIx64 ")", damage->n_lost,
-                       digest(damage));
-}
-
 static void begin_demanded_search(struct damage_check *check)
 {
     close_sessions(check);
@@ -559,7 +527,7 @@ void damage_check_update(struct damage_check *check, struct view *view)
         synchronize_file(check);
     }
     memcpy(pg->damage, damage->text, sizeof(pg->damage));
-    list_findings(damage, pg->lost);
+    findings_list(damage, pg->lost);
     pg->damage_shared = damage_is_within(pg->lost, damage->leader_lost);
     pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
     pg->unsearched = !unsearched_is_empty(&check->unsearched);

@@ -1,8 +1,5 @@
 #include "sidecar/postgres/access/damage_file.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/text.h"
@@ -31,7 +28,9 @@ bool damage_file_read(const char *data, struct damage *ret_damage)
     (void)text_copy(ret_damage->text, LIMIT_REASON, json_string_or_empty(json, "message"));
     (void)text_copy(ret_damage->leader_lost, LIMIT_REASON,
                     json_string_or_empty(json, "leader_lost"));
-    if (ret_damage->text[0] != '\0' && ret_damage->n_lost == 0) /* 0.5.0 listed only files */
+    (void)text_copy(ret_damage->inherited, LIMIT_REASON, json_string_or_empty(json, "inherited"));
+    /* 0.5.0 listed only files. */
+    if (ret_damage->text[0] != '\0' && ret_damage->n_lost == 0 && !ret_damage->untracked)
         ret_damage->lost[ret_damage->n_lost++].database = json_int_at(json, "database");
     return true;
 }
@@ -53,6 +52,7 @@ bool damage_file_write(const char *data, const struct damage *damage)
                   "lost", lost, "untracked", damage->untracked);
     if (json == NULL)
         return false;
+    json_set_nonempty(json, "inherited", damage->inherited);
     json_write(&text, json);
     return file_replace(path, text_str(&text), text.len, MODE_OF_PGDATA, NULL) == ERR_OK;
 }
@@ -60,13 +60,6 @@ bool damage_file_write(const char *data, const struct damage *damage)
 bool damage_file_inherit(const char *data, const char *source_lost)
 {
     struct damage damage = { .text = "the member that it was cloned from had lost files" };
-    (void)text_copy(damage.leader_lost, sizeof(damage.leader_lost), source_lost);
-    for (char *at = damage.leader_lost;
-         damage.n_lost < LOST_FILES_MAX && (at = strchr(at, '(')) != NULL;) {
-        int64_t database = strtoll(at + 1, &at, 10);
-        if (*at == '/')
-            damage.lost[damage.n_lost++] =
-                (struct lost_file){ .database = database, .filenode = strtoll(at + 1, &at, 10) };
-    }
-    return damage.n_lost == 0 || damage_file_write(data, &damage);
+    findings_inherit(&damage, source_lost);
+    return (damage.n_lost == 0 && !damage.untracked) || damage_file_write(data, &damage);
 }

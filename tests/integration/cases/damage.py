@@ -1,6 +1,9 @@
 """H1, H2: the sound copy wins, and a fault that a takeover cannot cure moves nothing."""
 import contextlib
 import json
+import re
+import threading
+from pathlib import Path
 
 import psycopg2
 
@@ -18,6 +21,7 @@ NEEDS = "upgrade-postgres"
 DAMAGED = evidence.alarm("data-damaged")
 STALLED = evidence.alarm("transfer-stalled")
 FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
+RUNBOOK = Path(__file__).parents[3] / "docs/runbook.md"
 OFTEN = {"damage_check_interval": 2}
 
 
@@ -314,6 +318,34 @@ def clone_inherits(context):
     assert context.settle() is primary
 
 
+@case("damaged-clone-inherits-many")
+def clone_inherits_many(context):
+    """The leader has published only a digest, and its files exist again. The clone is damaged until it is cleared."""
+    primary, standby = up(context, dcs=OFTEN)
+    primary.sql("; ".join(f"create table many{n} as select 1" for n in range(40)))
+    primary.sql("checkpoint", timeout=60)
+    many = "from pg_class where relname ~ '^many'"
+    paths = [f"{PGDATA}/{path}" for (path,) in primary.sql(f"select pg_relation_filepath(oid) {many}")]
+    primary.exec("rm", *paths)
+    wait_for("all findings", lambda: primary.exec("cat", FINDING).count("filenode") == len(paths), 60, 0.3)
+    standby.stop()
+    primary.stop()
+    primary.on_volume(f"touch {' '.join(paths)}")
+    primary.start()
+    standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
+    standby.start()
+    wait_alarm(standby, DAMAGED, "too many files were lost")
+    assert old_directories(standby)
+    wait_for("the stream", lambda: primary.sql("select 1 from pg_stat_replication"), 60, 0.3)
+    primary.sql("drop table " + ", ".join(f"many{n}" for n in range(40)), timeout=60)
+    wait_for("the leader's repair", lambda: DAMAGED not in primary.alarms(), 60, 0.3)
+    assert DAMAGED in standby.alarms()
+    standby.exec("rm", FINDING)
+    primary.ctl("restart", standby.name, "--force")
+    wait_for("the end of the alarm", lambda: DAMAGED not in standby.alarms(), 60, 0.3)
+    assert context.settle() is primary
+
+
 @case("damaged-leader-is-not-copied")
 def leader_is_not_copied(context):
     """After a failover to unnoticed damage, the sound copy is kept, and its alarm's command makes it lead."""
@@ -402,6 +434,68 @@ def search_is_stuck(context):
     lock.close()
     wait_no_alarms(old, new)
     assert context.settle() is new
+
+
+@case("damage-search-behind-commit")
+def search_behind_commit(context):
+    """In strict mode, a commit keeps a catalog locked and waits for the member. The runbook's query ends both waits."""
+    old, new = up(context, ttl=5, dcs={"synchronous_mode_strict": True})
+    psql(old, "create database app")
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("create table lonely ()", options="-c synchronous_commit=local")
+    old.kill()
+    new.heal()
+    context.cluster.wait_leader(60, other_than=old)
+    wait_for("the search after the promotion", lambda: new.sql(
+        "select not pg_is_in_recovery() and count(*) = 0 from pg_stat_activity where datname = 'app'")[0][0], 60, 0.3)
+    committer = new.connect(dbname="app", timeout=10)
+    context.more.append(committer.close)
+
+    def commit():
+        with contextlib.suppress(psycopg2.Error):
+            committer.cursor().execute("create table waited (); lock table pg_index; commit")
+    threading.Thread(target=commit, daemon=True).start()
+    waiting = "select pid from pg_stat_activity where datname = 'app' and wait_event = 'SyncRep'"
+    [(pid,)] = wait_for("the waiting commit", lambda: new.sql(waiting), 30, 0.2)
+    old.start()
+    wait_for("the alarm", lambda: '"app"' in old.alarms()[STALLED], 150, 0.5)
+    query = re.search(r"^SELECT pid, datname[^;]*", RUNBOOK.read_text(), re.MULTILINE)[0]
+    assert wait_for("the blocker", lambda: [row[0] for row in new.sql(query)], 60, 0.3) == [pid]
+    new.sql("select pg_terminate_backend(%s)", pid)
+    context.cluster.wait_sync(120, standby=old)
+    assert context.settle() is new and evidence.planned(old, "pg_rewind") and not old_directories(old)
+    assert psql(old, "select count(*) from waited", "app") == "0"
+
+
+@case("damage-search-beside-failing-clone")
+def search_beside_failing_clone(context):
+    """Each attempt of another member's clone asks for a search, sooner than one can end. The rewind still follows."""
+    def edit(node, config):
+        if node.name == "n3":
+            config["postgresql"].update(create_replica_methods=["broken"], broken={"command": "/bin/false"})
+            config["tags"] = {"nofailover": True}
+    cluster = context.make(data=3, edit=edit)
+    cluster.start()
+    old = cluster.wait_leader(120)
+    new, empty = (node for node in cluster.data if node is not old)
+    cluster.wait_sync(120, standby=new)
+    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    context.load(pause=0.02)
+    for number in range(15):
+        psql(old, f"create database slow{number}")
+    catch_up(old, new)
+    diverge(context, old, new)
+    new.ctl("edit-config", "--force", "-p", "pre_auth_delay=1")
+    wait_for("slow logins", lambda: new.sql("show pre_auth_delay") == [("1s",)], 30, 0.3)
+    attempts = empty.logs().count("/bin/false")
+    old.start()
+    wait_for("the wait", lambda: awaits_search(old), 60, 0.3)
+    cluster.wait_sync(180, standby=old)
+    assert evidence.planned(old, "pg_rewind") and STALLED not in old.logs()
+    assert empty.logs().count("/bin/false") > attempts
+    new.ctl("edit-config", "--force", "-p", "pre_auth_delay=null")
+    wait_for("every row", lambda: not context.writer.missing(old), 60, 0.5)
 
 
 @case("damage-search-is-repeated")
