@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -22,9 +23,11 @@ struct comparison {
     enum { AS_REWIND_ROLE, AS_SUPERUSER, IN_SPARE_DATABASE } login;
     struct err refusal; /* of the first login */
     struct err doubt;
+    size_t asked; /* the length of the queries that have been sent */
 };
 
 static void start_reading(struct pg_op *op);
+static void ask_source(struct pg_op *op);
 
 static void conclude(struct pg_op *op, struct fork_check result)
 {
@@ -89,6 +92,12 @@ static void handle_remote_refusal(struct pg_op *op, const struct err *err)
             comparison->refusal.text, op->server->config->name);
 }
 
+static const char *unasked_queries(struct pg_op *op)
+{
+    const struct leftovers_job *job = op->job;
+    return text_str(&job->found.sql) + op_state(op, struct comparison)->asked;
+}
+
 static void after_comparison(struct pg_op *op, const struct tool_result *result)
 {
     enum { PSQL_NO_CONNECTION = 2 };
@@ -103,12 +112,18 @@ static void after_comparison(struct pg_op *op, const struct tool_result *result)
         doubt(op, "could not compare with the leader: ", err.text);
     else if (newline[-1] != 't')
         doubt(op, "relation files, tablespaces or aborted transactions differ on ", op->step.name);
+    else if (unasked_queries(op)[0] != '\0')
+        ask_source(op);
     else
         conclude(op, (struct fork_check){ .files_match = true });
 }
 
-static void ask_source(struct pg_op *op, const char *sql)
+static void ask_source(struct pg_op *op)
 {
+    const char *queries = unasked_queries(op);
+    size_t length = strcspn(queries, "\n");
+    auto_text struct text sql = text_newf(LIMIT_FILE, "%.*s", (int)length, queries);
+    op_state(op, struct comparison)->asked += length + (queries[length] == '\n');
     const struct config_login superuser = pg_server_remote_superuser(op->server);
     struct conf_target target = pg_server_file_reader_target(op->server, "pgvigil_rewind");
     if (op_state(op, struct comparison)->login != AS_REWIND_ROLE) {
@@ -117,7 +132,7 @@ static void ask_source(struct pg_op *op, const char *sql)
     }
     if (op_state(op, struct comparison)->login == IN_SPARE_DATABASE)
         target.database = SESSION_SPARE_DATABASE;
-    op_psql(op, target, sql, after_comparison);
+    op_psql(op, target, text_str(&sql), after_comparison);
 }
 
 static void after_files_read(struct pg_op *op, enum err_code code, const struct err *err)
@@ -132,7 +147,7 @@ static void after_files_read(struct pg_op *op, enum err_code code, const struct 
     else if (op->host[0] == '\0')
         doubt(op, "no address is known for ", op->step.name);
     else
-        ask_source(op, text_str(&found->sql));
+        ask_source(op);
 }
 
 static enum err_code read_files(const struct pg_paths *paths, void *arg, struct err *err)
@@ -154,6 +169,7 @@ static void start_reading(struct pg_op *op)
     job->control = op->found->control;
     job->oid_limit = op_state(op, struct comparison)->oid_limit;
     job->found.sql = text_new(LEFTOVERS_SQL_MAX);
+    op_state(op, struct comparison)->asked = 0;
     op_work_with_job(op, job, drop_job, read_files, after_files_read);
 }
 

@@ -21,12 +21,15 @@ enum {
     XACT_FILES = 1 << 12,
     XACT_ABORTED = 2,
     ABORTS_MAX = 256,
+    FILES_PART_MAX = LEFTOVERS_QUERY_MAX - 8000, /* the last query also has the aborts */
 };
 
 struct walk {
     const char *data;
     uint32_t first_oid, oid_limit; /* what may have been assigned since the checkpoint */
     unsigned tablespaces;
+    const char *directory; /* of the current row */
+    size_t query_at;       /* where the current query begins */
     struct leftovers *found;
     struct err *err;
 };
@@ -43,6 +46,42 @@ static enum err_code visit_entries(struct walk *walk, const char *directory, vis
         if (name[strspn(name, "0123456789_PGinit")] == '\0')
             code = visit(walk, path_join(path, directory, name), name);
     return code;
+}
+
+static void begin_query(struct walk *walk)
+{
+    walk->query_at = walk->found->sql.len;
+    text_add(&walk->found->sql, "SELECT NOT EXISTS (SELECT FROM (VALUES ('base','.");
+}
+
+static void end_files(struct walk *walk)
+{
+    text_add(&walk->found->sql, "')) v (d, names), unnest(string_to_array(names, ' ')) f"
+                                " WHERE (pg_stat_file(d || '/' || f, true)).size IS NULL)");
+}
+
+static bool is_query_full(const struct walk *walk)
+{
+    return walk->found->sql.len - walk->query_at > FILES_PART_MAX;
+}
+
+/* A row has a directory, and the names that must exist in it. The first is its own. */
+static void begin_row(struct walk *walk, const char *directory)
+{
+    if (is_query_full(walk)) {
+        end_files(walk);
+        text_add(&walk->found->sql, "\n");
+        begin_query(walk);
+    }
+    walk->directory = directory;
+    text_addf(&walk->found->sql, "'),('%s','.", directory);
+}
+
+static void add_file(struct walk *walk, const char *name)
+{
+    if (is_query_full(walk))
+        begin_row(walk, walk->directory);
+    text_addf(&walk->found->sql, " %s", name);
 }
 
 static bool is_unreserved(const struct walk *walk, const char *name)
@@ -69,7 +108,7 @@ static enum err_code visit_relation(struct walk *walk, const char *path, const c
     if (is_unreserved(walk, name))
         (void)text_copy(walk->found->unreserved, LIMIT_PATH, path);
     else
-        text_addf(&walk->found->sql, " %s", name);
+        add_file(walk, name);
     return ERR_OK;
 }
 
@@ -77,10 +116,8 @@ static enum err_code visit_database(struct walk *walk, const char *path, const c
 {
     if (is_unreserved(walk, name))
         (void)text_copy(walk->found->unreserved, LIMIT_PATH, path);
-    text_addf(&walk->found->sql, ",('%s','.", path);
-    enum err_code code = visit_entries(walk, path, visit_relation);
-    text_add(&walk->found->sql, "')");
-    return code;
+    begin_row(walk, path);
+    return visit_entries(walk, path, visit_relation);
 }
 
 static enum err_code visit_version(struct walk *walk, const char *path, const char *name)
@@ -88,7 +125,7 @@ static enum err_code visit_version(struct walk *walk, const char *path, const ch
     if (!text_starts_with(name, "PG_"))
         return ERR_OK;
     walk->tablespaces++;
-    text_addf(&walk->found->sql, ",('%s','.')", path);
+    begin_row(walk, path);
     return visit_entries(walk, path, visit_database);
 }
 
@@ -134,15 +171,14 @@ enum err_code leftovers_find(const char *data, const struct controldata *control
 {
     struct walk walk = { data, control->next_oid - OID_BLOCK, oid_limit, .found = found,
                          .err = err };
-    text_add(&found->sql, "SELECT NOT EXISTS (SELECT FROM (VALUES ('base','.')");
+    begin_query(&walk);
     enum err_code code = visit_database(&walk, "global", "");
     if (code == ERR_OK)
         code = visit_entries(&walk, "base", visit_database);
     if (code == ERR_OK)
         code = visit_entries(&walk, "pg_tblspc", visit_tablespace);
+    end_files(&walk);
     text_addf(&found->sql,
-              ") v (d, names), unnest(string_to_array(names, ' ')) f"
-              " WHERE (pg_stat_file(d || '/' || f, true)).size IS NULL)"
               " AND (SELECT count(*) FROM pg_ls_dir('pg_tblspc', false, false) t,"
               " pg_ls_dir('pg_tblspc/' || t, true, false) v WHERE v ~ '^PG_[0-9_]+$') = %u"
               " AND NOT EXISTS (SELECT FROM unnest('{",

@@ -5,12 +5,16 @@
 #include "base/text.h"
 #include "postgres/controldata.h"
 
-enum { LEFTOVERS_SQL_MAX = 48000 }; /* it must fit into a request to the guard */
+enum {
+    LEFTOVERS_QUERY_MAX = 48000, /* it must fit into a request to the guard */
+    LEFTOVERS_SQL_MAX = 16 << 20,
+};
 
 struct leftovers {
     /* A file whose number the successor may assign again; "": none. */
     char unreserved[LIMIT_PATH];
-    /* A query for the successor, which returns true if its WAL has made all other such changes. */
+    /* Queries for the successor, one on each line. All return true if its WAL has made all other
+     * such changes. */
     struct text sql;
 };
 

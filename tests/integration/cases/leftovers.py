@@ -7,7 +7,7 @@ from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import wait_first_checkpoint
 from scenarios.leftovers import CLUSTER, assert_equal_copies, crash_in, use_up_reserved_oids, with_table
-from scenarios.members import streaming
+from scenarios.members import psql, streaming
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster
 from scenarios.restore import switch_over
 from scenarios.stall import POSTGRES
@@ -36,6 +36,31 @@ def leftover_files(context):
         assert evidence.planned(old, "pg_rewind") > rewinds, sql
         assert not old.exec("sh", "-c", f"ls {path} 2>&-; true")
         old = new
+
+
+@case("leftover-among-many-databases")
+def among_many_databases(context):
+    """Copies of one template need several queries. A plain crash needs no rewind, but a leftover still does."""
+    old, new = with_table(context)
+    for leftover in (False, True):
+        wait_first_checkpoint(old)
+        model = f"model{int(leftover)}"
+        old.sql(f"create database {model}")
+        psql(old, "; ".join(f"create table t{n} (n int primary key)" for n in range(500)), model)
+        for number in range(18):
+            old.sql(f"create database {model}_{number} template {model} strategy file_copy", timeout=120)
+        old.sql("checkpoint", timeout=120)
+        catch_up(old, new)
+        rewinds = evidence.planned(old, "pg_rewind")
+        if leftover:
+            crash_in(context, old, CLUSTER)
+        else:
+            kill_postmaster(old)
+        assert context.cluster.wait_leader(other_than=old) is new
+        context.cluster.wait_sync(240, standby=old)
+        assert_equal_copies(context, new, old)
+        assert (evidence.planned(old, "pg_rewind") > rewinds) == leftover
+        old, new = new, old
 
 
 @case("leftover-after-reboot")

@@ -2,6 +2,7 @@
 #include "sidecar/postgres/storage/leftovers.h"
 
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,31 @@ START_TEST(aborts_after_the_checkpoint_are_compared)
 }
 END_TEST
 
+/* Databases that were copied from one template have the same file numbers. */
+START_TEST(many_files_are_compared_in_several_queries)
+{
+    enum { DATABASES = 30, FILES = 500 };
+    char name[LIMIT_NAME];
+    for (int database = 0; database < DATABASES; database++) {
+        (void)snprintf(name, sizeof(name), "base/%d", 20000 + database);
+        ck_assert_int_eq(dir_make(path_join(path, data, name), 0700, NULL), ERR_OK);
+        for (int file = 0; file < FILES; file++) {
+            (void)snprintf(name, sizeof(name), "base/%d/%d", 20000 + database, 39000 + file);
+            put(name, "x", 1);
+        }
+    }
+    ck_assert_int_eq(find(40000), ERR_OK);
+    int queries = 0, files = 0;
+    for (char *rest = found.sql.data, *query; (query = strsep(&rest, "\n")) != NULL; queries++) {
+        ck_assert_uint_le(strlen(query), LEFTOVERS_QUERY_MAX);
+        for (const char *at = query; (at = strstr(at, " 39")) != NULL; at++)
+            files++;
+    }
+    ck_assert_int_gt(queries, 1);
+    ck_assert_int_eq(files, (intmax_t)DATABASES * FILES);
+}
+END_TEST
+
 START_TEST(a_directory_that_cannot_be_read_is_not_empty)
 {
     put("pg_tblspc/20000", "", 0);
@@ -102,6 +128,8 @@ int main(void)
     tcase_add_loop_test(tests, a_file_is_judged_by_its_number_and_fork, 0, 8);
     tcase_add_test(tests, numbers_that_the_wal_has_reserved_are_compared);
     tcase_add_test(tests, aborts_after_the_checkpoint_are_compared);
+    tcase_set_timeout(tests, 60);
+    tcase_add_test(tests, many_files_are_compared_in_several_queries);
     tcase_add_test(tests, a_directory_that_cannot_be_read_is_not_empty);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
