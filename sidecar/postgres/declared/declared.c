@@ -21,8 +21,7 @@ enum {
     START_MS = 250, /* lets clients reconnect first after a promotion */
     POLL_MS = 2000,
     POLL_SLACK_MS = 3000,
-    RECHECK_MS = 300000,    /* for changes made with SQL */
-    RECHECK_DATABASES = 50, /* whose extensions one recheck covers; each costs a login */
+    RECHECK_MS = 300000, /* for changes made with SQL */
     RETRY_MS = 1000,
     RETRY_MAX_MS = 30000,
     RETRY_EXTENSION_MS = 2000, /* for each extension that keeps failing, if that is longer */
@@ -281,25 +280,6 @@ static void report_unusable_file(struct declared *declared)
     finish_pass(declared, "");
 }
 
-/* Returns where the next recheck of extensions begins. */
-static size_t select_for_recheck(const struct declared_spec *spec, size_t from,
-                                 enum task_state *states)
-{
-    size_t next = 0, databases = 0;
-    const char *last = NULL;
-    for (size_t i = 0; i < spec->n; i++) {
-        const struct task *task = &spec->tasks[i];
-        bool extension = task->kind == TASK_EXTENSION;
-        if (extension && i >= from && !text_equal(last, task->name)) {
-            last = task->name;
-            next = ++databases == RECHECK_DATABASES + 1 ? i : next;
-        }
-        if (states[i] == TASK_SETTLED && (!extension || (i >= from && next == 0)))
-            states[i] = TASK_RECHECKED;
-    }
-    return next;
-}
-
 static void begin_pass(struct declared *declared)
 {
     const struct declared_spec *spec = declared->file->spec;
@@ -315,7 +295,8 @@ static void begin_pass(struct declared *declared)
         declared->states = mem_array(spec->n + 1, sizeof(*declared->states));
         declared->recheck_from = 0;
     } else if (rechecks) {
-        declared->recheck_from = select_for_recheck(spec, declared->recheck_from, declared->states);
+        declared->recheck_from =
+            pass_select_for_recheck(spec, declared->recheck_from, declared->states);
     }
     if (first || rechecks)
         declared->recheck_due = mono_add(now, RECHECK_MS);

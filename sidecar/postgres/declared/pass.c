@@ -223,6 +223,24 @@ static void start_current_task(void *arg)
     }
 }
 
+size_t pass_select_for_recheck(const struct declared_spec *spec, size_t from,
+                               enum task_state *states)
+{
+    size_t next = 0, databases = 0;
+    const char *last = NULL;
+    for (size_t i = 0; i < spec->n; i++) {
+        const struct task *task = &spec->tasks[i];
+        bool extension = task->kind == TASK_EXTENSION;
+        if (extension && i >= from && !text_equal(last, task->name)) {
+            last = task->name;
+            next = ++databases == RECHECK_DATABASES + 1 ? i : next;
+        }
+        if (states[i] == TASK_SETTLED && (!extension || (i >= from && next == 0)))
+            states[i] = TASK_RECHECKED;
+    }
+    return next;
+}
+
 struct pass *pass_new(const struct pass_spec *spec)
 {
     struct pass *pass = mem_struct(struct pass);

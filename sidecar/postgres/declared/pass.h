@@ -13,6 +13,13 @@ enum task_state {
     TASK_RECHECKED, /* a pass only reports a difference, because nobody has asked for a change */
 };
 
+enum { RECHECK_DATABASES = 50 }; /* whose extensions one recheck covers; each costs a login */
+
+/* Marks the settled tasks as TASK_RECHECKED, but the extensions only in RECHECK_DATABASES databases,
+ * beginning at the task `from`. Returns where the next recheck begins. */
+size_t pass_select_for_recheck(const struct declared_spec *spec, size_t from,
+                               enum task_state *states);
+
 /* Ends a pass, and may free it. `first` describes the first failures, with cause and remedy. */
 typedef void pass_done_fn(void *arg, size_t failures, const char *first);
 
