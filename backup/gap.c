@@ -49,6 +49,15 @@ static uint64_t last_segment_of(const struct search *search, const json_t *backu
                : 0;
 }
 
+/* A very long history lacks its first timelines, and so the names of their segments. */
+static uint64_t first_named_segment(const struct search *search)
+{
+    const json_t *first_end = json_object_iter_value(json_object_iter(search->history));
+    return json_object_size(search->history) > LIMIT_TIMELINES
+               ? (uint64_t)json_integer_value(first_end) / search->segment_size
+               : 0;
+}
+
 static struct segments range_to_search(const struct search *search)
 {
     const json_t *known = json_object_get(search->agent->status, "gap_search"), *backup;
@@ -64,6 +73,8 @@ static struct segments range_to_search(const struct search *search)
             range.to = last;
     }
     range.from = complete > range.from ? complete : range.from;
+    if (range.from < first_named_segment(search))
+        range.from = first_named_segment(search);
     range.to = missing_to != 0 && missing_to < range.to ? missing_to : range.to;
     return range;
 }
@@ -159,9 +170,7 @@ void gap_search(struct agent *agent)
                                                               "restore.segment_size") };
     struct segments missing;
     struct err err;
-    /* A very long history lacks its first timelines. */
-    if (search.history == NULL || search.segment_size == 0 ||
-        json_object_size(search.history) > LIMIT_TIMELINES)
+    if (search.history == NULL || search.segment_size == 0)
         return;
     enum err_code code = take_turn(&search, &missing, &err);
     if (code != ERR_OK && code != ERR_CANCELLED)
