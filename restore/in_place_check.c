@@ -15,7 +15,7 @@
 #include "restore/wal_search.h"
 #include "json/json.h"
 
-enum { ARCHIVE_MS = 30000, POLL_MS = 50, RESERVED_MAX = 1000 };
+enum { ARCHIVE_MS = 30000, BACKLOG_MS = 120000, POLL_MS = 50, RESERVED_MAX = 1000 };
 enum { FILE_TIME_MS = 1000 };
 
 static lsn_t segment_end(const struct catalog *catalog, const char *name)
@@ -109,6 +109,19 @@ static enum err_code report_unarchived(const struct options *options, struct err
         options->file);
 }
 
+/* The archiver takes the files in this order. */
+static void find_oldest_ready(const char *status_directory, char ret_name[LIMIT_NAME])
+{
+    auto_dir struct dir dir = { 0 };
+    ret_name[0] = '\0';
+    if (dir_list(status_directory, &dir, NULL) != ERR_OK)
+        return;
+    for (const char *name; (name = dir_next(&dir)) != NULL;)
+        if (strstr(name, ".ready") != NULL && (ret_name[0] == '\0' || strcmp(name, ret_name) < 0))
+            (void)text_copy(ret_name, LIMIT_NAME, name);
+}
+
+/* Waits longer while a backlog shrinks, but leaves time for the rest of the check. */
 static enum err_code wait_for_archiver(const struct options *options, struct err *err)
 {
     struct catalog catalog;
@@ -118,12 +131,25 @@ static enum err_code wait_for_archiver(const struct options *options, struct err
     catalog_done(&catalog);
     if (!waits)
         return ERR_OK;
-    auto_text struct text ready = text_newf(LIMIT_PATH, "%s/pg_wal/archive_status/%s.ready",
-                                            options->old_data, options->file);
-    for (struct mono began = clock_mono(); file_exists(text_str(&ready));
-         (void)poll(NULL, 0, POLL_MS))
-        if (mono_diff(clock_mono(), began) > ARCHIVE_MS)
+    char status[LIMIT_PATH], oldest[LIMIT_NAME], before[LIMIT_NAME];
+    path_join(status, options->old_data, "pg_wal/archive_status");
+    auto_text struct text ready = text_newf(LIMIT_PATH, "%s/%s.ready", status, options->file);
+    find_oldest_ready(status, before);
+    for (struct mono began = clock_mono(), looked = began; file_exists(text_str(&ready));
+         (void)poll(NULL, 0, POLL_MS)) {
+        if (mono_diff(clock_mono(), looked) <= ARCHIVE_MS)
+            continue;
+        find_oldest_ready(status, oldest);
+        if (text_equal(oldest, before))
             return report_unarchived(options, err);
+        if (mono_diff(clock_mono(), began) > BACKLOG_MS)
+            return err_set(
+                err, ERR_REFUSED,
+                "the archiver is still working through its backlog, and has reached %.24s of %s; repeat the command when it has caught up, or accept \"unarchived\"",
+                oldest, options->file);
+        memcpy(before, oldest, sizeof(before));
+        looked = clock_mono();
+    }
     return ERR_OK;
 }
 

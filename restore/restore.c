@@ -63,8 +63,8 @@ enum err_code restore_run_sql(const struct server *server, const char *sql, stru
                               struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text input =
-        text_newf(2 * (size_t)LIMIT_FILE, "SET pg_stat_statements.track_utility = off;\n%s", sql);
+    auto_text struct text input = text_newf(2 * (size_t)RESTORE_SCRIPT_MAX,
+                                            "SET pg_stat_statements.track_utility = off;\n%s", sql);
     auto_text struct text first_line = text_new(LIMIT_REASON);
     int status = 0;
     (void)setenv("PGDATABASE", server->options->database, 1);

@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/volume.h"
+#include "postgres/data_sync.h"
 #include "postgres/session_settings.h"
 #include "program/progress.h"
 
@@ -244,6 +245,8 @@ static enum err_code write_server_config(const struct server *server, struct err
                 server->options->undo != NULL ? "exit 1" : text_str(&restore_command));
     add_recovery_target(server, &conf);
     add_recovery_needs(server, &conf);
+    if (data_sync_suits_postgres(destination->data))
+        add_setting(&conf, DATA_SYNC_PARAMETER, "syncfs");
     enum err_code code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
     if (code == ERR_OK)
         code = write_file(destination->work, "pg_hba.conf", "local all all trust\n", err);

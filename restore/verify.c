@@ -49,7 +49,7 @@ static enum err_code drop_amcheck(const struct server *server, struct err *err)
         " || regexp_replace(encode(namesend(datname), 'hex'), '..', '%\\&', 'g')"
         " || E'\\nSET session_replication_role = replica; DROP EXTENSION IF EXISTS amcheck CASCADE;'"
         " FROM pg_database WHERE datallowconn AND datconnlimit <> -2";
-    auto_text struct text script = text_new(LIMIT_FILE);
+    auto_text struct text script = text_new(RESTORE_SCRIPT_MAX);
     struct options options = *server->options;
     struct server through = *server;
     through.options = &options;

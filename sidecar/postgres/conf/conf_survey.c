@@ -7,8 +7,8 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "postgres/data_sync.h"
 #include "sidecar/postgres/conf/conf_log.h"
-#include "sidecar/postgres/storage/data_sync.h"
 #include "json/json.h"
 
 #define DISABLED "# pgvigil disabled this line ("

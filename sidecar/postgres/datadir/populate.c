@@ -7,11 +7,11 @@
 
 #include "base/file.h"
 #include "cluster/restored.h"
+#include "postgres/data_sync.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/staging.h"
-#include "sidecar/postgres/storage/data_sync.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static bool has_marker(const struct pg_paths *paths)

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/storage/data_sync.h"
+#include "postgres/data_sync.h"
 
 #include <errno.h>
 #include <linux/magic.h>

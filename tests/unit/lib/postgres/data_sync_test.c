@@ -1,4 +1,4 @@
-#include "sidecar/postgres/storage/data_sync.h"
+#include "postgres/data_sync.h"
 
 #include <stdlib.h>
 #include <string.h>
