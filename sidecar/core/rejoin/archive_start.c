@@ -14,8 +14,8 @@ static bool is_stopped_standby(const struct view *view)
     const struct pg_view *pg = &view->pg;
     bool foreign = view->dcs.initialize != 0 && view->dcs.initialize != pg->system_id;
     bool usable = pg->dir == DATA_DIR_VALID && !pg->down.rewinding && !foreign;
-    return !view->guard.tree_alive && usable && !pg->held &&
-           (!pg->down.was_primary || pg->in_backup);
+    bool is_standby = !pg->down.was_primary || pg->in_backup;
+    return !view->guard.tree_alive && usable && is_standby && !pg->held;
 }
 
 bool archive_start_asks(const struct view *view)

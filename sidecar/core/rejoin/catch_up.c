@@ -51,9 +51,9 @@ const struct peer *catch_up_source(const struct view *view)
     const struct peer *best = NULL;
     for (size_t i = 0; may_catch_up(view) && i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (is_trusted(view, peer) && has_answered_on_timeline(view, peer) &&
-            peer->position <= view->pg.position + CATCH_UP_BYTES &&
-            (best == NULL || peer->position > best->position))
+        bool comparable = is_trusted(view, peer) && has_answered_on_timeline(view, peer);
+        bool within_reach = peer->position <= view->pg.position + CATCH_UP_BYTES;
+        if (comparable && within_reach && (best == NULL || peer->position > best->position))
             best = peer;
     }
     bool ahead =

@@ -27,8 +27,9 @@ const struct timeline *history_of_leader(const struct view *view)
 bool history_of_leader_is_confirmed(const struct view *view)
 {
     const struct timeline *remote = &view->remote.timeline, *leader = history_of_leader(view);
-    return view->policy.remote_streams && view->remote.system_id == view->pg.system_id &&
-           leader != NULL && remote->tli == leader->tli && !history_reuses_number(remote, leader);
+    bool answered = view->policy.remote_streams && view->remote.system_id == view->pg.system_id;
+    return answered && leader != NULL && remote->tli == leader->tli &&
+           !history_reuses_number(remote, leader);
 }
 
 /* Is the standby leader merely behind this member? It may not have reached a timeline switch that

@@ -62,7 +62,9 @@ void rejoin_update_memory(struct view *view)
 
 bool rejoin_suspends_recycling(const struct view *view)
 {
-    return view->memory.rewinder[0] != '\0' && view->policy.use_rewind && view_is_primary(view) &&
-           view->memory.promoted_at.ms != 0 &&
-           mono_diff(view->now, view->memory.promoted_at) < RETURN_MS;
+    const struct memory *memory = &view->memory;
+    bool awaits_rewind = memory->rewinder[0] != '\0' && view->policy.use_rewind;
+    bool promoted_lately =
+        memory->promoted_at.ms != 0 && mono_diff(view->now, memory->promoted_at) < RETURN_MS;
+    return view_is_primary(view) && awaits_rewind && promoted_lately;
 }
