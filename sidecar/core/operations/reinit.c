@@ -65,19 +65,26 @@ static bool another_member_has(const struct view *view, lsn_t position)
 }
 
 /* Without a host, nothing shows beforehand that the replica method works, so the last copy stays too. */
+static bool old_data_is_needed(const struct view *view)
+{
+    const struct admin_requests *requests = &view->requests;
+    bool last_copy = requests->from_remote && !view->policy.remote_streams &&
+                     !another_member_has(view, LSN_NONE);
+    bool has_data =
+        view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding && !requests->reinit_emptied;
+    return (requests->reinit_keeps_data || last_copy) && has_data;
+}
+
 bool reinit_moves_data_aside(const struct view *view)
 {
-    bool last_copy = !view->policy.remote_streams && !another_member_has(view, LSN_NONE);
-    bool has_data = view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding &&
-                    !view->requests.reinit_emptied;
-    return (view->requests.reinit_keeps_data || last_copy) && has_data && !view->pg.no_space;
+    return old_data_is_needed(view) && !view->pg.no_space;
 }
 
 /* Without space, the old data can only survive on a member that has all of it. */
 static bool cannot_keep_data(const struct view *view)
 {
-    return view->requests.reinit_keeps_data && !view->requests.reinit_emptied &&
-           view->pg.no_space && !another_member_has(view, view->pg.standby.replayed);
+    return old_data_is_needed(view) && view->pg.no_space &&
+           !another_member_has(view, view->pg.standby.replayed);
 }
 
 /* In a pause, nothing else would start the server that the request has stopped. */
@@ -106,7 +113,8 @@ static const char *reason_to_cancel(const struct view *view)
     if (view_other_leads(view))
         return objection_to_copying_leader(view);
     if (cannot_keep_data(view))
-        return "there is no space to keep the old data, and no other member has it; enlarge the volume or add a member";
+        return "there is no space to keep the old data, and no other member has it; enlarge the volume, "
+               "or stop the member and empty data_dir";
     if (remote_reinit_is_due(view))
         return NULL;
     if (requests->from_remote)

@@ -214,7 +214,13 @@ START_TEST(a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_know
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.dcs.n_peers = 0;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    struct effects effects = { .cycle_now = false };
     view.pg.no_space = true;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(!view.requests.reinit && strstr(view.requests.reinit_canceled, "empty data_dir"));
+    view.policy.remote_streams = true; /* the plan reaches the host before it deletes anything */
+    reinit_request(&view, false);
+    reinit_update(&view, ACT_WAIT, &effects);
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
 }
 END_TEST
