@@ -250,9 +250,9 @@ static void raise_alarm_for_member(struct alarms *alarms, const struct view *vie
             alarms, ALARM_PROMOTION_BLOCKED,
             "the standby cluster is not promoted, because %s has another timeline. Either member may be "
             "the diverged one, so check this one's rows. If they are right, run \"pgvigilctl dismiss member %s\". "
-            "Otherwise stop this sidecar while the other runs, and run "
+            "Otherwise run \"pgvigilctl stop %s\" while the other's sidecar runs, and then "
             "\"pgvigilctl failover --candidate %s\" unless it takes over",
-            ahead, ahead, ahead);
+            ahead, ahead, view->self, ahead);
     else if (ahead != NULL)
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,

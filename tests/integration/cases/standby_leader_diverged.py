@@ -96,11 +96,11 @@ def standby_leader_promoted(context):
 @case("ahead-standby-leader-without-remote")
 def standby_leader_without_remote(context):
     diverged, sound, *_ = stale_standby_leader(context)
-    diverged.stop()
+    diverged.ctl("stop", diverged.name, "--force", timeout=200)
     assert standby_leader([sound]) is sound
     assert sound.sql("table kept") == [(1,)]
     assert sound.rest("/config", "PATCH", {"standby_cluster": {"port": 5432}})[0] == 200
-    diverged.start()
+    sound.ctl("start", diverged.name)
     wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
     assert not any(context.writer.missing(node) for node in (diverged, sound))
 
@@ -108,9 +108,10 @@ def standby_leader_without_remote(context):
 def promote_sound_member(context, diverged, sound):
     assert diverged.rest("/config", "PATCH", {"standby_cluster": None})[0] == 200
     wait_promotion_blocked(diverged)
-    diverged.stop()
+    assert f"pgvigilctl stop {diverged.name}" in diverged.alarms()["promotion-blocked"]
+    diverged.ctl("stop", diverged.name, "--force", timeout=200)
     promote_successor(sound)
-    diverged.start()
+    sound.ctl("start", diverged.name)
     wait_for("the repair", lambda: diverged.sql("table kept"), 120, 0.5)
     assert not any(context.writer.missing(node) for node in (diverged, sound))
 
