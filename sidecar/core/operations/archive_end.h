@@ -6,8 +6,8 @@
  * with the same exit status; the next timelines' history files are missing; an earlier segment can
  * be fetched; and the next segment is still missing after that.
  *
- * It also looks whether the timeline that the standby has left has more WAL than its own, as when it
- * has followed a promoted copy. The search then ends in STAGE_LEFT_TIMELINE with ARCHIVE_HAS_MORE. */
+ * It also looks for commits that no failover explains on the timelines that the standby has left or passed
+ * over (core/rejoin/rivals.h). The search then ends in STAGE_RIVALS with ARCHIVE_HAS_MORE. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -16,6 +16,7 @@
 #include "cluster/lsn.h"
 #include "cluster/timeline.h"
 #include "sidecar/core/operations/fetch.h"
+#include "sidecar/core/rejoin/rivals.h"
 #include "sidecar/core/view/view_drain.h"
 
 enum archive_stage {
@@ -24,7 +25,7 @@ enum archive_stage {
     STAGE_AFTER_NEXT,
     STAGE_HISTORY,
     STAGE_CHILD_TIMELINE,
-    STAGE_LEFT_TIMELINE,
+    STAGE_RIVALS,
     STAGE_EARLIER_SEGMENT,
     STAGE_RECHECK,
 };
@@ -42,16 +43,17 @@ struct archive_end {
     struct branch_marks branches;
 
     enum archive_stage stage;
-    uint64_t missing;   /* the first segment that the archive lacks */
-    int status;         /* the exit status of restore_command for that segment */
-    unsigned absent;    /* the number of history files that the archive lacks */
-    unsigned tried;     /* the number of files tried in this stage */
-    bool after_skipped; /* the last history file was empty, so a later timeline exists */
+    uint64_t missing;     /* the first segment that the archive lacks */
+    int status;           /* the exit status of restore_command for that segment */
+    unsigned absent;      /* the number of history files that the archive lacks */
+    unsigned tried;       /* the number of files tried in this stage */
+    bool after_skipped;   /* the last history file was empty, so a later timeline exists */
+    struct rivals rivals; /* from STAGE_RIVALS on */
 };
 
-/* Returns the name of the file to fetch next. To begin a search, set the first six fields of
+/* Returns the file to fetch next. To begin a search, set the first six fields of
  * `search` and zero the others. */
-const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
+struct fetch_request archive_end_next_file(const struct archive_end *search);
 /* Advances the search by one result of restore_command. ARCHIVE_UNCHECKED: fetch another file. */
 enum archive_verdict archive_end_handle_fetch(struct archive_end *search,
                                               const struct fetch *fetch);

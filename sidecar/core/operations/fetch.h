@@ -1,7 +1,30 @@
 #pragma once
 /* What one run of restore_command has shown, and what follows from it. The command fails alike for
  * a missing file and a missing archive, so only a file that it delivers is evidence. */
-#include "cluster/timeline.h"
+#include "base/instant.h"
+#include "cluster/archive.h"
+
+struct fetch_request {
+    struct wal_file file;
+    bool reads_times; /* of the segment's records from this offset on */
+    uint64_t times_from;
+};
+
+/* If a timeline switch lies inside the segment, the later timeline's file has all of it. */
+static inline struct wal_file fetch_segment_file(const struct timeline *timeline, uint64_t segment,
+                                                 uint64_t segment_size)
+{
+    for (size_t i = 0; i < timeline->n; i++)
+        if (timeline->entries[i].switch_at >= (segment + 1) * segment_size)
+            return (struct wal_file){ .tli = timeline->entries[i].tli, .segment = segment };
+    return (struct wal_file){ .tli = timeline->tli, .segment = segment };
+}
+
+/* By the clock of the server that wrote the records; 0: there is no such record. */
+struct wal_times {
+    int64_t last_commit_us;
+    int64_t promoted_us; /* the first record is that of a standby's promotion */
+};
 
 enum fetch_outcome {
     FETCH_BROKEN, /* the command timed out, was killed or not executed, or its file is unreadable */
@@ -17,9 +40,10 @@ struct fetch {
     struct timeline history; /* of a history file; tli 0: not parsed. A skipped one has no entry */
     uint32_t restored;       /* the last timeline in it that a restore in place began; 0: none */
     /* Some commands also deliver the partial segments of pg_receivewal, which end in zeros. */
-    uint64_t data_end;  /* the offset after the last byte that is not zero */
-    bool contradicts;   /* this member has the file, and differs in such a byte */
-    bool only_archived; /* this member has no file of that name */
+    uint64_t data_end;      /* the offset after the last byte that is not zero */
+    bool contradicts;       /* this member has the file, and differs in such a byte */
+    bool only_archived;     /* this member has no file of that name */
+    struct wal_times times; /* if requested. This member's file can show the promotion too */
 };
 
 static inline bool fetch_has_data(const struct fetch *fetch)

@@ -237,6 +237,11 @@ bool promotion_update_memory(struct view *view)
         return false;
     if (!view->requests.accept_loss && !has_all_wal(view))
         return false;
+    /* PostgreSQL would name the timeline that it aims at as the new one's parent. Only a requested
+     * restart also happens in a pause. */
+    view->requests.restart |= view->archive.misled;
+    if (view->archive.misled)
+        return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);
     return true;

@@ -13,13 +13,9 @@ enum {
     STREAMING_ROUND_MS = 60000,
     /* The session holds a snapshot while a command hangs, and that can hold up a stream's replay. */
     AFTER_HANG_MS = 300000,
-    /* A former primary can still archive what it had written. An alarm needs less proof that a
-     * timeline lives than a dismissal does. */
-    LEFT_GROWS_MS = 20000,
     OWN_GROWS_MS = 60000,
     OWN_GROWS_SEGMENTS = 2,
     STANDS_STILL_MS = 45000,
-    BACKUP_WAITS_MS = 120000,
     /* A skipped number can lack its history file. Every few rounds look past such a gap. */
     GAP_MAX = 2,
     GAP_ROUNDS = 3,
@@ -81,6 +77,16 @@ static const struct archived_history *newest_candidate(const struct archive_surv
     return NULL;
 }
 
+/* Recovery finds no timeline past a number without a history file. Returns such a number, or 0. */
+static uint32_t find_gap(const struct archive_survey *survey, const struct timeline *local,
+                         uint32_t candidate)
+{
+    uint32_t next = (local->tli > survey->own ? local->tli : survey->own) + 1;
+    for (size_t i = 0; i < survey->n; i++)
+        next += survey->later[i].timeline.tli == next;
+    return next < candidate && survey->n < SURVEY_HISTORIES_MAX ? next : 0;
+}
+
 /* Recovery looks for a later timeline only up to the first history that is missing, so it is enough to
  * hide the one after the last that may be followed. Until the archive has answered, the marks' numbers
  * must do. */
@@ -88,6 +94,8 @@ static uint32_t choose_hidden(const struct archive_survey *survey, const struct 
 {
     const struct branch_marks *all = &view->dcs.branches;
     uint32_t offered = view->archive.timeline.tli, wanted = offered != 0 ? offered : survey->own;
+    if (view->requests.accept_loss && view->archive.newest > survey->own)
+        return survey->own + 1;
     if (view->remote.timeline.tli > wanted) /* a remote primary overrules a dismissal */
         wanted = view->remote.timeline.tli;
     for (size_t i = 0; i < survey->n; i++)
@@ -118,11 +126,41 @@ static bool is_misled(const struct view *view, const struct timeline *local)
     return !leader_has_later && view->remote.timeline.tli <= own && is_dismissed(view, local);
 }
 
+/* An accepted loss gives up every later timeline. It allows one restart, because nothing may hold up
+ * that promotion for good. */
+static bool is_misled_for_loss(struct archive_survey *survey, const struct view *view,
+                               const struct timeline *local)
+{
+    const struct pg_view *pg = &view->pg;
+    bool aims_later = view_standby_is_running(view) && !pg->held && local->tli > pg->timeline.tli;
+    if (aims_later && local->tli > survey->given_up)
+        survey->given_up = local->tli;
+    survey->stopped_for_loss |= !view->guard.tree_alive;
+    return aims_later && !survey->stopped_for_loss;
+}
+
+static void judge_aim(struct archive_survey *survey, const struct timeline *local,
+                      struct view *view)
+{
+    struct archive_view *archive = &view->archive;
+    if (!view->requests.accept_loss) {
+        survey->given_up = 0;
+        survey->stopped_for_loss = false;
+    }
+    archive->misled = view->policy.remote_archive &&
+                      (view->requests.accept_loss ? is_misled_for_loss(survey, view, local)
+                                                  : is_misled(view, local));
+    if (survey->given_up > archive->newest)
+        archive->newest = survey->given_up;
+}
+
 /* ---- the segment with the fork ---- */
 
 /* The new timeline's segment may never come. The wait ends if the old timeline goes on, as after the
- * promotion of a copy, and for a promotion, which needs the WAL up to the fork. */
-static bool awaits_fork_segment(const struct timeline *aim, const struct view *view)
+ * promotion of a copy, and for a promotion, which needs the WAL up to the fork. After pg_rewind the
+ * control file names the new timeline, but replay begins before the fork. */
+static bool awaits_fork_segment(const struct archive_survey *survey, const struct timeline *aim,
+                                const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (aim->n == 0 || pg->held || view->policy.promoting || is_dismissed(view, aim))
@@ -133,39 +171,25 @@ static bool awaits_fork_segment(const struct timeline *aim, const struct view *v
         if (mark != NULL && !mark->dismissed)
             return false;
     }
-    return pg->state != PG_UP ||
-           (pg->timeline.tli < aim->tli && timeline_contains(aim, &pg->timeline, pg->position));
+    if (pg->state != PG_UP)
+        return pg->in_backup || survey->own < aim->tli;
+    return pg->timeline.tli < aim->tli && timeline_contains(aim, &pg->timeline, pg->position);
 }
 
-/* After pg_rewind the control file names the new timeline, but replay begins before the fork. */
-static void track_aim(struct archive_survey *survey, const struct view *view)
+/* A backup that has not become consistent before that segment ends in it, or later. So it gets its own
+ * timeline's file as in PostgreSQL, and is judged once it has opened. */
+static void hide_fork_segment(const struct archive_survey *survey, const struct survey_facts *facts,
+                              const struct view *view, struct hidden_files *hidden)
 {
-    const struct pg_view *pg = &view->pg;
-    if (pg->state == PG_DOWN && pg->dir == DATA_DIR_VALID)
-        survey->aim = pg->down.later_history.tli == 0 && pg->in_backup ? pg->timeline
-                                                                       : pg->down.later_history;
-    if (!awaits_fork_segment(&survey->aim, view))
-        survey->aim.tli = survey->aim.n = 0;
-}
-
-/* A backup can need its own timeline's segment to become consistent, and until then nothing shows
- * which timeline grows. So its recovery goes on as PostgreSQL's would, and is judged afterwards. */
-static bool backup_stays_closed(const struct view *view)
-{
-    return view->pg.state == PG_STARTING && view->pg.in_backup &&
-           mono_diff(view->now, view->pg.state_since) >= BACKUP_WAITS_MS;
-}
-
-static void hide_fork_segment(const struct archive_survey *survey, const struct view *view,
-                              uint64_t size, struct hidden_files *hidden)
-{
-    const struct timeline *aim = &survey->aim;
-    uint32_t needed = backup_stays_closed(view) ? survey->own : 0;
+    const struct timeline *aim = facts->aim;
+    uint64_t size = facts->segment_size;
+    uint32_t needed = view->pg.in_backup && facts->asks_for_hidden ? survey->own : 0;
     for (uint32_t i = aim->n; size != 0 && i-- > 0 && hidden->n_segments < SURVEY_SEGMENTS_MAX;) {
-        uint64_t segment = aim->entries[i].switch_at / size;
-        if (segment == aim->entries[aim->n - 1].switch_at / size && aim->entries[i].tli != needed)
+        const struct timeline_entry *fork = &aim->entries[i];
+        bool lies_ahead = view->pg.in_backup || fork->tli >= survey->own;
+        if (lies_ahead && fork->tli != needed)
             hidden->segments[hidden->n_segments++] =
-                (struct wal_file){ aim->entries[i].tli, segment };
+                (struct wal_file){ fork->tli, fork->switch_at / size };
     }
 }
 
@@ -182,89 +206,86 @@ static bool own_timeline_grows(struct archive_survey *survey, const struct surve
     bool may_be_copy = conflict == CONFLICT_LEFT_GROWS || conflict == CONFLICT_ON_DISMISSED;
     if (!history_has_diverged(view, HISTORY_OF_ARCHIVE) || replayed == LSN_NONE || may_be_copy)
         return false;
-    const struct branch_mark rival = branch_beyond(&view->archive.timeline, &view->pg.timeline);
-    if (!branch_equal(&rival, &survey->rival)) {
-        survey->rival = rival;
-        survey->rival_since = view->now;
-        survey->rival_since_wall = facts->now;
+    const struct branch_mark fork = branch_beyond(&view->archive.timeline, &view->pg.timeline);
+    if (!branch_equal(&fork, &survey->fork)) {
+        survey->fork = fork;
+        survey->fork_since = view->now;
+        survey->fork_since_wall = facts->now;
         survey->grows_from = LSN_NONE;
     }
-    if (mono_diff(view->now, survey->rival_since) < OWN_GROWS_MS)
+    if (mono_diff(view->now, survey->fork_since) < OWN_GROWS_MS)
         return false;
     if (survey->grows_from == LSN_NONE)
         survey->grows_from = replayed;
     uint64_t size = facts->segment_size;
     return replayed / size >= survey->grows_from / size + OWN_GROWS_SEGMENTS &&
-           facts->last_commit.ms > survey->rival_since_wall.ms + OWN_GROWS_MS;
+           facts->last_commit.ms > survey->fork_since_wall.ms + OWN_GROWS_MS;
 }
 
-/* A timeline that has a mark is watched no longer. */
-static void track_left_timelines(struct archive_survey *survey, const struct view *view,
-                                 uint64_t segment_size)
-{
-    const struct timeline *own = survey->aim.tli != 0 ? &survey->aim : &view->pg.timeline;
-    for (uint32_t i = 0; i < SURVEY_LEFT_MAX; i++) {
-        struct branch_mark branch = { .tli = 0 };
-        if (i == SURVEY_SIBLING)
-            branch = survey->sibling;
-        else if (i < own->n)
-            branch = branch_left_by(own, own->entries[own->n - 1 - i].tli);
-        if (branch_marks_find(&view->dcs.branches, &branch) != NULL)
-            branch = (struct branch_mark){ .tli = 0 };
-        if (branch_equal(&branch, &survey->left[i].branch))
-            continue;
-        survey->left[i] = (struct left_timeline){ branch, .next = branch.from / segment_size };
-        if (i == survey->next_left && survey->next_history == 0)
-            survey->in_round = false; /* a fetch under way is of the former one */
-    }
-}
-
+/* `own` is the timeline that this member is on, or waits for. */
 static struct branch_mark find_growth(struct archive_survey *survey,
-                                      const struct survey_facts *facts, const struct view *view)
+                                      const struct survey_facts *facts, const struct view *view,
+                                      const struct timeline *own)
 {
+    const struct branch_marks *marks = &view->dcs.branches;
     if (!view_standby_is_running(view) || facts->segment_size == 0)
         return (struct branch_mark){ .tli = 0 };
-    track_left_timelines(survey, view, facts->segment_size);
+    if (!survey->has_rivals || !rivals_are_current(&survey->rivals, own, marks)) {
+        rivals_init(&survey->rivals, own, marks, facts->segment_size);
+        survey->has_rivals = true;
+        survey->in_round &= survey->next_history != 0; /* a fetch under way is of a former one */
+    }
     if (own_timeline_grows(survey, facts, view)) {
-        struct branch_mark copy = survey->rival;
+        struct branch_mark copy = survey->fork;
         copy.dismissed = true;
         return copy;
     }
-    for (size_t i = 0; i < SURVEY_LEFT_MAX; i++)
-        if (survey->left[i].grows)
-            return survey->left[i].branch;
-    return (struct branch_mark){ .tli = 0 };
+    if (!view->policy.promoting || branch_marks_find(marks, &survey->found) != NULL)
+        survey->found.tli = 0;
+    return survey->found.tli != 0 ? survey->found : rivals_growing(&survey->rivals);
+}
+
+void archive_survey_note_rival(struct archive_survey *survey, struct branch_mark branch)
+{
+    survey->found = branch;
+}
+
+static void track_own_timeline(struct archive_survey *survey, const struct view *view)
+{
+    if (view->pg.timeline.tli != 0 && view->pg.timeline.tli != survey->own) {
+        survey->own = view->pg.timeline.tli;
+        survey->found.tli = 0;
+        survey->in_round = false; /* a fetch under way is for the former timeline */
+    }
+    while (survey->n > 0 && survey->later[0].timeline.tli <= survey->own)
+        forget_history(survey, 0);
+    if (branch_marks_find(&view->dcs.branches, &survey->fork) != NULL)
+        survey->fork.tli = 0; /* if the dismissal is undone, the growth must be seen again */
+    if (view->pg.standby.replayed != survey->replayed || survey->replayed_at.ms == 0) {
+        survey->replayed = view->pg.standby.replayed;
+        survey->replayed_at = view->now;
+    }
 }
 
 struct hidden_files archive_survey_update(struct archive_survey *survey,
                                           const struct survey_facts *facts, struct view *view)
 {
-    if (view->pg.timeline.tli != 0 && view->pg.timeline.tli != survey->own) {
-        survey->own = view->pg.timeline.tli;
-        survey->skipped = survey->own - 1;
-        survey->sibling = (struct branch_mark){ .tli = 0 };
-        survey->in_round = false; /* a fetch under way is for the former timeline */
-    }
-    while (survey->n > 0 && survey->later[0].timeline.tli <= survey->own)
-        forget_history(survey, 0);
+    track_own_timeline(survey, view);
     const struct archived_history *candidate = newest_candidate(survey, view);
     view->archive = (struct archive_view){ .newest = newest_number(survey) };
     if (candidate != NULL) {
         view->archive.timeline = candidate->timeline;
         view->archive.restored = candidate->restored > survey->own;
-    }
-    if (branch_marks_find(&view->dcs.branches, &survey->rival) != NULL)
-        survey->rival.tli = 0; /* if the dismissal is undone, the growth must be seen again */
-    if (view->pg.standby.replayed != survey->replayed || survey->replayed_at.ms == 0) {
-        survey->replayed = view->pg.standby.replayed;
-        survey->replayed_at = view->now;
+        view->archive.gap = find_gap(survey, facts->local, candidate->timeline.tli);
     }
     view->archive.stands_still = mono_true_for(survey->replayed_at, view->now, STANDS_STILL_MS);
-    track_aim(survey, view);
-    view->archive.finding = find_growth(survey, facts, view);
-    view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
+    bool awaits = awaits_fork_segment(survey, facts->aim, view);
+    view->archive.finding =
+        find_growth(survey, facts, view, awaits ? facts->aim : &view->pg.timeline);
+    judge_aim(survey, facts->local, view);
     struct hidden_files hidden = { .history = choose_hidden(survey, view) };
-    hide_fork_segment(survey, view, facts->segment_size, &hidden);
+    if (awaits)
+        hide_fork_segment(survey, facts, view, &hidden);
     if (hidden.history > view->archive.newest)
         view->archive.newest = hidden.history;
     return hidden;
@@ -299,54 +320,26 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
         survey->n > 0 && !survey->lost_newest &&
         (survey->rounds % GAP_ROUNDS != 1 || survey->n == newest_number(survey) - survey->own);
     survey->next_history = from_newest ? newest_number(survey) : survey->own + 1;
-    /* A stream has shown which timeline the source is on. */
-    survey->next_left = view->pg.standby.streaming ? SURVEY_LEFT_MAX : 0;
+    rivals_begin_pass(&survey->rivals, false);
 }
 
 bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,
-                              struct wal_file *ret_file)
+                              struct fetch_request *ret_request)
 {
-    if (!survey->in_round && (survey->own == 0 || !round_is_due(survey, view)))
+    if (!survey->in_round &&
+        (survey->own == 0 || !survey->has_rivals || !round_is_due(survey, view)))
         return false;
     if (!survey->in_round)
         begin_round(survey, view);
     if (survey->next_history != 0) {
-        *ret_file = (struct wal_file){ survey->next_history, WAL_HISTORY };
+        *ret_request = (struct fetch_request){ .file = { survey->next_history, WAL_HISTORY } };
         return true;
     }
-    for (; survey->next_left < SURVEY_LEFT_MAX; survey->next_left++) {
-        const struct left_timeline *left = &survey->left[survey->next_left];
-        if (survey->next_left == SURVEY_SIBLING && survey->sibling.tli == 0 &&
-            timeline_was_skipped(&view->pg.timeline, survey->skipped)) {
-            *ret_file = (struct wal_file){ survey->skipped, WAL_HISTORY };
-            return true;
-        }
-        if (left->branch.tli != 0 && !left->grows) {
-            *ret_file = (struct wal_file){ left->branch.tli, left->next + left->skip };
-            return true;
-        }
-    }
-    survey->in_round = false;
-    return false;
-}
-
-/* Takes ever longer strides while it finds segments, because the timeline can be far ahead. Returns
- * true at its end. */
-static bool advance_left_timeline(struct left_timeline *left, bool found, struct mono now)
-{
-    if (!found) {
-        left->at_end = left->skip == 0;
-        left->skip = 0;
-        return left->at_end;
-    }
-    if (left->at_end && left->arrived_at.ms == 0)
-        left->arrived_at = now;
-    left->grows = left->at_end && mono_true_for(left->arrived_at, now, LEFT_GROWS_MS);
-    left->at_end = false;
-    left->next += left->skip + 1;
-    if (left->skip < UINT16_MAX)
-        left->skip = 2 * left->skip + 1;
-    return false;
+    /* A stream has shown which timeline the source is on. */
+    survey->in_round = !view->pg.standby.streaming && !rivals_pass_is_over(&survey->rivals);
+    if (survey->in_round)
+        *ret_request = rivals_next_file(&survey->rivals);
+    return survey->in_round;
 }
 
 static void handle_history(struct archive_survey *survey, const struct fetch *fetch)
@@ -360,22 +353,6 @@ static void handle_history(struct archive_survey *survey, const struct fetch *fe
     survey->next_history = goes_on ? survey->next_history + 1 : 0;
 }
 
-/* A missing history is asked for again in the next round. */
-static void handle_skipped_history(struct archive_survey *survey, const struct fetch *fetch)
-{
-    if (fetch->history.n > 0)
-        survey->sibling = branch_of_timeline(&fetch->history, fetch->history.tli);
-    else if (fetch->history.tli != 0)
-        survey->skipped--;
-    if (fetch->history.n > 0 || fetch->history.tli == 0)
-        survey->next_left++;
-}
-
-void archive_survey_note_outgrown(struct archive_survey *survey)
-{
-    survey->left[0].grows = survey->left[0].branch.tli != 0;
-}
-
 void archive_survey_handle_fetch(struct archive_survey *survey, const struct fetch *fetch,
                                  struct mono now)
 {
@@ -386,10 +363,7 @@ void archive_survey_handle_fetch(struct archive_survey *survey, const struct fet
         survey->hung = true;
     } else if (survey->next_history != 0) {
         handle_history(survey, fetch);
-    } else if (survey->next_left == SURVEY_SIBLING && survey->sibling.tli == 0) {
-        handle_skipped_history(survey, fetch);
-    } else if (advance_left_timeline(&survey->left[survey->next_left], fetch_has_data(fetch),
-                                     now)) {
-        survey->next_left++;
+    } else {
+        rivals_handle_fetch(&survey->rivals, fetch, now);
     }
 }

@@ -5,16 +5,12 @@
  *
  * Growth tells a source from a promoted copy: a failover ends the source's former timeline, and the
  * promotion of a copy does not. */
-#include "cluster/archive.h"
-#include "sidecar/core/operations/fetch.h"
+#include "sidecar/core/rejoin/rivals.h"
 #include "sidecar/core/view/view.h"
 
 enum {
     SURVEY_HISTORIES_MAX = 64,
-    SURVEY_SEGMENTS_MAX = 4, /* forks within one segment */
-    /* It watches the last two timelines that this member has left, and the last that it has passed over. */
-    SURVEY_SIBLING = 2,
-    SURVEY_LEFT_MAX = 3,
+    SURVEY_SEGMENTS_MAX = 8, /* the last forks */
 };
 
 struct archived_history {
@@ -22,40 +18,32 @@ struct archived_history {
     uint32_t restored;
 };
 
-/* The search for the end of a timeline that this member has left. */
-struct left_timeline {
-    struct branch_mark branch;
-    uint64_t next, skip;    /* the segment after the last one found, and how far to look past it */
-    bool at_end;            /* `next` was missing */
-    struct mono arrived_at; /* a missing segment was first delivered after all; 0: never */
-    bool grows;
-};
-
 /* Zero it to begin. */
 struct archive_survey {
     uint32_t own; /* this member's timeline, when it was last known */
     size_t n;
-    struct timeline
-        aim; /* of the last start, until recovery has passed its last fork; tli 0: none */
 
-    bool in_round, hung;   /* `hung`: the last round ended with a command that did not finish */
-    struct mono began;     /* 0: never */
-    uint32_t next_history; /* 0: this round has read them */
-    unsigned rounds, gap;  /* `gap`: how many more missing histories this round looks past */
-    bool lost_newest;      /* the last round did not get the newest history again */
-    size_t next_left;
-    uint32_t skipped;           /* the next number below `own` to ask for */
-    struct branch_mark sibling; /* the timeline that was found there; tli 0: none yet */
-    struct left_timeline left[SURVEY_LEFT_MAX];
+    bool in_round, hung;      /* `hung`: the last round ended with a command that did not finish */
+    struct mono began;        /* 0: never */
+    uint32_t next_history;    /* 0: this round has read them */
+    unsigned rounds, gap;     /* `gap`: how many more missing histories this round looks past */
+    bool lost_newest;         /* the last round did not get the newest history again */
+    bool has_rivals;          /* they are initialized */
+    struct branch_mark found; /* by a promotion's search; tli 0: none */
+
+    /* Since a loss was accepted: the newest history that recovery had read, and whether it has stopped. */
+    uint32_t given_up;
+    bool stopped_for_loss;
 
     /* The branch that this member has diverged from, and the growth of its own timeline since. */
-    struct branch_mark rival;
-    struct mono rival_since;
-    struct wall rival_since_wall;
+    struct branch_mark fork;
+    struct mono fork_since;
+    struct wall fork_since_wall;
     lsn_t grows_from, replayed;
     struct mono replayed_at;
 
     struct archived_history later[SURVEY_HISTORIES_MAX]; /* ascending */
+    struct rivals rivals;
 };
 
 struct survey_facts {
@@ -64,17 +52,21 @@ struct survey_facts {
     struct wall last_commit; /* that this member has replayed, by the source's clock */
     /* The newest history in the running server's pg_wal, unless it has WAL of it; else tli 0. */
     const struct timeline *local;
+    /* What the last start aimed at, if it had a fork to pass; else tli 0. */
+    const struct timeline *aim;
+    /* Recovery has replayed all that it got, and asks again for the hidden segment of its timeline. */
+    bool asks_for_hidden;
 };
 
 void archive_survey_reset(struct archive_survey *survey);
-/* The timeline that this member has left last has more WAL than its own. */
-void archive_survey_note_outgrown(struct archive_survey *survey);
+/* A promotion's search has found commits on this branch that no failover explains. */
+void archive_survey_note_rival(struct archive_survey *survey, struct branch_mark branch);
 /* Takes the result of any fetch, by whichever module. */
 void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
 /* The files that restore_command must not deliver. */
 struct hidden_files {
     uint32_t history; /* of a dismissed timeline, because recovery aims at the newest; 0: none */
-    /* The earlier timelines' files of the segment with the fork. If recovery cannot get the new
+    /* The earlier timelines' files of the segments with a fork. If recovery cannot get the new
      * timeline's yet, it reads one of these, and does not stop at the fork (XLogFileReadAnyTLI). */
     size_t n_segments;
     struct wal_file segments[SURVEY_SEGMENTS_MAX];
@@ -88,6 +80,6 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
 bool archive_survey_runs(const struct view *view);
 /* Returns false if no file is to be fetched now. */
 bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,
-                              struct wal_file *ret_file);
+                              struct fetch_request *ret_request);
 void archive_survey_handle_fetch(struct archive_survey *survey, const struct fetch *fetch,
                                  struct mono now);

@@ -48,6 +48,8 @@ struct conflict conflict_of(const struct view *view)
         return (struct conflict){ CONFLICT_LEFT_GROWS, growing->tli, growing->from };
     if (has_passed_fork(view))
         return (struct conflict){ CONFLICT_FORKED, later->tli, timeline_divergence(later, own) };
+    if (view->archive.gap != 0 && view_standby_is_running(view))
+        return (struct conflict){ CONFLICT_GAP, later->tli, timeline_divergence(later, own) };
     return (struct conflict){ CONFLICT_NONE };
 }
 
@@ -62,6 +64,21 @@ static uint32_t followed_instead(const struct view *view)
     return own->tli;
 }
 
+static void describe_gap(const struct archive_view *archive, char ret_text[ALARM_TEXT_MAX])
+{
+    uint32_t tli = archive->timeline.tli;
+    (void)snprintf(
+        ret_text, ALARM_TEXT_MAX,
+        "the archive has timeline %u, but recovery does not find it, because %08X.history is missing. If the "
+        "source is on timeline %u, this cluster gets none of its commits: %s. If it is a promoted copy's, run "
+        "\"pgvigilctl dismiss timeline %u\"",
+        tli, archive->gap, tli,
+        timeline_was_skipped(&archive->timeline, archive->gap)
+            ? "put a file of that name with the line \"# Reserved\" into the archive"
+            : "copy that file from the source's pg_wal into the archive",
+        tli);
+}
+
 void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
 {
     const struct conflict conflict = conflict_of(view);
@@ -73,7 +90,9 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
             ? ""
             : "give standby_cluster a host that responds or a replica method with no_leader, and ",
         view->self);
-    if (conflict.kind == CONFLICT_FORKED)
+    if (conflict.kind == CONFLICT_GAP)
+        describe_gap(&view->archive, ret_text);
+    else if (conflict.kind == CONFLICT_FORKED)
         (void)snprintf(
             ret_text, ALARM_TEXT_MAX,
             "the archive has timeline %u, which lacks the WAL that this member has replayed after %s. If the "
@@ -96,12 +115,15 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
 }
 
 /* A stream that delivers WAL shows the source's timeline, and that growth will dismiss the other. An
- * idle one can come from a standby with the same discarded WAL. */
+ * idle one can come from a standby with the same discarded WAL. A gap matters only once replay has
+ * reached it. */
 static bool is_reported(const struct view *view)
 {
     bool has_no_stream = !view->policy.remote_streams || view->pg.standby.follow_stuck ||
                          view->archive.stands_still || remote_start_is_slow(view);
-    return conflict_of(view).kind != CONFLICT_NONE && (has_no_stream || view->policy.promoting);
+    enum conflict_kind kind = conflict_of(view).kind;
+    bool matters = kind == CONFLICT_GAP ? view->archive.stands_still : has_no_stream;
+    return kind != CONFLICT_NONE && (matters || view->policy.promoting);
 }
 
 void conflict_raise_alarm(struct alarms *alarms, const struct view *view)
@@ -138,7 +160,8 @@ struct branch_mark conflict_branch_to_dismiss(const struct view *view, uint32_t 
     const struct timeline *own = &view->pg.timeline, *later = &view->archive.timeline;
     const struct branch_mark *growing = growing_branch(view);
     struct branch_mark branch = { .tli = 0 };
-    bool of_later = has_passed_fork(view) && tli >= branch_beyond(later, own).tli &&
+    bool disputed = has_passed_fork(view) || view->archive.gap != 0;
+    bool of_later = disputed && tli >= branch_beyond(later, own).tli &&
                     timeline_span_of(later, tli).end != LSN_NONE;
     if (growing != NULL && tli == growing->tli)
         branch = *growing;

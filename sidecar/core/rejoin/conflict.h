@@ -10,6 +10,7 @@ enum conflict_kind {
     CONFLICT_FORKED,       /* a later timeline lacks WAL that this member has replayed */
     CONFLICT_LEFT_GROWS,   /* a timeline that it has left or passed over goes on */
     CONFLICT_ON_DISMISSED, /* it has WAL of a timeline that is dismissed */
+    CONFLICT_GAP, /* recovery does not find a later timeline, because a history is missing */
 };
 
 struct conflict {

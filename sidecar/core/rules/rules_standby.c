@@ -134,17 +134,33 @@ bool rule_follow(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
+/* Recovery that has read the history of timeline 2 refuses the leader's 3 unless that descends from it,
+ * and chooses anew only at a start. A server that started with the leader's history aims at that. */
+static bool may_aim_at_skipped_timeline(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct timeline *leader = history_of_leader(view);
+    if (!standby_up(view) || pg->held || !view_leader_is_primary(view) || leader == NULL)
+        return false;
+    bool refuses = pg->standby.starved && pg->standby.upstream_check == UPSTREAM_SERVES;
+    return refuses && pg->newest_history < leader->tli &&
+           timeline_next_skipped(leader, pg->timeline.tli) != 0 &&
+           history_compare(view, HISTORY_OF_LEADER) == HISTORY_SAME;
+}
+
 static const char *reason_to_restart(const struct view *view)
 {
     bool automatic = !view->policy.pause;
     if (automatic && view->pg.standby.slot_files_due && view_other_leads(view))
         return "PostgreSQL reads copied replication slots only at start";
+    if ((automatic || view->requests.restart) && view->archive.misled)
+        return "recovery may be aiming at a timeline that is dismissed or given up";
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
     if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)
         return "recovery is paused because parameter settings are lower than on the primary";
-    if (automatic && view->archive.misled)
-        return "recovery may be aiming at a timeline that is dismissed";
+    if (automatic && may_aim_at_skipped_timeline(view))
+        return "recovery may be aiming at a timeline that the leader has skipped";
     return NULL;
 }
 

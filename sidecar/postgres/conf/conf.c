@@ -288,7 +288,8 @@ static bool leaves_restart_to_sidecar(const struct conf_input *input)
             parameters_get(input->parameters, "restart_after_crash") == NULL);
 }
 
-/* PostgreSQL has no setting that keeps recovery from a timeline or a segment. */
+/* PostgreSQL has no setting that keeps recovery from a timeline or a segment. Nor does it show
+ * which file it waits for, so each refusal leaves an empty file. */
 static void override_restore_command(struct text *conf, const struct conf_input *input)
 {
     const char *command = parameters_get(input->parameters, "restore_command");
@@ -296,8 +297,10 @@ static void override_restore_command(struct text *conf, const struct conf_input 
     if (input->bypass_archive || input->role->without_archive) {
         conf_add_setting(conf, "restore_command", "");
     } else if (hides && command != NULL && command[0] != '\0') {
-        auto_text struct text hiding = text_newf(CONF_FILE_MAX, "case %%f in %s) exit 1;; esac; %s",
-                                                 input->hidden_files, command);
+        auto_text struct text hiding = text_newf(
+            CONF_FILE_MAX,
+            "case %%f in %s) true 2>/dev/null >" CONF_HIDDEN_TRACE "%%f; exit 1;; esac; %s",
+            input->hidden_files, command);
         conf_add_setting(conf, "restore_command", text_str(&hiding));
     }
 }

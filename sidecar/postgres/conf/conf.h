@@ -54,6 +54,9 @@ void conf_add_setting(struct text *conf, const char *name, const char *value);
 void conf_files_done(struct conf_files *files);
 
 enum { CONF_HIDDEN_MAX = 256 };
+/* A request for a hidden file creates this path plus its name. PostgreSQL deletes it at a start. */
+#define CONF_TEMP_DIR "base/pgsql_tmp"
+#define CONF_HIDDEN_TRACE CONF_TEMP_DIR "/pgsql_tmp.pgvigil_hidden_"
 
 struct conf_input {
     const struct config *config;

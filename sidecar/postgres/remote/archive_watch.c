@@ -1,9 +1,13 @@
 #include "sidecar/postgres/remote/archive_watch.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -11,7 +15,11 @@
 #include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-enum { READ_AGAIN_MS = 5000 };
+enum {
+    READ_AGAIN_MS = 5000,
+    /* The first request can come from the prefetcher, before what precedes it is replayed. */
+    REQUESTS_NEEDED = 2,
+};
 
 struct archive_watch {
     const struct pg_server *server;
@@ -23,8 +31,10 @@ struct archive_watch {
     bool broken; /* the last fetch was */
     struct source *work;
     struct mono read_at;
-    struct timeline local; /* see struct survey_facts */
-    char *command;         /* whose archive the survey is of; NULL: none */
+    struct timeline local;      /* see struct survey_facts */
+    char awaited[WAL_NAME_MAX]; /* the hidden segment of a closed backup's timeline; "": none */
+    unsigned requests;          /* of recovery for it */
+    char *command;              /* whose archive the survey is of; NULL: none */
     uint64_t system_id;
     struct archive_survey survey;
 };
@@ -45,8 +55,8 @@ static void on_fetched(void *arg, const struct fetch *fetch)
 static void fetch_next_file(struct archive_watch *watch, const struct view *view)
 {
     char name[WAL_NAME_MAX];
-    struct wal_file file;
-    if (!archive_survey_next_file(&watch->survey, view, &file)) {
+    struct fetch_request request;
+    if (!archive_survey_next_file(&watch->survey, view, &request)) {
         session_close(watch->session);
         return;
     }
@@ -55,7 +65,9 @@ static void fetch_next_file(struct archive_watch *watch, const struct view *view
         .session = watch->session,
         .purpose = "survey",
         .command = watch->command,
-        .name = wal_file_name(file, watch->found->control.segment_size, name),
+        .name = wal_file_name(request.file, watch->found->control.segment_size, name),
+        .reads_times = request.reads_times,
+        .times_from = request.times_from,
         .done = on_fetched,
         .arg = watch,
     });
@@ -66,7 +78,18 @@ struct local_job {
     struct pg_paths paths;
     uint32_t own;
     struct timeline found;
+    char awaited[WAL_NAME_MAX];
+    bool requested;
 };
+
+/* Removes the trace, so that the next one shows another request. */
+static bool was_requested(const struct pg_paths *paths, const char *name)
+{
+    char path[LIMIT_PATH], trace[sizeof(CONF_HIDDEN_TRACE) + WAL_NAME_MAX];
+    (void)snprintf(trace, sizeof(trace), CONF_HIDDEN_TRACE "%s", name);
+    (void)dir_make(path_join(path, paths->data, CONF_TEMP_DIR), MODE_OF_PGDATA, NULL);
+    return unlink(path_join(path, paths->data, trace)) == 0;
+}
 
 static void read_local_history(void *arg)
 {
@@ -74,6 +97,7 @@ static void read_local_history(void *arg)
     uint32_t newest;
     if (timelines_newest(job->paths.data, &newest, NULL) == ERR_OK && newest > job->own)
         (void)datadir_history(&job->paths, newest, &job->found, NULL);
+    job->requested = job->awaited[0] != '\0' && was_requested(&job->paths, job->awaited);
 }
 
 static void on_local_history(void *arg)
@@ -81,19 +105,22 @@ static void on_local_history(void *arg)
     auto_free struct local_job *job = arg;
     job->watch->work = source_free(job->watch->work);
     job->watch->local = job->found;
+    job->watch->requests += job->requested;
 }
 
 /* It is read before a dismissal too, so that a promotion cannot come between the two. */
 static void watch_local_history(struct archive_watch *watch, const struct view *view)
 {
-    if (view->pg.state != PG_UP || watch->command == NULL ||
-        (watch->survey.n == 0 && view->dcs.branches.n == 0)) {
+    bool runs = view->pg.in_recovery && (view->pg.state == PG_UP || view->pg.state == PG_STARTING);
+    if (!runs || watch->command == NULL) {
         watch->work = source_free(watch->work);
-        watch->local.tli = 0;
+        watch->local.tli = watch->requests = 0;
         watch->read_at = view->now;
-    } else if (watch->work == NULL && !mono_before(view->now, watch->read_at)) {
+    } else if (watch->work == NULL &&
+               (view->policy.promoting || !mono_before(view->now, watch->read_at))) {
         struct local_job *job = mem_struct(struct local_job);
         *job = (struct local_job){ watch, watch->server->paths, watch->found->later_wal };
+        memcpy(job->awaited, watch->awaited, sizeof(job->awaited));
         watch->read_at = mono_add(view->now, READ_AGAIN_MS);
         watch->work =
             loop_work(watch->server->loop, read_local_history, on_local_history, free, job);
@@ -116,17 +143,28 @@ static void follow_settings(struct archive_watch *watch, const struct view *view
     archive_survey_reset(&watch->survey);
 }
 
-static void hide_files(struct archive_watch *watch, const struct hidden_files *hidden,
-                       uint64_t segment_size)
+static void hide_files(struct archive_watch *watch, const struct view *view,
+                       const struct hidden_files *hidden, uint64_t segment_size)
 {
     char name[WAL_NAME_MAX];
     auto_text struct text names = text_new(CONF_HIDDEN_MAX);
     if (hidden->history != 0)
         text_add(&names, wal_file_name((struct wal_file){ hidden->history, WAL_HISTORY }, 1, name));
-    for (size_t i = 0; i < hidden->n_segments; i++)
+    watch->awaited[0] = '\0';
+    for (size_t i = 0; i < hidden->n_segments; i++) {
         text_addf(&names, "%s%s", names.len > 0 ? "|" : "",
                   wal_file_name(hidden->segments[i], segment_size, name));
+        if (view->pg.in_backup && hidden->segments[i].tli == view->pg.timeline.tli)
+            memcpy(watch->awaited, name, sizeof(name));
+    }
     conf_hide_files(watch->conf, text_str(&names));
+}
+
+/* The scan precedes each start, and is repeated by a new sidecar. */
+static const struct timeline *aim_of_start(const struct scan_result *found)
+{
+    return found->later_history.tli == 0 && scan_result_in_backup(found) ? &found->timeline
+                                                                         : &found->later_history;
 }
 
 void archive_watch_update(struct archive_watch *watch, struct view *view)
@@ -139,12 +177,17 @@ void archive_watch_update(struct archive_watch *watch, struct view *view)
         .now = clock_wall(),
         .last_commit = { probe_state(watch->server->probe)->facts.replayed_timestamp_us / 1000 },
         .local = &watch->local,
+        .aim = aim_of_start(watch->found),
+        .asks_for_hidden = watch->requests >= REQUESTS_NEEDED,
     };
     if (watch->command != NULL)
         hidden = archive_survey_update(&watch->survey, &facts, view);
     else
         view->archive = (struct archive_view){ .newest = 0 };
-    hide_files(watch, &hidden, facts.segment_size);
+    hide_files(watch, view, &hidden, facts.segment_size);
+    /* Until its first scan, a new sidecar does not know which files must stay hidden. */
+    if (watch->command != NULL && watch->found->dir.dir == DATA_DIR_UNKNOWN)
+        view->pg.pending_reload = false;
     if (watch->command == NULL || facts.segment_size == 0 || !archive_survey_runs(view)) {
         watch->fetch = archive_fetch_free(watch->fetch);
         session_close(watch->session);

@@ -159,8 +159,8 @@ static void on_fetched(void *arg, const struct fetch *fetch)
         drain->timeouts++;
     archive_survey_note(drain->survey, fetch);
     enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
-    if (verdict == ARCHIVE_HAS_MORE && drain->search.stage == STAGE_LEFT_TIMELINE)
-        archive_survey_note_outgrown(drain->survey);
+    if (verdict == ARCHIVE_HAS_MORE && drain->search.stage == STAGE_RIVALS)
+        archive_survey_note_rival(drain->survey, rivals_unexplained(&drain->search.rivals));
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching) {
@@ -178,17 +178,21 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
             .timeline = view->pg.timeline,
             .position = view->pg.position,
             .segment_size = drain->found->control.segment_size,
-            .remote_confirmed = drain->seen.remote == REMOTE_IS_STANDBY,
+            .remote_confirmed =
+                drain->seen.remote == REMOTE_IS_STANDBY || drain->seen.remote == REMOTE_IS_PRIMARY,
             .streams = view->pg.standby.streaming,
             .branches = view->dcs.branches,
         };
     drain->searching = true;
     drain->fetch_deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts);
+    const struct fetch_request request = archive_end_next_file(&drain->search);
     drain->fetch = archive_fetch_start(&(struct archive_fetch_spec){
         .server = drain->server,
         .purpose = "drain",
         .command = drain->server->settings->standby.restore_command,
-        .name = archive_end_next_file(&drain->search, name),
+        .name = wal_file_name(request.file, drain->search.segment_size, name),
+        .reads_times = request.reads_times,
+        .times_from = request.times_from,
         .deadline = drain->fetch_deadline,
         .done = on_fetched,
         .arg = drain,

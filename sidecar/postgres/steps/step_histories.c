@@ -16,6 +16,7 @@ enum { PATIENCE_MS = 15000, POLL_MS = 10 };
 struct histories {
     struct archive_survey *survey;
     struct branch_marks branches;
+    bool gives_up; /* a promotion has accepted the loss of every later timeline */
     struct archive_fetch *fetch;
     uint32_t own, wanted, last; /* this member's, the last that is not barred, the last fetched */
 };
@@ -107,6 +108,7 @@ void pg_plan_histories(struct pg_op *op, struct archive_survey *survey, const st
 {
     histories_of(op)->survey = survey;
     histories_of(op)->branches = view->dcs.branches;
+    histories_of(op)->gives_up = view->requests.accept_loss;
 }
 
 /* The stop or the clone that precedes this step may not be scanned yet. */
@@ -125,6 +127,10 @@ void pg_fetch_histories(struct pg_op *op)
     uint32_t control = controldata_timeline(&found->control);
     histories->own = found->later_wal > control ? found->later_wal : control;
     histories->wanted = histories->last = histories->own;
+    if (histories->gives_up) {
+        remove_from(op, histories->own + 1, finish);
+        return;
+    }
     op->cleanup = cancel;
     fetch_next(op);
 }

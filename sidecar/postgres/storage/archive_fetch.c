@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "cluster/restore_mark.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/wal_times.h"
 
 /* PostgreSQL empties this directory at each start, and backups omit it. */
 #define DIRECTORY "base/pgsql_tmp"
@@ -20,7 +21,8 @@ enum { FATAL_STATUS = 126 }; /* as in recovery: the command was killed, or not e
 struct job {
     struct archive_fetch *owner; /* only for the loop's thread */
     char directory[LIMIT_PATH], delivered[LIMIT_PATH], status[LIMIT_PATH], local[LIMIT_PATH];
-    bool keeps_history;
+    bool keeps_history, reads_times;
+    uint64_t times_from;
     bool clean; /* the files of an earlier run are gone */
     struct fetch result;
 };
@@ -123,6 +125,10 @@ static void examine_files(void *arg)
         job->result = archive_examine(job->delivered, job->local);
     else if (status < FATAL_STATUS)
         job->result = (struct fetch){ .outcome = FETCH_NOTHING, .status = status };
+    if (job->reads_times && fetch_has_data(&job->result))
+        job->result.times = wal_times_read(job->delivered, job->times_from);
+    else if (job->reads_times) /* a member that streams can be ahead of the archive */
+        job->result.times.promoted_us = wal_times_read(job->local, job->times_from).promoted_us;
     if (job->keeps_history && job->result.history.tli != 0 && keep_history(job) != ERR_OK)
         job->result = (struct fetch){ .outcome = FETCH_BROKEN };
     remove_files(job);
@@ -192,7 +198,10 @@ struct archive_fetch *archive_fetch_start(const struct archive_fetch_spec *spec)
         text_newf(LIMIT_PATH, DELIVERED ".status", spec->purpose, spec->name);
     struct archive_fetch *fetch = mem_struct(struct archive_fetch);
     *fetch = (struct archive_fetch){ *spec,
-                                     { .owner = fetch, .keeps_history = spec->keeps_history },
+                                     { .owner = fetch,
+                                       .keeps_history = spec->keeps_history,
+                                       .reads_times = spec->reads_times,
+                                       .times_from = spec->times_from },
                                      text_new(LIMIT_FILE) };
     path_join(fetch->job.directory, paths->data, DIRECTORY);
     path_join(fetch->job.delivered, paths->data, text_str(&delivered));

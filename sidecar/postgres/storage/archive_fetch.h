@@ -11,8 +11,10 @@ struct archive_fetch_spec {
     struct session *session;
     const char *purpose; /* a word that no concurrent fetch has */
     const char *command, *name;
-    bool spooled;         /* this member's copy is in the spool instead of pg_wal */
-    bool keeps_history;   /* a valid history file is put into pg_wal */
+    bool spooled;       /* this member's copy is in the spool instead of pg_wal */
+    bool keeps_history; /* a valid history file is put into pg_wal */
+    bool reads_times;   /* see struct fetch_request */
+    uint64_t times_from;
     struct mono deadline; /* for the guard; a session has ARCHIVE_QUERY_MS */
     void (*done)(void *arg, const struct fetch *fetch);
     void *arg;

@@ -1,7 +1,7 @@
 """A standby cluster whose only source is an archive, which a failover or a promoted copy gives another timeline."""
 import signal
 
-from lab.cluster import BIN, PASSWORDS, wait_for
+from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, archived, wait_archived, write_segments
@@ -19,11 +19,20 @@ COPY = f"""set -e
 cp -a /shared/base /tmp/copy; cd /tmp; mkdir copied; chmod 700 copy; touch copy/recovery.signal
 printf '%s\\n' "listen_addresses = ''" "unix_socket_directories = '/tmp'" "restore_command = 'cp /shared/%f %p'" \\
     "archive_mode = on" "archive_command = 'cp %p /tmp/copied/%f'" "max_prepared_transactions = 10" \\
-    "max_connections = 200" "max_wal_senders = 40" "max_worker_processes = 16" "hot_standby = off" >copy/postgresql.conf
+    "max_connections = 200" "max_wal_senders = 40" "max_worker_processes = 16" "hot_standby = off" \\
+    "recovery_target_timeline = current" >copy/postgresql.conf
 echo 'local all all trust' >copy/pg_hba.conf
 {BIN}/pg_ctl -D copy -l copy.log -w start
 until {BIN}/psql -h /tmp -U postgres -c 'create table of_copy ()' 2>/dev/null; do sleep 0.2; done
 {BIN}/pg_ctl -D copy -w stop
+"""
+STANDBY = f"""set -e
+cp -a /shared/base /tmp/host; cd /tmp; chmod 700 host; touch host/standby.signal
+printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" "restore_command = 'cp /shared/%f %p'" \\
+    "max_prepared_transactions = 10" "max_connections = 200" "max_wal_senders = 40" "max_worker_processes = 16" \\
+    "recovery_target_timeline = current" >host/postgresql.conf
+printf '%s\\n' 'host all all all trust' 'host replication all all trust' >host/pg_hba.conf
+{BIN}/pg_ctl -D host -l host.log -w start
 """
 
 
@@ -32,7 +41,7 @@ def take_backup(primary):
                  "-U", "replicator", "-c", "fast", "-X", "none", "-D", "/shared/base", timeout=120)
 
 
-def sites(context):
+def sites(context, **options):
     """Returns the source's primary and standby, and the standby cluster's leader and other member."""
     def edit(node, config):
         if node.name in SITE_B:
@@ -40,7 +49,7 @@ def sites(context):
             config["bootstrap"]["dcs"]["postgresql"] = {}
             config["postgresql"]["copy"] = {"command": f"cp -aT /shared/base {PGDATA}", "no_params": True,
                                             "no_leader": 1}
-    cluster = context.make(data=4, ttl=5, shared=True, edit=edit, dcs={
+    cluster = context.make(data=4, ttl=5, shared=True, edit=edit, **options, dcs={
         "synchronous_mode_strict": True, "postgresql": {"parameters": {
             "archive_mode": "on", "archive_command": ARCHIVE, "autovacuum": "off"}}})
     cluster.start(cluster.voters)
@@ -65,6 +74,13 @@ def wait_same_rows(context, primary, *nodes):
         wait_for(f"{rows} rows on {node}", lambda n=node: n.sql("select count(*) from t") == rows, 90, 0.3)
         assert not context.writer.missing(node)
         context.incomparable[node] = "gets only archived WAL, and its rows were counted"
+
+
+def stop_site(context, primary, leader, other):
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    other.stop()
+    leader.stop()
 
 
 def archive_discarded_segment(old, new):
@@ -113,10 +129,7 @@ def assert_blocked(leader, command):
 def stopped(context):
     """The site is down while its source fails over and discards an archived segment. It follows the successor."""
     old, new, leader, other = sites(context)
-    commit_and_archive(old)
-    wait_same_rows(context, old, leader, other)
-    other.stop()
-    leader.stop()
+    stop_site(context, old, leader, other)
     archive_discarded_segment(old, new)
     fail_over(old, new)
     context.cluster.start([leader, other])
@@ -130,6 +143,7 @@ def stopped(context):
     leader.exec("rm", "/shared/silent")
     commit_and_archive(new)
     wait_same_rows(context, new, leader, other)
+    leader.ctl("promote-cluster", "--force", timeout=120)  # the failover explains the discarded commit
 
 
 @case("archive-site-diverged")
@@ -231,10 +245,7 @@ def copy_outgrown(context):
 def followed_copy(context):
     """The site starts after a copy was promoted, and follows it. The source's growth raises the alarm."""
     primary, _, leader, other = sites(context)
-    commit_and_archive(primary)
-    wait_same_rows(context, primary, leader, other)
-    other.stop()
-    leader.stop()
+    stop_site(context, primary, leader, other)
     promote_copy(context.cluster)
     publish_copy(context.cluster)
     leader.start()
@@ -277,10 +288,7 @@ def repair_fails(context):
 def first_segment_late(context):
     """The site starts when the archive has the history file and the discarded segment, but not its successor."""
     old, new, leader, other = sites(context)
-    commit_and_archive(old)
-    wait_same_rows(context, old, leader, other)
-    other.stop()
-    leader.stop()
+    stop_site(context, old, leader, other)
     old.sql("insert into t values (0)", timeout=60)
     archive_discarded_segment(old, new)
     old.kill()
@@ -288,6 +296,9 @@ def first_segment_late(context):
     new.heal()
     wait_archived(context.cluster, {"00000002.history"})
     context.cluster.start([leader, other])
+    leader, other = wait_site([leader, other], "in archive recovery")
+    wait_renewals(leader, 4)
+    assert leader.signal(SIDECAR, signal.SIGKILL) and other.signal(SIDECAR, signal.SIGKILL)
     leader, other = wait_site([leader, other], "in archive recovery")
     wait_renewals(leader, 4)
     commit_and_archive(new, 500)
@@ -298,16 +309,12 @@ def first_segment_late(context):
 
 @case("archive-site-followed-copy-promotion")
 def followed_copy_then_promoted(context):
-    """The source has long been quiet when the site starts and follows a copy. Only the promotion can notice."""
+    """The source has one more commit when the site starts and follows a copy. Only the promotion can notice."""
     primary, _, leader, other = sites(context)
-    commit_and_archive(primary)
-    wait_same_rows(context, primary, leader, other)
-    other.stop()
-    leader.stop()
+    stop_site(context, primary, leader, other)
     promote_copy(context.cluster)
     publish_copy(context.cluster)
-    for _ in range(6):
-        commit_and_archive(primary)
+    commit_and_archive(primary)
     leader.start()
     wait_for("the copy's commit", lambda: leader.sql("select count(*) from of_copy"), 60, 0.3)
     remove_standby_cluster(leader)
@@ -330,3 +337,120 @@ def backup_after_copy(context):
     commit_and_archive(primary)
     wait_same_rows(context, primary, leader, other)
     wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")
+
+
+@case("archive-site-followed-sibling")
+def followed_sibling(context):
+    """The source has failed over, and a copy of its former timeline has the highest number."""
+    old, new, leader, other = sites(context)
+    stop_site(context, old, leader, other)
+    catch_up(old, new)
+    fail_over(old, new)
+    promote_copy(context.cluster)
+    publish_copy(context.cluster, "00000003*")
+    context.cluster.start([leader, other])
+    leader, other = wait_site([leader, other], "in archive recovery")
+    wait_for("the copy's commit", lambda: leader.sql("select count(*) from of_copy"), 60, 0.3)
+    remove_standby_cluster(leader)
+    wait_alarm(leader, CONFLICT, "timeline 2 goes on")
+    leader.ctl("switchover", "--force", "--candidate", other.name)
+    leader, other = other, leader
+    assert_blocked(leader, "pgvigilctl dismiss timeline 3")
+    leader.ctl("dismiss", "timeline", "3", "--force")
+    wait_alarm(leader, CONFLICT, "which is dismissed")
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
+    wait_alarm(other, "reinit-required", f"pgvigilctl reinit {other.name}")
+    leader.ctl("reinit", other.name, "--force", timeout=60)
+    wait_same_rows(context, new, wait_primary([leader, other]), other)
+
+
+@case("archive-site-loss-before-fork")
+def loss_before_fork(context):
+    """Both members wait for a timeline whose first segment is lost, and then the archive hangs."""
+    old, new, leader, other = sites(context)
+    stop_site(context, old, leader, other)
+    old.sql("create table lost ()", timeout=60)
+    old.kill()
+    wait_archived(context.cluster, {"00000002.history"})
+    context.cluster.start([leader, other])
+    leader, other = wait_site([leader, other], "in archive recovery")
+    leader.exec("touch", "/shared/silent")
+    leader.ctl("promote-cluster", "--force", "--accept-loss", timeout=180)
+    leader.exec("rm", "/shared/silent")
+    (history,), = leader.sql("select pg_read_file('pg_wal/00000003.history')")
+    assert [line.split()[0] for line in history.splitlines() if line.strip()] == ["1"], history
+    leader.sql("insert into t values (0)", timeout=60)
+    wait_same_rows(context, leader, other)
+    assert not evidence.planned(other, "remove data") and not context.writer.missing(leader)
+
+
+@case("archive-site-full-volume")
+def full_volume(context):
+    """The only running member keeps its data if a new copy does not fit beside it."""
+    primary, _, leader, other = sites(context, disk_mb=600)
+    other.stop()
+    leader.exec("mv", "/shared/base", "/shared/away")
+    leader.exec("sh", "-c", f"fallocate -l $(($(df -m --output=avail {DATA} | tail -n 1) - 50))M {DATA}/filler")
+    assert "no space to keep" in leader.ctl("reinit", leader.name, "--force", "--wait", timeout=120, ok=False)
+    assert not context.writer.missing(leader)
+
+    leader.exec("mv", "/shared/away", "/shared/base")
+    leader.ctl("stop", leader.name, "--force", timeout=200)
+    leader.exec("rm", "-r", PGDATA, f"{DATA}/filler")
+    leader.ctl("start", leader.name)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader)
+
+
+@case("archive-site-history-missing")
+def history_missing(context):
+    """The source skips a number, and the file that reserves it is lost."""
+    old, new, leader, other = sites(context)
+    stop_site(context, old, leader, other)
+    new.exec("sh", "-c", f"echo '# Reserved' >{PGDATA}/pg_wal/00000002.history")
+    old.ctl("switchover", "--force", "--candidate", new.name)
+    commit_and_archive(new, 500)
+    wait_archived(context.cluster, {"00000002.history", "00000003.history"})
+    new.exec("rm", "/shared/00000002.history")
+    context.cluster.start([leader, other])
+    leader, other = wait_site([leader, other], "in archive recovery")
+    wait_for("the alarm", lambda: "00000002.history is missing" in leader.alarms().get(CONFLICT, ""), 120, 1)
+    new.exec("sh", "-c", "echo '# Reserved' >/shared/tmp && mv /shared/tmp /shared/00000002.history")
+    wait_same_rows(context, new, leader, other)
+    wait_no_conflict(leader)
+
+
+@case("archive-site-fork-in-backup")
+def fork_in_backup(context):
+    """Of a copy that forked in the backup's last segment, only the history is left. The backup opens."""
+    primary, _, leader, other = sites(context)
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader, other)
+    label = primary.exec("grep", "^CHECKPOINT LOCATION", "/shared/base/backup_label")
+    (fork,), = primary.sql("select (%s::pg_lsn + 8)::text", label.split()[-1])
+    primary.exec("sh", "-c", f"echo '1 {fork} no recovery target' >/shared/tmp && mv /shared/tmp /shared/00000002.history")
+    wait_alarm(leader, CONFLICT)
+    other.stop()
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=100)
+    wait_alarm(leader, CONFLICT, "pgvigilctl dismiss timeline 2")
+    leader.ctl("dismiss", "timeline", "2", "--force")
+    commit_and_archive(primary)
+    wait_same_rows(context, primary, leader)
+
+
+@case("archive-site-diverged-host")
+def diverged_host(context):
+    """The site streams from a standby that has the discarded WAL too, and that stream stays up."""
+    old, new, leader, other = sites(context)
+    archive_discarded_segment(old, new)
+    wait_for("the discarded commit", lambda: other.sql("select count(*) from discarded"), 60, 0.3)
+    host = context.cluster.witness
+    host.exec("sh", "-c", STANDBY, timeout=120)
+    wait_for("the host's replay", lambda: host.sql("select count(*) from discarded"), 60, 0.3)
+    assert leader.rest("/config", "PATCH", {"standby_cluster": {"host": host.ip}})[0] == 200
+    fail_over(old, new)
+    wait_site([leader, other])
+    wait_for("the alarm", lambda: f"pgvigilctl reinit {leader.name}" in leader.alarms().get(CONFLICT, ""), 120, 1)
+    other.stop()
+    leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
+    wait_same_rows(context, new, leader)

@@ -67,10 +67,15 @@ static bool lists(const char *names, const char *name)
     return names != NULL && strstr(names, name) != NULL;
 }
 
+static const char *next_name(const struct archive_end *search, char ret_name[WAL_NAME_MAX])
+{
+    return wal_file_name(archive_end_next_file(search).file, SEGMENT, ret_name);
+}
+
 static struct fetch fetch_from(const struct archive *archive, const struct archive_end *search)
 {
     char name[WAL_NAME_MAX];
-    archive_end_next_file(search, name);
+    next_name(search, name);
     if (lists(archive->hanging, name))
         return (struct fetch){ .outcome = FETCH_BROKEN };
     if (lists(archive->skipped, name))
@@ -125,10 +130,10 @@ START_TEST(earlier_segments_belong_to_earlier_timelines)
     struct archive_end search = new_search(&archives[0]);
     search.timeline = (struct timeline){ .tli = 2, .n = 1 };
     search.timeline.entries[0] = (struct timeline_entry){ .tli = 1, .switch_at = POSITION - 8 };
-    ck_assert_str_eq(archive_end_next_file(&search, name), "000000020000000000000005");
+    ck_assert_str_eq(next_name(&search, name), "000000020000000000000005");
     search.stage = STAGE_EARLIER_SEGMENT;
     search.missing = 5;
-    ck_assert_str_eq(archive_end_next_file(&search, name), FILE_4);
+    ck_assert_str_eq(next_name(&search, name), FILE_4);
 }
 END_TEST
 
@@ -142,7 +147,7 @@ START_TEST(skips_a_bounded_number_of_unrelated_timelines)
     search.stage = STAGE_HISTORY;
     for (int i = 1; i < 64; i++)
         ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNCHECKED);
-    ck_assert_str_eq(archive_end_next_file(&search, name), "00000043.history");
+    ck_assert_str_eq(next_name(&search, name), "00000043.history");
     ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNPROVEN);
 }
 END_TEST
@@ -172,7 +177,7 @@ START_TEST(another_exit_status_in_the_recheck_is_a_failure)
 }
 END_TEST
 
-static enum archive_verdict search_on_timeline_2(const char *delivered, bool dismissed)
+static enum archive_verdict search_on_timeline_2(int64_t last_commit_us, bool dismissed)
 {
     char name[WAL_NAME_MAX];
     struct archive_end search = { { 2, 1, { { 1, POSITION - 8 } } }, POSITION, SEGMENT };
@@ -180,19 +185,32 @@ static enum archive_verdict search_on_timeline_2(const char *delivered, bool dis
     if (dismissed)
         branch_marks_put(&search.branches, branch_left_by(&search.timeline, 1));
     while (verdict == ARCHIVE_UNCHECKED) {
-        archive_end_next_file(&search, name);
-        bool has = lists(FILE_4, name) || lists(delivered, name);
+        next_name(&search, name);
+        bool has = lists(FILE_4 FILE_5 "000000020000000000000005", name);
         verdict = archive_end_handle_fetch(
-            &search, &(struct fetch){ has ? FETCH_NEW : FETCH_NOTHING, .data_end = has });
+            &search, &(struct fetch){ has ? FETCH_SAME : FETCH_NOTHING, .data_end = has,
+                                      .times = { last_commit_us, .promoted_us = 100 } });
     }
     return verdict;
 }
 
-START_TEST(a_timeline_that_was_left_counts_if_it_is_far_ahead)
+START_TEST(a_timeline_that_was_left_counts_if_it_has_a_later_commit)
 {
-    ck_assert_int_eq(search_on_timeline_2("000000010000000000000006", false), ARCHIVE_ENDS);
-    ck_assert_int_eq(search_on_timeline_2("000000010000000000000009", false), ARCHIVE_HAS_MORE);
-    ck_assert_int_eq(search_on_timeline_2("000000010000000000000009", true), ARCHIVE_ENDS);
+    ck_assert_int_eq(search_on_timeline_2(99, false), ARCHIVE_ENDS);
+    ck_assert_int_eq(search_on_timeline_2(101, false), ARCHIVE_HAS_MORE);
+    ck_assert_int_eq(search_on_timeline_2(101, true), ARCHIVE_ENDS);
+}
+END_TEST
+
+/* The first of the two timelines has no segment of its own. */
+START_TEST(a_second_failover_in_the_segment_has_more)
+{
+    const struct fetch second = { FETCH_NEW,
+                                  .history = { 3, 2, { { 1, POSITION }, { 2, POSITION + 8 } } } };
+    struct archive_end search = new_search(&archives[0]);
+    search.stage = STAGE_HISTORY;
+    search.tried = 1;
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &second), ARCHIVE_HAS_MORE);
 }
 END_TEST
 
@@ -206,7 +224,8 @@ int main(void)
     tcase_add_test(tests, skips_a_bounded_number_of_unrelated_timelines);
     tcase_add_test(tests, tries_a_bounded_number_of_earlier_segments);
     tcase_add_test(tests, another_exit_status_in_the_recheck_is_a_failure);
-    tcase_add_test(tests, a_timeline_that_was_left_counts_if_it_is_far_ahead);
+    tcase_add_test(tests, a_timeline_that_was_left_counts_if_it_has_a_later_commit);
+    tcase_add_test(tests, a_second_failover_in_the_segment_has_more);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

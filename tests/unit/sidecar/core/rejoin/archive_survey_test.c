@@ -1,6 +1,9 @@
 #include "sidecar/core/rejoin/archive_survey.h"
 
+#include <string.h>
+
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -11,7 +14,7 @@ static struct view view;
 static struct archive_survey survey;
 static struct survey_facts facts;
 static struct hidden_files hidden;
-static struct timeline local;
+static struct timeline local, aim;
 static struct archive {
     lsn_t forks[TIMELINES]; /* where each timeline leaves the first; LSN_NONE: it has no history */
     uint64_t end;           /* the first segment of timeline `grows` that is missing */
@@ -32,9 +35,10 @@ static void setup(void)
     copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
     archive_survey_reset(&survey);
     archive = (struct archive){ .end = VIEW_LSN / SEGMENT, .grows = 1 };
-    facts =
-        (struct survey_facts){ .segment_size = SEGMENT, .now = { VIEW_NOW_MS }, .local = &local };
-    local.tli = 0;
+    facts = (struct survey_facts){
+        .segment_size = SEGMENT, .now = { VIEW_NOW_MS }, .local = &local, .aim = &aim
+    };
+    local.tli = aim.tli = aim.n = 0;
 }
 
 static struct fetch fetch(struct wal_file file)
@@ -51,13 +55,13 @@ static struct fetch fetch(struct wal_file file)
 
 static void run_for(int seconds)
 {
-    struct wal_file file;
+    struct fetch_request request;
     for (int i = 0; i < seconds; i++) {
         view.now.ms += 1000;
         facts.now.ms += 1000;
         (void)archive_survey_update(&survey, &facts, &view);
-        while (archive_survey_runs(&view) && archive_survey_next_file(&survey, &view, &file)) {
-            const struct fetch result = fetch(file);
+        while (archive_survey_runs(&view) && archive_survey_next_file(&survey, &view, &request)) {
+            const struct fetch result = fetch(request.file);
             archive_survey_handle_fetch(&survey, &result, view.now);
         }
         hidden = archive_survey_update(&survey, &facts, &view);
@@ -232,9 +236,8 @@ END_TEST
 static void start_aiming_at(lsn_t fork)
 {
     view.pg.state = PG_DOWN;
-    view.pg.down.later_history = (struct timeline){ 3, 2, { { 1, fork }, { 2, fork + 8 } } };
+    aim = (struct timeline){ 3, 2, { { 1, fork }, { 2, fork + SEGMENT } } };
     run_for(1);
-    view.pg.down.later_history = (struct timeline){ .tli = 0 };
     view.pg.state = PG_UP;
     run_for(60);
     ck_assert(hidden.n_segments == 2 && hidden.segments[1].tli == 1);
@@ -244,7 +247,9 @@ static void start_aiming_at(lsn_t fork)
 START_TEST(the_old_timelines_segment_is_hidden_until_the_fork_is_passed)
 {
     start_aiming_at(AHEAD);
-    view.pg.timeline = survey.aim;
+    archive_survey_reset(&survey); /* as by a restart of the sidecar */
+    ck_assert_uint_eq(archive_survey_update(&survey, &facts, &view).n_segments, 2);
+    view.pg.timeline = aim;
     run_for(1);
     ck_assert_uint_eq(hidden.n_segments, 0);
 }
@@ -266,15 +271,16 @@ START_TEST(a_promotion_or_the_old_timelines_growth_ends_the_wait_for_the_new_seg
 }
 END_TEST
 
-START_TEST(a_backup_does_not_stay_closed_for_the_new_segment)
+START_TEST(a_backup_gets_the_segment_that_it_needs_to_become_consistent)
 {
     start_aiming_at(AHEAD);
     view.pg.state = PG_STARTING;
     view.pg.state_since = view.now;
     view.pg.in_backup = _i == 1;
-    run_for(100);
+    run_for(3600);
     ck_assert_uint_eq(hidden.n_segments, 2);
-    run_for(30);
+    facts.asks_for_hidden = true;
+    run_for(1);
     ck_assert_uint_eq(hidden.n_segments, view.pg.in_backup ? 1 : 2);
     ck_assert_uint_eq(hidden.segments[0].tli, 2);
 }
@@ -347,6 +353,70 @@ START_TEST(a_backup_does_not_see_a_history_that_lacks_it)
 }
 END_TEST
 
+START_TEST(an_accepted_loss_restarts_a_server_that_aims_later_once)
+{
+    local = (struct timeline){ 3, 1, { { 1, AHEAD } } };
+    view.policy.promoting = view.requests.accept_loss = true;
+    run_for(1);
+    ck_assert(!promotion_update_memory(&view) && hidden.history == 2);
+    ck_assert(view.requests.restart);
+    DECIDES(&view, "restart", ACT_RESTART);
+    view.guard.tree_alive = false;
+    run_for(1);
+    view.guard.tree_alive = true;
+    local.tli = _i == 0 ? 0 : 3; /* a host can send the history again */
+    run_for(1);
+    ck_assert(promotion_update_memory(&view) && hidden.history == 2 && view.archive.newest == 3);
+}
+END_TEST
+
+START_TEST(an_accepted_loss_needs_no_restart_otherwise)
+{
+    view.policy.promoting = view.requests.accept_loss = true;
+    run_for(1);
+    ck_assert(promotion_update_memory(&view) && !view.requests.restart);
+    ck_assert(hidden.history == 0 && view.archive.newest == 0);
+}
+END_TEST
+
+static bool alarm_says(const char *words)
+{
+    struct alarms alarms = { 0 };
+    conflict_raise_alarm(&alarms, &view);
+    return strstr(alarms.message[ALARM_TIMELINE_CONFLICT], words) != NULL;
+}
+
+START_TEST(a_missing_history_is_reported_once_replay_stands_still)
+{
+    archive.forks[3] = AHEAD;
+    run_for(30);
+    ck_assert(view.archive.gap == 2 && !alarm_says("timeline"));
+    run_for(20);
+    ck_assert(alarm_says("00000002.history") && alarm_says("# Reserved"));
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 3).tli, 3);
+    local = view.archive.timeline;
+    run_for(1);
+    ck_assert(!alarm_says("timeline"));
+    local.tli = 0;
+    archive.forks[2] = AHEAD;
+    run_for(30);
+    ck_assert(!alarm_says("timeline"));
+}
+END_TEST
+
+START_TEST(the_finding_of_a_promotion_is_recorded_once)
+{
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    view.policy.promoting = true;
+    run_for(1);
+    archive_survey_note_rival(&survey, branch_left_by(&view.pg.timeline, 1));
+    run_for(1);
+    branch_marks_put(&view.dcs.branches, view.archive.finding);
+    run_for(1);
+    ck_assert(view.archive.finding.tli == 0 && alarm_says("dismiss timeline 1"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("archive_survey");
@@ -361,7 +431,7 @@ int main(void)
     tcase_add_test(tests, late_segments_of_a_former_primary_are_no_growth);
     tcase_add_test(tests, only_the_newest_histories_are_kept);
     tcase_add_test(tests, missing_numbers_below_do_not_shorten_the_search_above);
-    tcase_add_loop_test(tests, a_backup_does_not_stay_closed_for_the_new_segment, 0, 2);
+    tcase_add_loop_test(tests, a_backup_gets_the_segment_that_it_needs_to_become_consistent, 0, 2);
     tcase_add_test(tests, a_number_below_a_dismissed_timeline_is_found_later);
     tcase_add_test(tests, a_server_that_has_read_a_dismissed_history_is_restarted);
     tcase_add_test(tests, the_growth_of_what_may_be_a_copy_dismisses_nothing);
@@ -371,6 +441,10 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_passed_over_is_watched_too);
     tcase_add_test(tests, a_missing_history_does_not_hide_a_later_one);
     tcase_add_test(tests, a_backup_does_not_see_a_history_that_lacks_it);
+    tcase_add_loop_test(tests, an_accepted_loss_restarts_a_server_that_aims_later_once, 0, 2);
+    tcase_add_test(tests, an_accepted_loss_needs_no_restart_otherwise);
+    tcase_add_test(tests, a_missing_history_is_reported_once_replay_stands_still);
+    tcase_add_test(tests, the_finding_of_a_promotion_is_recorded_once);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

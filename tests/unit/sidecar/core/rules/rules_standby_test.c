@@ -336,6 +336,28 @@ START_TEST(does_not_rewind_when_a_cascading_upstream_refuses)
 }
 END_TEST
 
+/* It has read the history of timeline 2, and the leader's 3 descends from 1. */
+START_TEST(restarts_once_if_the_leader_has_skipped_its_aim)
+{
+    struct view view;
+    struct decision decision;
+    view_of_standby(&view);
+    view_edit_peer(&view, "b")->member.timeline = 3;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = (struct timeline){ 3, 1, { { 1, VIEW_LSN } } };
+    ck_assert(!rule_restart(&view, &decision));
+    view.pg.standby.starved = true;
+    ck_assert(!rule_restart(&view, &decision));
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    DECIDES(&view, "restart", ACT_RESTART);
+    view.pg.newest_history = 3;
+    ck_assert(!rule_restart(&view, &decision));
+    view.pg.newest_history = 0;
+    view.dcs.confirmed = (struct timeline){ 3, 2, { { 1, VIEW_LSN }, { 2, VIEW_LSN } } };
+    ck_assert(!rule_restart(&view, &decision));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_standby");
@@ -352,6 +374,7 @@ int main(void)
     tcase_add_loop_test(tests, a_restart_does_not_skip_the_search, 0, 2);
     tcase_add_test(tests, follows);
     tcase_add_test(tests, restarts);
+    tcase_add_test(tests, restarts_once_if_the_leader_has_skipped_its_aim);
     tcase_add_test(tests, reloads);
     tcase_add_loop_test(tests, reloads_for_a_moved_upstream, 0, 2);
     tcase_add_test(tests, each_alone);

@@ -1,0 +1,184 @@
+#include "sidecar/core/rejoin/rivals.h"
+
+#include "tests/unit/support/suite.h"
+
+enum { SEGMENT = 1 << 24, FIRST = 5, FORK = FIRST * SEGMENT + 4096, TIMELINES = 64 };
+enum { EARLIER = 900, PROMOTED = 1000, LATER = 1100 };
+
+static struct timeline own;
+static struct branch_marks marks;
+static struct rivals rivals;
+static struct mono now;
+static unsigned fetches;
+static uint32_t restored;
+static struct {
+    struct timeline history;
+    uint64_t segments; /* from FIRST on */
+    int64_t commit_us, promoted_us;
+    uint64_t read_from; /* the offset that was last requested for its first segment */
+} archive[TIMELINES];
+
+static void setup(void)
+{
+    for (uint32_t tli = 0; tli < TIMELINES; tli++) {
+        archive[tli].history.tli = 0;
+        archive[tli].segments = 0;
+    }
+    own = (struct timeline){ 3, 1, { { 1, FORK } } };
+    archive[3].history = own;
+    archive[3].segments = 1;
+    archive[3].promoted_us = PROMOTED;
+    marks.n = fetches = restored = 0;
+    now.ms = 1000;
+    rivals_init(&rivals, &own, &marks, SEGMENT);
+}
+
+static struct fetch fetch(struct fetch_request request)
+{
+    const struct wal_file file = request.file;
+    fetches++;
+    if (file.segment == WAL_HISTORY)
+        return (struct fetch){ .history = archive[file.tli].history, .restored = restored };
+    if (file.segment < FIRST || file.segment >= FIRST + archive[file.tli].segments)
+        return (struct fetch){ .outcome = FETCH_NOTHING };
+    ck_assert(request.reads_times);
+    if (file.segment == FIRST)
+        archive[file.tli].read_from = request.times_from;
+    return (
+        struct fetch){ FETCH_NEW, .data_end = 1,
+                       .times = { archive[file.tli].commit_us, archive[file.tli].promoted_us } };
+}
+
+static void pass(bool thorough)
+{
+    now.ms += 10000;
+    for (rivals_begin_pass(&rivals, thorough); !rivals_pass_is_over(&rivals);) {
+        const struct fetch result = fetch(rivals_next_file(&rivals));
+        rivals_handle_fetch(&rivals, &result, now);
+    }
+}
+
+static uint32_t unexplained(void)
+{
+    rivals_init(&rivals, &own, &marks, SEGMENT);
+    pass(true);
+    return rivals_unexplained(&rivals).tli;
+}
+
+static void archive_commits(uint32_t tli, uint64_t segments, int64_t commit_us)
+{
+    archive[tli].segments += segments;
+    archive[tli].commit_us = commit_us;
+}
+
+START_TEST(a_failover_explains_the_commits_before_it)
+{
+    ck_assert(unexplained() == 0 && fetches == 2);
+    archive_commits(1, 1, 0);
+    ck_assert_uint_eq(unexplained(), 0);
+    archive_commits(1, 20, EARLIER);
+    ck_assert(unexplained() == 0 && archive[1].read_from == FORK % SEGMENT);
+    archive_commits(1, 20, EARLIER);
+    ck_assert_uint_eq(unexplained(), 1);
+}
+END_TEST
+
+START_TEST(one_commit_after_the_promotion_is_unexplained)
+{
+    archive_commits(1, 1, LATER);
+    ck_assert(unexplained() == 1 && rivals_unexplained(&rivals).from == FORK);
+    branch_marks_put(&marks, rivals_unexplained(&rivals));
+    ck_assert(!rivals_are_current(&rivals, &own, &marks));
+    ck_assert(unexplained() == 0 && rivals_are_current(&rivals, &own, &marks));
+}
+END_TEST
+
+START_TEST(a_restore_explains_nothing_unless_it_was_in_place)
+{
+    archive_commits(1, 10000, EARLIER);
+    archive[3].promoted_us = 0;
+    ck_assert(unexplained() == 1 && fetches < 100);
+    restored = 3;
+    ck_assert_uint_eq(unexplained(), 0);
+}
+END_TEST
+
+START_TEST(a_missing_successor_explains_nothing_until_it_arrives)
+{
+    archive_commits(1, 1, EARLIER);
+    archive[3].segments = 0;
+    ck_assert_uint_eq(unexplained(), 1);
+    archive[3].segments = 1;
+    pass(true);
+    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, 0);
+}
+END_TEST
+
+/* The old timeline's commits between the two forks are only in the sibling's file. */
+START_TEST(a_sibling_is_read_from_where_the_histories_part)
+{
+    archive[2].history = (struct timeline){ 2, 1, { { 1, FORK + 800 } } };
+    archive_commits(2, 1, LATER);
+    ck_assert(unexplained() == 2 && archive[2].read_from == FORK % SEGMENT);
+    struct branch_mark parent = branch_left_by(&own, 1);
+    parent.dismissed = true;
+    branch_marks_put(&marks, parent);
+    ck_assert_uint_eq(unexplained(), 0);
+}
+END_TEST
+
+START_TEST(every_sibling_and_earlier_ancestor_is_searched)
+{
+    own = (struct timeline){ 60, 3, { { 1, FORK }, { 3, FORK + 8 }, { 4, FORK + 16 } } };
+    archive[60].segments = 1;
+    archive[60].promoted_us = PROMOTED;
+    for (uint32_t tli = 50; tli < 59; tli++)
+        archive[tli].history = (struct timeline){ .tli = tli };
+    archive[59].history = (struct timeline){ 59, 1, { { 1, FORK } } };
+    archive[40].history = (struct timeline){ 40, 1, { { 1, FORK } } };
+    archive_commits(59, 1, EARLIER);
+    ck_assert_uint_eq(unexplained(), 0);
+    archive_commits(1, 1, LATER);
+    ck_assert_uint_eq(unexplained(), 1);
+    archive_commits(40, 1, LATER);
+    ck_assert_uint_eq(unexplained(), 40);
+    rivals_init(&rivals, &own, &marks, SEGMENT);
+    for (int i = 0; i < 2 * RIVALS_MAX; i++)
+        pass(false);
+    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, 40);
+    fetches = 0;
+    pass(false);
+    ck_assert_uint_eq(fetches, 4);
+}
+END_TEST
+
+START_TEST(a_slow_backlog_is_no_growth)
+{
+    for (int i = 0; i < 20; i++) {
+        archive_commits(1, 1, i % 2 == 0 ? EARLIER : 0);
+        pass(false);
+        ck_assert_uint_eq(rivals_growing(&rivals).tli, 0);
+    }
+    for (int i = 0; i < 3; i++) {
+        archive_commits(1, 1, LATER);
+        pass(false);
+    }
+    ck_assert_uint_eq(rivals_growing(&rivals).tli, 1);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("rivals");
+    TCase *tests = tcase_create("rivals");
+    tcase_add_checked_fixture(tests, setup, NULL);
+    tcase_add_test(tests, a_failover_explains_the_commits_before_it);
+    tcase_add_test(tests, one_commit_after_the_promotion_is_unexplained);
+    tcase_add_test(tests, a_restore_explains_nothing_unless_it_was_in_place);
+    tcase_add_test(tests, a_missing_successor_explains_nothing_until_it_arrives);
+    tcase_add_test(tests, a_sibling_is_read_from_where_the_histories_part);
+    tcase_add_test(tests, every_sibling_and_earlier_ancestor_is_searched);
+    tcase_add_test(tests, a_slow_backlog_is_no_growth);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
