@@ -72,16 +72,27 @@ struct op_state {
     max_align_t bytes[];
 };
 
-void *op_state_named(struct pg_op *op, const char *name, size_t size)
+static void *add_state(struct pg_op *op, const char *name, size_t size)
 {
-    for (struct op_state *state = op->states; state != NULL; state = state->next)
-        if (strcmp(state->name, name) == 0)
-            return state->bytes;
     struct op_state *state = mem_new(sizeof(*state) + size);
     state->next = op->states;
     state->name = name;
     op->states = state;
     return state->bytes;
+}
+
+void *op_state_named(struct pg_op *op, const char *name, size_t size)
+{
+    for (struct op_state *state = op->states; state != NULL; state = state->next)
+        if (strcmp(state->name, name) == 0)
+            return state->bytes;
+    return add_state(op, name, size);
+}
+
+const char *op_keep_text(struct pg_op *op, const char *text)
+{
+    size_t size = strlen(text) + 1;
+    return memcpy(add_state(op, "", size), text, size);
 }
 
 void op_set_activity(struct pg_op *op, enum member_state state)

@@ -80,6 +80,8 @@ void op_free(struct pg_op *op);
  * It starts zeroed, and lives as long as the operation. */
 #define op_state(op, type) ((type *)op_state_named(op, #type, sizeof(type)))
 void *op_state_named(struct pg_op *op, const char *name, size_t size);
+/* Returns a copy that lives as long as the operation. */
+const char *op_keep_text(struct pg_op *op, const char *text);
 
 /* These end the operation. The owner is notified from the loop, and `op` must not be used
  * afterwards. */

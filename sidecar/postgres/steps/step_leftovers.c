@@ -23,7 +23,7 @@ struct comparison {
     enum { AS_REWIND_ROLE, AS_SUPERUSER, IN_SPARE_DATABASE } login;
     struct err refusal; /* of the first login */
     struct err doubt;
-    size_t asked; /* the length of the queries that have been sent */
+    const char *queries; /* those that have not been sent */
 };
 
 static void start_reading(struct pg_op *op);
@@ -92,12 +92,6 @@ static void handle_remote_refusal(struct pg_op *op, const struct err *err)
             comparison->refusal.text, op->server->config->name);
 }
 
-static const char *unasked_queries(struct pg_op *op)
-{
-    const struct leftovers_job *job = op->job;
-    return text_str(&job->found.sql) + op_state(op, struct comparison)->asked;
-}
-
 static void after_comparison(struct pg_op *op, const struct tool_result *result)
 {
     enum { PSQL_NO_CONNECTION = 2 };
@@ -112,7 +106,7 @@ static void after_comparison(struct pg_op *op, const struct tool_result *result)
         doubt(op, "could not compare with the leader: ", err.text);
     else if (newline[-1] != 't')
         doubt(op, "relation files, tablespaces or aborted transactions differ on ", op->step.name);
-    else if (unasked_queries(op)[0] != '\0')
+    else if (op_state(op, struct comparison)->queries[0] != '\0')
         ask_source(op);
     else
         conclude(op, (struct fork_check){ .files_match = true });
@@ -120,10 +114,10 @@ static void after_comparison(struct pg_op *op, const struct tool_result *result)
 
 static void ask_source(struct pg_op *op)
 {
-    const char *queries = unasked_queries(op);
+    const char *queries = op_state(op, struct comparison)->queries;
     size_t length = strcspn(queries, "\n");
     auto_text struct text sql = text_newf(LIMIT_FILE, "%.*s", (int)length, queries);
-    op_state(op, struct comparison)->asked += length + (queries[length] == '\n');
+    op_state(op, struct comparison)->queries += length + (queries[length] == '\n');
     const struct config_login superuser = pg_server_remote_superuser(op->server);
     struct conf_target target = pg_server_file_reader_target(op->server, "pgvigil_rewind");
     if (op_state(op, struct comparison)->login != AS_REWIND_ROLE) {
@@ -138,6 +132,7 @@ static void ask_source(struct pg_op *op)
 static void after_files_read(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct leftovers *found = &((struct leftovers_job *)op->job)->found;
+    op_state(op, struct comparison)->queries = op_keep_text(op, text_str(&found->sql));
     if (found->unreserved[0] != '\0')
         doubt(op, "no WAL has reserved the number of ", found->unreserved);
     else if (code != ERR_OK)
@@ -169,7 +164,6 @@ static void start_reading(struct pg_op *op)
     job->control = op->found->control;
     job->oid_limit = op_state(op, struct comparison)->oid_limit;
     job->found.sql = text_new(LEFTOVERS_SQL_MAX);
-    op_state(op, struct comparison)->asked = 0;
     op_work_with_job(op, job, drop_job, read_files, after_files_read);
 }
 
