@@ -367,7 +367,7 @@ def followed_sibling(context):
 @case("archive-site-loss-before-fork")
 def loss_before_fork(context):
     """Both members wait for a timeline whose first segment is lost, and then the archive hangs."""
-    old, new, leader, other = sites(context)
+    old, _, leader, other = sites(context)
     stop_site(context, old, leader, other)
     old.sql("create table lost ()", timeout=60)
     old.kill()
@@ -428,7 +428,7 @@ def fork_in_backup(context):
     wait_same_rows(context, primary, leader, other)
     label = primary.exec("grep", "^CHECKPOINT LOCATION", "/shared/base/backup_label")
     (fork,), = primary.sql("select (%s::pg_lsn + 8)::text", label.split()[-1])
-    primary.exec("sh", "-c", f"echo '1 {fork} no recovery target' >/shared/tmp && mv /shared/tmp /shared/00000002.history")
+    primary.exec("sh", "-c", f"echo '1 {fork} copy' >/shared/tmp && mv /shared/tmp /shared/00000002.history")
     wait_alarm(leader, CONFLICT)
     other.stop()
     leader.ctl("reinit", leader.name, "--force", "--wait", timeout=100)

@@ -70,7 +70,7 @@ static struct wal_times read_from(size_t from)
 START_TEST(only_commits_from_the_offset_on_count)
 {
     append(COMMIT, 900, 40);
-    size_t fork = append(_i, 100, 48);
+    size_t fork = append((enum kind)_i, 100, 48);
     append(ABORT, 200, 40);
     ck_assert_int_eq(read_from(0).last_commit_us, 900);
     ck_assert_int_eq(read_from(fork).last_commit_us, _i <= COMMIT_PREPARED ? 100 : 0);
