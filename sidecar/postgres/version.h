@@ -18,6 +18,9 @@ bool version_has_known_leftovers(int version);
 /* Does a logical slot turn on logical decoding by itself, with wal_level = replica? */
 bool version_decodes_at_replica_level(int version);
 
+/* Does pg_sync_replication_slots() go on until every slot is synchronized? */
+bool version_retries_slot_sync(int version);
+
 static inline int version_major(int version)
 {
     return version / 10000;

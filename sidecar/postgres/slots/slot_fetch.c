@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "sidecar/postgres/slots/slots.h"
+#include "sidecar/postgres/version.h"
 #include "json/json.h"
 
 #define ANCHOR SLOT_RESERVED_PREFIX "seed"
@@ -99,6 +100,26 @@ static void poll_until_synced(struct slot_fetch *fetch)
                         : "PostgreSQL has not synchronized it yet; see the server log");
 }
 
+static void ignore_answer(void *arg, const struct session_answer *answer)
+{
+    (void)arg;
+    (void)answer;
+}
+
+/* Cancels pg_sync_replication_slots() once it has tried every slot and waits to try again. It would
+ * otherwise go on for as long as any slot lags, also one that can never be synchronized. */
+static void end_sync_after_first_pass(struct slot_fetch *fetch)
+{
+    auto_text struct text sql =
+        text_newf(256,
+                  "SELECT pg_cancel_backend(pid) FROM pg_stat_activity"
+                  " WHERE pid = %d AND wait_event = 'ReplicationSlotsyncMain'",
+                  session_backend_pid(fetch->session));
+    if (!session_busy(fetch->anchor))
+        query(fetch, fetch->anchor, text_str(&sql), ignore_answer);
+    source_arm_in(fetch->timer, POLL_MS);
+}
+
 static void run_slot_sync(struct slot_fetch *fetch);
 
 /* Handles the result of pg_sync_replication_slots(). If a local slot has the same name, retries and
@@ -108,7 +129,8 @@ static void on_slot_sync_done(void *arg, const struct session_answer *answer)
     struct slot_fetch *fetch = arg;
     const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
     bool name_taken = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
-    fetch->err = *answer->err;
+    bool canceled = strcmp(answer->sqlstate, "57014") == 0;
+    fetch->err = canceled ? (struct err){ .code = ERR_OK } : *answer->err;
     if (text_starts_with(answer->sqlstate, "08")) {
         err_wrap(&fetch->err, "pg_hba.conf on the primary must admit the replication role to "
                               "postgresql.database");
@@ -134,6 +156,8 @@ static void run_slot_sync(struct slot_fetch *fetch)
     text_add(&sql, "SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
                    " WHERE backend_type = 'slotsync worker'; SELECT pg_sync_replication_slots()");
     query(fetch, fetch->session, text_str(&sql), on_slot_sync_done);
+    if (version_retries_slot_sync(pg_server_version(fetch->server)))
+        begin_wait(fetch, end_sync_after_first_pass, QUERY_MS);
 }
 
 /* ---- the anchor: a temporary physical slot at the primary slot's LSN and catalog_xmin ---- */
@@ -350,25 +374,27 @@ static void on_primary_result(void *arg, const struct tool_result *result)
 }
 
 /* Builds the query for the slot's LSNs, state file and snapshot (absent if the slot has never
- * moved). It runs as the rewind role, which may call pg_read_binary_file. */
+ * moved). It runs as the rewind role, which may call pg_read_binary_file. PostgreSQL 19 pads an
+ * LSN with zeros, but not the snapshot's name. */
 static void build_primary_query(const struct slot_fetch *fetch, struct text *sql)
 {
     const struct slot_spec *slot = &fetch->spec.slot;
     auto_free char *database = session_quote_literal(slot->database);
     auto_free char *plugin = session_quote_literal(slot->plugin);
-    text_addf(sql,
-              "SELECT json_build_object('restart_lsn', restart_lsn, 'confirmed_flush_lsn',"
-              " confirmed_flush_lsn, 'horizon', catalog_xmin::text::bigint, 'next_xid',"
-              " pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 'synced',"
-              " to_jsonb(s) -> 'synced', 'state', encode(state, 'hex'), 'snapshot',"
-              " encode(snapshot, 'hex')) FROM pg_replication_slots AS s,"
-              " pg_read_binary_file('pg_replslot/' || slot_name || '/state', 0, %d, true) AS state,"
-              " pg_read_binary_file('pg_logical/snapshots/' || replace(restart_lsn::text, '/', '-')"
-              " || '.snap', 0, %d, true) AS snapshot WHERE slot_name = '%s'"
-              " AND database = %s AND plugin = %s AND wal_status <> 'lost'"
-              " AND NOT pg_is_in_recovery()%s",
-              LIMIT_SLOT_STATE, LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
-              fetch->spec.seed ? " AND failover" : "");
+    text_addf(
+        sql,
+        "SELECT json_build_object('restart_lsn', restart_lsn, 'confirmed_flush_lsn',"
+        " confirmed_flush_lsn, 'horizon', catalog_xmin::text::bigint, 'next_xid',"
+        " pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 'synced',"
+        " to_jsonb(s) -> 'synced', 'state', encode(state, 'hex'), 'snapshot',"
+        " encode(snapshot, 'hex')) FROM pg_replication_slots AS s,"
+        " pg_read_binary_file('pg_replslot/' || slot_name || '/state', 0, %d, true) AS state,"
+        " pg_read_binary_file('pg_logical/snapshots/'"
+        " || regexp_replace(restart_lsn::text, '/0*(?=.)', '-') || '.snap', 0, %d, true) AS snapshot WHERE slot_name = '%s'"
+        " AND database = %s AND plugin = %s AND wal_status <> 'lost'"
+        " AND NOT pg_is_in_recovery()%s",
+        LIMIT_SLOT_STATE, LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
+        fetch->spec.seed ? " AND failover" : "");
 }
 
 static void fail_no_address(struct slot_fetch *fetch)

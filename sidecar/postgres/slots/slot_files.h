@@ -30,7 +30,7 @@ lsn_t slot_file_restart_lsn(const struct slot_file *file);
  * 0 while a slot is temporary or unreadable, as during its synchronization. Blocks. */
 lsn_t slot_files_oldest_lsn(const char *data_dir, const char *except);
 /* Clears the `synced` flag: a promoted standby's slots keep it, and a standby cannot advance such a
- * slot. Returns false and changes nothing if the format is not that of PostgreSQL 17 and 18. */
+ * slot. Returns false and changes nothing if the format is not that of PostgreSQL 17 to 19. */
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
 
 /* Installs or removes the slots; the server must be stopped. Each is old, new or absent after a

@@ -167,6 +167,8 @@ def at_replica_level(context):
     patch(cluster, {"slots": {"cdc": CDC}})
     wait_slot(old, "cdc")
     wait_synchronized(new, "cdc")
+    wait_for("the end of the synchronization", lambda: "slot cdc is synchronized" in new.logs(), 30, 0.5)
+    assert "canceling statement due to statement timeout" not in new.logs()
     context.writer.wait_writes(30)
     unread = rows_in("".join(f"{data}\n" for data, in old.sql(
         "select data from pg_logical_slot_peek_changes('cdc', null, null)", timeout=60)))
