@@ -1,6 +1,7 @@
 """Upgrade from release 0.1.0, installed with its own chart, to this tree."""
 from kubelab import images
 from kubelab.cluster import wait_for
+from kubelab.credentials import earlier_keys
 from lab import released
 
 from . import DEFAULTS, case
@@ -17,7 +18,7 @@ def state(release):
             "app password": release.sql("select rolpassword from pg_authid where rolname = 'app'"),
             "config": release.rest(pods[0], "/config"),
             "claims": [claim["metadata"]["uid"] for claim in release.get("pvc")["items"]],
-            "secrets": [release.get("secret", f"{release.name}-{name}")["data"] for name in ("credentials", "app")]}
+            "secrets": [earlier_keys(release, f"{release.name}-{name}") for name in ("credentials", "app")]}
 
 
 @case("upgrade-from-release", own=True, **VALUES)

@@ -5,7 +5,7 @@ import re
 from kubelab import images
 from kubelab.backups import archive_all, backup_labels
 from kubelab.cluster import wait_for
-from kubelab.credentials import secret, set_secret, user_of
+from kubelab.credentials import earlier_keys, secret, set_secret, user_of
 from kubelab.plugin import output
 from kubelab.poolers import wait_poolers
 from kubelab.release import CHART
@@ -83,17 +83,17 @@ def lasting_state(release):
         "extensions": release.sql("select extname from pg_extension order by 1", database="shop"),
         "config": release.rest("db-0", "/config"),
         "claims": [claim["metadata"]["uid"] for claim in release.get("pvc")["items"]],
-        "secrets": [release.get("secret", f"db-{name}")["data"] for name in SECRETS],
+        "secrets": [earlier_keys(release, f"db-{name}") for name in SECRETS],
         "backups": wait_for("the list of backups", lambda: backup_labels(release), 180, 2),
     }
 
 
-def check_rotation(release):
+def check_rotation(release, keys):
     set_secret(release, "db-role-shop", password="after-the-upgrade")
 
     def rotated():
-        uri = release.secret("db-role-shop", "pooler-uri")
-        return "after-the-upgrade" in uri and user_of(release, uri) == "shop"
+        uris = [release.secret("db-role-shop", key) for key in keys]
+        return all("after-the-upgrade" in uri and user_of(release, uri) == "shop" for uri in uris)
     wait_for("the new password", rotated, 150, 1)
 
 
@@ -136,7 +136,7 @@ def upgrade_with_features(context, version, roll_back=False):
     release.kill_postmaster(primary)
     release.wait_primary(other_than=primary)
     wait_steady(release)
-    check_rotation(release)
+    check_rotation(release, ["pooler-uri"] if roll_back else ["pooler-uri", "read-uri"])
     acknowledged = {(line[2], line[3]) for line in writer.lines() if line[0] == "A"}
     archive_all(release)
     assert not acknowledged - received - consume(release), "the logical slot has skipped rows"

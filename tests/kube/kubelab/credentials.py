@@ -7,6 +7,13 @@ import tempfile
 from kubelab import pki
 from lab.docker import CommandFailed
 
+READ_KEYS = ("read-uri", "read-jdbc-uri")
+
+
+def earlier_keys(release, name):
+    """A Secret's data, without the keys that it gains in an upgrade from 1.0.0 or earlier."""
+    return {key: value for key, value in release.get("secret", name)["data"].items() if key not in READ_KEYS}
+
 
 def secret(release, name, **data):
     release.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data})
