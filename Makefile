@@ -242,7 +242,7 @@ help:
 
 ## deb: build the Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
 ## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing, PGBOUNCER_SOURCE, PGBOUNCER_SHA256)
-## push: build them on fresh base layers, and push them to REGISTRY=host/folder
+## push: build them on fresh base layers, and push them to REGISTRY=host/folder (NEWER_PGBACKREST=none)
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
 ## manifests: regenerate deploy/kubernetes/pgvigil.yaml from the chart
 
@@ -269,6 +269,7 @@ images: all
 	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)$(addprefix -,$(ETCD_TAG))
 	@scripts/setup/stage_image.sh sidecar pgvigil/tools$(addprefix :,$(PGBACKREST)) pgvigil/sidecar:$(VERSION) $(PROGRAMS)
+	$(if $(PGBACKREST),@docker tag pgvigil/sidecar:$(VERSION) pgvigil/sidecar:$(VERSION)-newer-pgbackrest)
 	@scripts/setup/stage_image.sh controller pgvigil/runtime pgvigil/controller:$(VERSION) $(PROGRAMS)
 
 manifests:

@@ -122,6 +122,8 @@ upgrade:
 
 sidecar:
   image: pgvigil/sidecar:1.1.0
+  # Takes pgBackRest from that image's tag with the suffix -newer-pgbackrest. PostgreSQL 19 needs it for backups and restores.
+  newerPgbackrest: false
   logLevel: info
   # The CPU request is well above normal use so that failover stays fast on a busy node.
   resources:

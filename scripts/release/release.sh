@@ -1,6 +1,6 @@
 #!/bin/sh
 # release.sh push | release: the make targets of these names; see docs/internals/release.md.
-# Reads REGISTRY, VERSION, BUILD, COSIGN_KEY, SOURCE_URL, MAINTAINER and REFRESH from the environment.
+# Reads REGISTRY, VERSION, BUILD, COSIGN_KEY, SOURCE_URL, MAINTAINER, NEWER_PGBACKREST and REFRESH from the environment.
 set -eu
 # shellcheck source=../setup/common.sh
 . "$(dirname -- "$0")/../setup/common.sh"
@@ -9,7 +9,12 @@ cd "$repo"
 target=$1
 registry=${REGISTRY:-}
 registry=${registry%/}
-parts="sidecar etcd controller"
+defaults="sidecar etcd controller"
+# A second tag of the sidecar has the pgBackRest of this Debian suite.
+suite=${NEWER_PGBACKREST:-testing}
+newer=sidecar-newer-pgbackrest
+parts=$defaults
+[ "$suite" = none ] || parts="$parts $newer"
 out=$BUILD/release
 # Only the shipped images are refreshed, not those that the package is built in.
 refresh=${REFRESH:-$(date +%s)}
@@ -28,6 +33,8 @@ check_input() {
 		fail "invalid SOURCE_URL. Give the address of the repository's page, without credentials."
 	[ -z "${MAINTAINER:-}" ] || printf '%s\n' "$MAINTAINER" | grep -Eqx '[^<>"\\]+ <[^<>"\\ ]+@[^<>"\\ ]+>' ||
 		fail "invalid MAINTAINER=$MAINTAINER. Use the form: Name <address>"
+	printf '%s\n' "$suite" | grep -Eqx '[a-z][a-z-]*' ||
+		fail "invalid NEWER_PGBACKREST=$suite. Give a suite of Debian, such as testing, or none."
 	[ "$target" = release ] || return 0
 	case ${registry%%/*} in
 	*.* | *:* | localhost) ;;
@@ -53,13 +60,14 @@ find_tools() {
 image_name() {
 	suffix=
 	[ "$1" != etcd ] || [ "${ETCD:-3.5}" = 3.5 ] || suffix=-etcd$ETCD
-	echo "$registry/$1:$VERSION$suffix"
+	[ "$1" != "$newer" ] || suffix=${newer#sidecar}
+	echo "$registry/${1%%-*}:$VERSION$suffix"
 }
 
 label_image() {
 	oci=--label=org.opencontainers.image
 	revision=$(git rev-parse HEAD 2>/dev/null || true)
-	echo "FROM pgvigil/$1:release" | DOCKER_BUILDKIT=0 docker build -t "$(image_name "$1")" \
+	echo "FROM pgvigil/${1%%-*}:release" | DOCKER_BUILDKIT=0 docker build -t "$(image_name "$1")" \
 		"$oci.title=pgvigil $1" "$oci.version=$VERSION" ${revision:+"$oci.revision=$revision"} \
 		${SOURCE_URL:+"$oci.source=$SOURCE_URL"} ${MAINTAINER:+"$oci.authors=$MAINTAINER"} -
 }
@@ -77,9 +85,13 @@ build_images() {
 		step release-pull "pulling debian:trixie-slim" docker pull debian:trixie-slim ||
 			say "continuing with the local copy, whose packages are upgraded"
 	fi
-	# shellcheck disable=SC2086 # one word for each image
-	REFRESH=$refresh scripts/setup/images.sh $parts
 	for part in $parts; do
+		if [ "$part" = "$newer" ]; then
+			REFRESH=$refresh PGBACKREST=$suite scripts/setup/images.sh sidecar ||
+				fail "cannot build the sidecar with the pgBackRest of Debian's $suite. NEWER_PGBACKREST=none leaves that tag out."
+		else
+			REFRESH=$refresh scripts/setup/images.sh "$part"
+		fi
 		step "release-label-$part" "labelling $part" label_image "$part"
 	done
 }
@@ -112,12 +124,18 @@ push_images() {
 	done
 }
 
+pushed() {
+	grep -F "$(image_name "$1")@" "$out/digests.txt"
+}
+
 push_chart() {
 	chart=$out/chart
 	cp -R charts/pgvigil "$chart"
 	describe_chart >>"$chart/Chart.yaml"
-	for part in $parts; do
-		image=$(grep -F "$registry/$part:" "$out/digests.txt")
+	[ "$suite" = none ] || printf 'annotations: {pgvigil/sidecar-digests: "%s %s"}\n' \
+		"$(pushed sidecar | cut -d@ -f2)" "$(pushed "$newer" | cut -d@ -f2)" >>"$chart/Chart.yaml"
+	for part in $defaults; do
+		image=$(pushed "$part")
 		sed -i "s|pgvigil/$part:$VERSION|$image|" "$chart/values.yaml" "$chart/README.md"
 		grep -qF "image: $image" "$chart/values.yaml" || fail "the chart's $part.image is not pgvigil/$part:$VERSION"
 	done

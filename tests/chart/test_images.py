@@ -4,6 +4,7 @@ import re
 import pytest
 
 from kubelab.release import CHART
+from rendering import chart_copy, refused, render
 from soundness import ALL, ROOT, containers, load, workloads
 
 
@@ -38,3 +39,29 @@ def test_no_command_of_the_manual_allows_a_pull():
     assert len(commands) > 20
     for command in commands:
         assert "localImages=true" in command or ("--reuse-values" in command and "--install" not in command), command
+
+
+def test_the_newer_pgbackrest_keeps_registry_and_digests(release):
+    ordinary, newer, other = (f"sha256:{digit * 64}" for digit in "123")
+
+    def values(image):
+        return {"sidecar": {"image": image, "newerPgbackrest": True}, "upgrade": {"from": "postgres:16.14-trixie"},
+                "backup": {"enabled": True, "volume": {"size": "1Gi"}}}
+
+    with chart_copy() as chart:
+        def suppliers(image):
+            found = [c for _, pod in workloads(render(release, values(image), chart)) for c in containers(pod)]
+            assert {c["image"] for c in found if c["name"] == "sidecar"} == {image}
+            return {c["image"] for c in found if c["name"] in ("pgbackrest", "backup")}
+
+        refused(release, values(f"r.test/sidecar:1@{ordinary}"), "its own digest", chart)
+        description = (chart / "Chart.yaml").read_text()
+        version = re.search(r"appVersion: (.*)", description)[1]
+        (chart / "Chart.yaml").write_text(f"{description}annotations: {{pgvigil/sidecar-digests: {ordinary} {newer}}}\n")
+        assert suppliers("r.test:5000/sidecar:1") == {"r.test:5000/sidecar:1-newer-pgbackrest"}
+        for tag in (f":{version}", ""):
+            assert suppliers(f"r.test:5000/sidecar{tag}@{ordinary}") == {
+                f"r.test:5000/sidecar:{version}-newer-pgbackrest@{newer}"}
+        given = f"r.test/sidecar:1-newer-pgbackrest@{other}"
+        assert suppliers(given) == {given}
+        refused(release, values(f"r.test/sidecar:1@{other}"), "its own digest", chart)

@@ -149,8 +149,8 @@
 {{/* Copies pgBackRest out of the sidecar image, for a container of the PostgreSQL image. */}}
 {{- define "pgvigil.pgbackrestInit" -}}
 - name: pgbackrest
-  image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
+  image: {{ include "pgvigil.image" (dict "root" . "image" (include "pgvigil.pgbackrestImage" .)) }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" (include "pgvigil.pgbackrestImage" .)) }}
   command: [/bin/sh, -ec, "cp -Rf /opt/pgbackrest/* /copy/; cp -f /usr/local/bin/pgvigil-restore /copy/bin/"]
   securityContext: {{ include "pgvigil.security" . | nindent 4 }}
   resources: {{ toYaml .Values.sidecar.resources | nindent 4 }}
@@ -187,8 +187,8 @@ log: {level: {{ .Values.sidecar.logLevel }}, type: json}
 {{/* It has no probes, and the guard restarts the program, so that the pod's readiness does not depend on it. */}}
 {{- define "pgvigil.backupContainer" -}}
 - name: backup
-  image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
-  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.sidecar.image) }}
+  image: {{ include "pgvigil.image" (dict "root" . "image" (include "pgvigil.pgbackrestImage" .)) }}
+  imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" (include "pgvigil.pgbackrestImage" .)) }}
   command: [pgvigil-guard, --supervise, --grace, "1", --, pgvigil-backup, run, /etc/pgbackrest/pgvigil-backup.yml]
   env:
     - name: PGVIGIL_NAME

@@ -7,6 +7,20 @@
 {{- end }}
 {{- end }}
 
+{{/* The sidecar image that supplies pgBackRest. A published chart has an annotation with the digests of both tags. It is
+     no value, because `--reuse-values` would keep that beside a new sidecar.image. */}}
+{{- define "pgvigil.pgbackrestImage" -}}
+{{- $suffix := "-newer-pgbackrest" }}
+{{- $parts := splitList "@" .Values.sidecar.image }}
+{{- $digests := index .Chart.Annotations "pgvigil/sidecar-digests" | splitList " " }}
+{{- if or (not .Values.sidecar.newerPgbackrest) (hasSuffix $suffix (first $parts)) }}{{ .Values.sidecar.image }}
+{{- else if eq (len $parts) 1 }}{{ .Values.sidecar.image }}{{ $suffix }}
+{{- else if eq (last $parts) (first $digests) }}{{ regexReplaceAll ":[^:/]+$" (first $parts) "" }}:{{ .Chart.AppVersion }}{{ $suffix }}@{{ last $digests }}
+{{- else }}
+{{- fail (printf "sidecar.newerPgbackrest: this chart knows no such counterpart of the digest in sidecar.image. Set sidecar.image to the tag %s%s with its own digest" .Chart.AppVersion $suffix) }}
+{{- end }}
+{{- end }}
+
 {{/* Not empty if `image` is in Docker Hub's namespace pgvigil, which is not this project's. */}}
 {{- define "pgvigil.isLocalImage" -}}
 {{ if regexMatch "^((index[.])?docker[.]io/)?pgvigil/" (include "pgvigil.image" .) }}true{{ end }}

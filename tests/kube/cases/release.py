@@ -2,6 +2,7 @@
 import contextlib
 import datetime
 import json
+import os
 import socket
 import tempfile
 import urllib.request
@@ -57,13 +58,16 @@ def publish(folder, keys):
     """Makes a signed release and verifies it as the manual says. Returns the references with their digests."""
     cosign = ("env", "COSIGN_PASSWORD=test", tool("cosign"))
     run(*cosign, "generate-key-pair", "--output-key-prefix", f"{keys}/cosign")
-    run("env", "-u", "MAKEFLAGS", "COSIGN_PASSWORD=test", f"REFRESH={datetime.datetime.now(datetime.UTC).date()}",
+    # A release accepts no expired index of Debian's testing, so on such a mirror the second tag is built from stable.
+    suite = "stable" if os.environ.get("PGVIGIL_SNAPSHOT") else "testing"
+    run("env", "-u", "MAKEFLAGS", "-u", "PGVIGIL_SNAPSHOT", "COSIGN_PASSWORD=test", f"NEWER_PGBACKREST={suite}",
+        f"REFRESH={datetime.datetime.now(datetime.UTC).date()}",
         "make", "-C", str(ROOT), "release", "BUILD=build", f"REGISTRY={folder}", f"COSIGN_KEY={keys}/cosign.key",
         f"SOURCE_URL={SOURCE}", "MAINTAINER=Database team <db@example.org>",
         timeout=1800)
     checked = run("env", "-C", str(FILES), "sha256sum", "--check", "SHA256SUMS")
     assert all(name in checked for name in (".deb", "kubectl-pgvigil", ".tgz")), checked
-    assert checked.count(".spdx.json") == 3, checked
+    assert checked.count(".spdx.json") == 4, checked
     assert SOURCE in run("tar", "-xOf", str(next(FILES.glob("*.tgz"))), "pgvigil/Chart.yaml")
     assert "db@example.org" in run("dpkg-deb", "--field", str(next(FILES.glob("*.deb"))), "Maintainer")
     assert SOURCE in docker("inspect", "-f", "{{.Config.Labels}}", (FILES / "digests.txt").read_text().split("@")[0])
@@ -92,6 +96,9 @@ def from_registry(context):
         used = {container["image"] for pod in release.pods()
                 for container in pod["spec"]["containers"] + pod["spec"].get("initContainers", [])}
         assert {image for image in used if not image.startswith("docker.io/postgres:")} == set(references[:3]), used
+        newer = release.helm("template", release.name, f"oci://{folder}/pgvigil", "--plain-http",
+                             "--set=sidecar.newerPgbackrest=true,backup.enabled=true,backup.volume.size=1Gi")
+        assert "-newer-pgbackrest@" in references[3] and f"image: {references[3]}" in newer, references
         context.begin_watch()
         began = context.load().now()
         release.kill_postmaster(primary)
