@@ -13,8 +13,10 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "cluster/backup.h"
+#include "cluster/tested.h"
 #include "cluster/timeline.h"
 #include "pgbackrest/source.h"
+#include "pgbackrest/version.h"
 #include "json/json.h"
 
 enum { ROLE_CHANGE_WAIT_MS = 2000, SEARCH_POLL_MS = 50, SEARCH_BEGINS_MS = 60000 };
@@ -266,12 +268,32 @@ static int64_t last_backup_stop_time(json_t *catalog)
     return json_int_at_path(json_array_get(backups, json_array_size(backups) - 1), "stop");
 }
 
+/* pgBackRest's own error names only the control file's version. A member without data passes. */
+static enum err_code check_program(struct agent *agent, struct err *err)
+{
+    static const char *const args[] = { "help", "backup", NULL };
+    char path[LIMIT_PATH];
+    auto_text struct text version = text_new(LIMIT_NAME), help = text_new(LIMIT_FILE);
+    struct err cause;
+    path_join(path, json_text_at_path(agent->instructions, "data_dir"), "PG_VERSION");
+    (void)file_read(path, &version, NULL);
+    int major = (int)strtol(text_str(&version), NULL, 10);
+    if (!pgbackrest_needs_check(major))
+        return ERR_OK;
+    enum err_code code = agent_query_text(agent, args, &help, err);
+    if (code == ERR_OK && pgbackrest_check_version(text_str(&help), major, &cause) != ERR_OK)
+        return err_set(err, cause.code, "%s; " PGBACKREST_REMEDY, cause.text);
+    return code;
+}
+
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
     bool primary = json_true_at_path(agent->instructions, "role.primary");
     int64_t known_stop = last_backup_stop_time(json_at_path(agent->status, "catalog"));
     auto_json json_t *catalog = NULL;
-    enum err_code code = read_catalog(agent, &catalog, err);
+    enum err_code code = check_program(agent, err);
+    if (code == ERR_OK)
+        code = read_catalog(agent, &catalog, err);
     if (code == ERR_CONFLICT && json_object_get(agent->instructions, "predecessor") != NULL)
         code = follow_major_upgrade(agent, primary, &catalog, err);
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)

@@ -277,7 +277,8 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
             err, ERR_REFUSED,
             "the target is from before a major upgrade; restore it into a new cluster of PostgreSQL %s (docs/backup/restore.md)",
             catalog->version);
-    if ((code = find_timeline(recovery, err)) != ERR_OK)
+    code = repository_check_program(&options->source, (int)strtol(catalog->version, NULL, 10), err);
+    if (code != ERR_OK || (code = find_timeline(recovery, err)) != ERR_OK)
         return code;
     code = catalog_choose_backup(catalog, &options->target, clock_wall(), &recovery->chosen, err);
     return code == ERR_OK ? code : recovery_append_window_to_error(recovery, err);

@@ -4,7 +4,9 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/tested.h"
 #include "pgbackrest/messages.h"
+#include "pgbackrest/version.h"
 #include "program/progress.h"
 #include "program/subprocess.h"
 #include "json/json.h"
@@ -65,6 +67,19 @@ enum err_code repository_query(const struct repository *repository, const char *
     pgbackrest_begin_command(repository, subcommand, &command);
     command_add(&command, "%s", argument);
     return run_pgbackrest(&command, output, err);
+}
+
+enum err_code repository_check_program(const struct repository *repository, int major,
+                                       struct err *err)
+{
+    auto_text struct text help = text_new(LIMIT_FILE);
+    struct err cause;
+    if (!pgbackrest_needs_check(major))
+        return ERR_OK;
+    enum err_code code = repository_query(repository, "help", "restore", &help, err);
+    if (code == ERR_OK && pgbackrest_check_version(text_str(&help), major, &cause) != ERR_OK)
+        return err_set(err, cause.code, "%s; " PGBACKREST_REMEDY, cause.text);
+    return code;
 }
 
 bool repository_responds(const struct repository *repository)

@@ -9,6 +9,9 @@
 /* Appends the output of a pgBackRest command with one argument. */
 enum err_code repository_query(const struct repository *repository, const char *subcommand,
                                const char *argument, struct text *output, struct err *err);
+/* Fails if this pgBackRest is too old for the major version. */
+enum err_code repository_check_program(const struct repository *repository, int major,
+                                       struct err *err);
 /* Asks for one small file. Unlike a listing, that takes no longer as the archive grows. */
 bool repository_responds(const struct repository *repository);
 enum err_code repository_read_catalog(const struct repository *repository,

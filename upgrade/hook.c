@@ -4,6 +4,8 @@
 
 #include "base/clean.h"
 #include "base/limits.h"
+#include "cluster/tested.h"
+#include "pgbackrest/version.h"
 #include "json/json.h"
 
 static const char *variable(const char *name)
@@ -43,11 +45,14 @@ bool hook_allows_unrehearsed(const struct hook *hook)
     return hook->unchanged || json_true_at(hook->cluster, "upgraded");
 }
 
-void hook_add_obstacles(const struct hook *hook, struct findings *findings)
+void hook_add_obstacles(const struct hook *hook, int to, struct findings *findings)
 {
     const char *old = variable("HOOK_OLD_SYSTEM"), *new = variable("HOOK_NEW_SYSTEM");
+    struct err err;
     if (!hook->active)
         return;
+    if (pgbackrest_check_version(variable("HOOK_PGBACKREST"), to, &err) != ERR_OK)
+        findings_add(findings, "obstacle", "%s; " PGBACKREST_REMEDY ".", err.text);
     if (!text_equal(old, new))
         findings_add(
             findings, "obstacle",

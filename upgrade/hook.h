@@ -4,7 +4,8 @@
  *   HOOK_WANTED     the images in the new values; set only in the hook
  *   HOOK_INSTALLED  those in the installed values
  *   HOOK_CLUSTER    the output of "pgvigilctl upgrade --check --cluster-only -f json"
- *   HOOK_OLD_SYSTEM, HOOK_NEW_SYSTEM  the images' distribution releases */
+ *   HOOK_OLD_SYSTEM, HOOK_NEW_SYSTEM  the images' distribution releases
+ *   HOOK_PGBACKREST the output of "pgbackrest version" in the new values, if they have backups */
 #include "upgrade/findings.h"
 
 struct hook {
@@ -24,4 +25,4 @@ bool hook_prepare_password(void);
  * must not start an upgrade that nobody has rehearsed. */
 bool hook_allows_unrehearsed(const struct hook *hook);
 /* Adds the obstacles that the leader and the images show. */
-void hook_add_obstacles(const struct hook *hook, struct findings *findings);
+void hook_add_obstacles(const struct hook *hook, int to, struct findings *findings);

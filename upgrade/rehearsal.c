@@ -163,7 +163,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (rehearsal->to > POSTGRES_NEWEST_TESTED)
         return err_set(
             err, ERR_INVALID,
-            "this release of pgvigil supports PostgreSQL up to %d, and its pgBackRest cannot archive %d; upgrade pgvigil first",
+            "this release of pgvigil supports PostgreSQL up to %d, not %d; upgrade pgvigil first",
             POSTGRES_NEWEST_TESTED, rehearsal->to);
     enum err_code code =
         tool_find_programs(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
@@ -186,7 +186,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (rehearsal->pause_s > 0)
         progress_print(
             "All standbys stop serving until they are cloned. Until the first clone, there is one copy of the data and no automatic failover.");
-    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
+    hook_add_obstacles(&rehearsal->hook, rehearsal->to, &rehearsal->findings);
     findings_print(&rehearsal->findings);
     return code;
 }
@@ -216,7 +216,7 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
         "The rehearsal %s. Repair the cluster, or allow that login in postgresql.hba. To go on without a "
         "rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks.",
         err->text);
-    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
+    hook_add_obstacles(&rehearsal->hook, rehearsal->to, &rehearsal->findings);
     findings_print(&rehearsal->findings);
     return ERR_OK;
 }

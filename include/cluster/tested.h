@@ -1,4 +1,11 @@
 #pragma once
-/* A later major version of PostgreSQL runs, with a warning. */
+/* A later major version of PostgreSQL runs with a warning, but is no target of an upgrade. */
 
-enum { POSTGRES_NEWEST_TESTED = 18 };
+enum { POSTGRES_NEWEST_TESTED = 19 };
+/* That of the releases before 1.1.0, whose members do not publish theirs. */
+enum { POSTGRES_NEWEST_UNPUBLISHED = 18 };
+
+/* For a pgBackRest that is too old for the major version (pgbackrest/version.h). */
+#define PGBACKREST_REMEDY                                                                                                 \
+    "install a newer pgBackRest, or set the Helm value sidecar.newerPgbackrest=true for the sidecar tag " PGVIGIL_VERSION \
+    "-newer-pgbackrest"

@@ -96,7 +96,8 @@ struct upgrade {
     X(UNARCHIVED, "unarchived")                                                                    \
     X(LEFTOVERS, "leftovers")                                                                      \
     X(NO_RESTORE, "restore")                                                                       \
-    X(NO_SPACE, "space")
+    X(NO_SPACE, "space")                                                                           \
+    X(OLD_PGBACKREST, "pgbackrest")
 
 #define UPGRADE_FINDING_ENUM(name, text) UPGRADE_FOUND_##name,
 enum upgrade_finding { UPGRADE_FINDINGS(UPGRADE_FINDING_ENUM) };
@@ -112,6 +113,7 @@ struct upgrade_report {
     bool own_slots;                  /* this standby has slots that its clone would lack */
     bool moved_back;                 /* its data directory is one that a restore keeps */
     char detail[UPGRADE_DETAIL_MAX]; /* of the finding */
+    int newest_major;                /* that its pgvigil can upgrade to; 0: not published */
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);

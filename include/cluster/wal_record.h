@@ -1,5 +1,5 @@
 #pragma once
-/* Parses the output of pg_waldump, of PostgreSQL 15 to 18 and in the C locale. postgres/waldump.h has
+/* Parses the output of pg_waldump, of PostgreSQL 15 to 19 and in the C locale. postgres/waldump.h has
  * its command line. */
 #include <stddef.h>
 

@@ -136,7 +136,8 @@ struct upgrade_report upgrade_report_from_json(const json_t *member)
                                      .superseded = json_true_at(json, "superseded"),
                                      .unfinished = json_true_at(json, "unfinished"),
                                      .own_slots = json_true_at(json, "own_slots"),
-                                     .moved_back = json_true_at(json, "moved_back") };
+                                     .moved_back = json_true_at(json, "moved_back"),
+                                     .newest_major = (int)json_int_at(json, "newest_major") };
     for (size_t i = 0; i < sizeof(finding_names) / sizeof(finding_names[0]); i++)
         if (text_equal(json_string_at(json, "finding"), finding_names[i]))
             report.finding = (enum upgrade_finding)i;
@@ -152,8 +153,9 @@ void upgrade_report_to_json(const struct upgrade_report *report, json_t *member)
     if (report->survey != 0 || report->superseded || report->unfinished)
         json_object_set_new(
             member, "pgvigil_upgrade",
-            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s,s:o*}", "survey", (json_int_t)report->survey,
+            json_pack("{s:I,s:s,s:b,s:b,s:b,s:s,s:o*,s:i}", "survey", (json_int_t)report->survey,
                       "finding", finding_names[report->finding], "superseded", report->superseded,
                       "unfinished", report->unfinished, "own_slots", report->own_slots, "detail",
-                      report->detail, "moved_back", report->moved_back ? json_true() : NULL));
+                      report->detail, "moved_back", report->moved_back ? json_true() : NULL,
+                      "newest_major", report->newest_major));
 }

@@ -210,7 +210,8 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, unfinished)                                                                        \
     FIELD(bool, own_slots)                                                                         \
     FIELD(bool, moved_back)                                                                        \
-    TEXT(detail, UPGRADE_DETAIL_MAX)
+    TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
+    FIELD(int, newest_major)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \

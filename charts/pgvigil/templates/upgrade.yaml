@@ -43,6 +43,9 @@ spec:
       initContainers:
         {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" true) | nindent 8 }}
         {{- include "pgvigil.upgradeInit" (dict "root" . "old" (first $images) "new" (last $images)) | trim | nindent 8 }}
+        {{- if include "pgvigil.backup" . }}
+        {{- include "pgvigil.pgbackrestInit" . | nindent 8 }}
+        {{- end }}
         # The last container judges this one's report. A NetworkPolicy can take a moment to admit a new pod.
         - name: members
           command:
@@ -103,6 +106,9 @@ spec:
               read -r _ HOOK_OLD_SYSTEM <version
               read -r new HOOK_NEW_SYSTEM <new-version
               HOOK_CLUSTER=$(cat cluster.json)
+              {{- if include "pgvigil.backup" . }}
+              HOOK_PGBACKREST=$(/opt/pgbackrest/bin/pgbackrest version)
+              {{- end }}
               exec /run/pgvigil/pgvigil-upgrade check --to="$new" "$@"
             - rehearse
             - --user=postgres
@@ -128,6 +134,9 @@ spec:
             - {name: tmp, mountPath: /usr/pgsql-previous, subPath: previous, readOnly: true}
             - {name: tmp, mountPath: /scratch, subPath: scratch}
             - {name: tmp, mountPath: /tmp, subPath: tmp}
+            {{- if include "pgvigil.backup" . }}
+            {{- include "pgvigil.pgbackrestMount" . | nindent 12 }}
+            {{- end }}
             - {name: ca, mountPath: /etc/pgvigil-ca, readOnly: true}
             {{- include "pgvigil.passwdMounts" . | nindent 12 }}
       volumes:

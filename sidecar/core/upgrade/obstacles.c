@@ -18,6 +18,8 @@ static const struct {
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
+    [UPGRADE_FOUND_OLD_PGBACKREST] = { UPGRADE_REFUSED,
+                                       "could not archive the new version; " PGBACKREST_REMEDY },
     [UPGRADE_FOUND_NO_FILE] = { UPGRADE_REFUSED,
                                 "lacks a file for the new version; install its package there, or stop using it" },
     [UPGRADE_FOUND_UNCHECKED] = { UPGRADE_NOT_YET,
@@ -63,6 +65,22 @@ static enum upgrade_verdict judge_member(const struct view *view, const char *na
     return findings[report.finding].verdict;
 }
 
+/* A release that does not know the version has not checked what it needs, such as pgBackRest. */
+static enum upgrade_verdict judge_peer(const struct view *view, const struct member *member,
+                                       const struct upgrade *request, char why[LIMIT_REASON])
+{
+    const struct upgrade_report *report = &member->upgrade;
+    int newest = report->newest_major != 0 ? report->newest_major : POSTGRES_NEWEST_UNPUBLISHED;
+    if (upgrade_is_restore(request) || report->survey != view->dcs.survey_revision ||
+        request->to <= newest)
+        return judge_member(view, member->name, *report, !request->accepts_space, why);
+    (void)snprintf(
+        why, LIMIT_REASON,
+        "%s runs a release of pgvigil for PostgreSQL up to %d; upgrade pgvigil there first",
+        member->name, newest);
+    return UPGRADE_REFUSED;
+}
+
 static const char *refusal(const struct view *view, const struct upgrade *request)
 {
     const struct policy *policy = &view->policy;
@@ -81,7 +99,7 @@ static const char *refusal(const struct view *view, const struct upgrade *reques
     if (request->to <= view->upgrade.major)
         return "the cluster has this major version or a later one already";
     if (request->to > POSTGRES_NEWEST_TESTED)
-        return "this release of pgvigil does not support that version, and its pgBackRest cannot archive it; upgrade pgvigil first";
+        return "this release of pgvigil does not support that version; upgrade pgvigil first";
     if (view->upgrade.subscribes && view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM)
         return "before version 17, a subscription loses its tables and position; stop the publisher's writes, let it catch up and disable it. After the upgrade, enable it and run REFRESH PUBLICATION WITH (copy_data = false)";
     unsigned lost = view->upgrade.major < UPGRADE_KEEPS_SLOTS_FROM ? view->upgrade.logical_slots
@@ -236,12 +254,9 @@ enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade
     struct upgrade_report own = { view->upgrade.survey, view->upgrade.finding };
     (void)text_copy(own.detail, sizeof(own.detail), view->upgrade.detail);
     enum upgrade_verdict verdict = judge_member(view, view->self, own, false, ret_why);
-    for (size_t i = 0; i < view->dcs.n_peers && verdict == UPGRADE_POSSIBLE; i++) {
-        const struct member *member = &view->dcs.peers[i].member;
+    for (size_t i = 0; i < view->dcs.n_peers && verdict == UPGRADE_POSSIBLE; i++)
         if (view->dcs.peers[i].has_key)
-            verdict =
-                judge_member(view, member->name, member->upgrade, !request->accepts_space, ret_why);
-    }
+            verdict = judge_peer(view, &view->dcs.peers[i].member, request, ret_why);
     if (verdict == UPGRADE_POSSIBLE && upgrade_is_restore(request) && !request->accepts_slots)
         return judge_lost_slots(view, &own, ret_why);
     return verdict;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "cluster/tested.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/upgrade/log_names.h"
@@ -237,6 +238,7 @@ void upgrade_fill_member(const struct view *view, enum action running, struct me
                                                view->upgrade.files.stage != STAGE_NONE,
                                                view->upgrade.own_slots,
                                                restore_kept_data_was_moved_back(view) };
+    member->upgrade.newest_major = POSTGRES_NEWEST_TESTED;
     (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
     /* An unread directory may be superseded, and a new clone is "stopped" until its start. */
     if (upgrade_is_restore(&view->dcs.upgrade) && view->dcs.upgrade.phase == UPGRADE_COMMITTED)

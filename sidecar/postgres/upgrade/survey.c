@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "pgbackrest/version.h"
 #include "postgres/carry.h"
 #include "settings/slots.h"
 #include "sidecar/postgres/programs.h"
@@ -208,6 +209,63 @@ static void on_files_listed(void *arg, const char *lines, const char *error)
         survey->tool = tools_run(server->tools, &spec);
 }
 
+static void check_files(struct upgrade_survey *survey)
+{
+    /* A member that is down does not hold up the upgrade, like one that is absent. */
+    if (survey->major != 0 && survey->server->state == PG_UP)
+        survey->files = used_files_list(survey->server, on_files_listed, survey);
+    else
+        inspect_directories(survey);
+}
+
+static void on_pgbackrest_asked(void *arg, const struct tool_result *result)
+{
+    struct upgrade_survey *survey = arg;
+    struct err err;
+    if (result->code == ERR_OK && result->exit_code == 127)
+        answer_with_detail(survey, UPGRADE_FOUND_OLD_PGBACKREST, "pgbackrest was not found");
+    else if (tool_check_result(result, "pgbackrest version", &err) == ERR_OK &&
+             pgbackrest_check_version(result->output, survey->major, &err) == ERR_OK)
+        check_files(survey);
+    else
+        answer_with_detail(survey, UPGRADE_FOUND_OLD_PGBACKREST, err.text);
+    survey->tool = tool_call_free(survey->tool);
+}
+
+/* That of the backups, or the one that a user's archive_command begins with; otherwise NULL. */
+static char *find_pgbackrest(const struct upgrade_survey *survey)
+{
+    const struct config_backup *backup = &survey->server->config->backup;
+    const char *command = conf_configured_value(survey->conf, "archive_command");
+    if (survey->server->settings->isolated)
+        return NULL;
+    if (backup->enabled)
+        return mem_strdup(backup->bin);
+    if (command == NULL || probe_state(survey->server->probe)->facts.archive_mode == ARCHIVE_OFF)
+        return NULL;
+    auto_free char *word = mem_strndup(command, strcspn(command, " "));
+    bool named = text_equal(word, "pgbackrest") ||
+                 (word[0] == '/' && text_equal(strrchr(word, '/'), "/pgbackrest"));
+    return named ? take(word) : NULL;
+}
+
+static void check_pgbackrest(struct upgrade_survey *survey)
+{
+    const struct pg_server *server = survey->server;
+    auto_free char *program = find_pgbackrest(survey);
+    const char *const args[] = { program, "version", NULL };
+    const struct tool_spec spec = { "/usr/bin/env",
+                                    args,
+                                    .inherits = true,
+                                    .deadline = mono_add(loop_now(server->loop), LOOKUP_MS),
+                                    .done = on_pgbackrest_asked,
+                                    .arg = survey };
+    if (program != NULL && pgbackrest_needs_check(survey->major))
+        survey->tool = tools_run(server->tools, &spec);
+    else
+        check_files(survey);
+}
+
 static void on_programs_listed(void *arg, const struct tool_result *result)
 {
     struct upgrade_survey *survey = arg;
@@ -215,15 +273,10 @@ static void on_programs_listed(void *arg, const struct tool_result *result)
     bool found = listed && version_choose(result->output, survey->major, &survey->programs) &&
                  (survey->major == 0 || version_major(survey->programs.version) == survey->major);
     survey->tool = tool_call_free(survey->tool);
-    if (!found || !version_has_sync_startup_fix(survey->programs.version)) {
+    if (!found || !version_has_sync_startup_fix(survey->programs.version))
         answer(survey, listed ? UPGRADE_FOUND_NO_PROGRAMS : UPGRADE_FOUND_UNKNOWN);
-        return;
-    }
-    /* A member that is down does not hold up the upgrade, like one that is absent. */
-    if (survey->major != 0 && survey->server->state == PG_UP)
-        survey->files = used_files_list(survey->server, on_files_listed, survey);
     else
-        inspect_directories(survey);
+        check_pgbackrest(survey);
 }
 
 /* pgBackRest does that by itself, and a command without a placeholder stores nothing. */

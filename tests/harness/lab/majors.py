@@ -28,11 +28,17 @@ def bin_dir(major: int) -> str:
 class Pair(NamedTuple):
     old: int
     new: int
-    packages: tuple[str, ...]  # conda-forge's versions; without one of 17, that is Debian's
+    packages: tuple[str, ...]  # conda-forge's versions; without one of 17, that is Debian's, as 19 is
+
+    def _tag(self, packages: int) -> str:
+        return f"{'pg19-' if self.new == 19 else ''}with-{'-'.join(self.packages[:packages]) or self.old}"
 
     def _base(self) -> str:
         """The large layers, which do not change with our programs."""
         base = "pgvigil/node-base"
+        if self.new == 19:
+            run("env", "PG=19", "ETCD=", str(SETUP / "images.sh"), "node-base", timeout=900)
+            base = "pgvigil/node-base:pg19"
         if self.old == 15:
             run("env", "PG=15", "ETCD=", str(SETUP / "images.sh"), "node-base", timeout=900)
             base = "pgvigil/node-base:pg15-with-17"
@@ -42,14 +48,14 @@ class Pair(NamedTuple):
                 run(str(SETUP / "conda.sh"), f"postgresql={version}", timeout=600)
             except CommandFailed as error:
                 pytest.skip(f"needs PostgreSQL from conda-forge: {error.said}")
-            image = f"pgvigil/node-base:with-{'-'.join(self.packages[:count])}"
+            image = f"pgvigil/node-base:{self._tag(count)}"
             run(str(SETUP / "postgres_image.sh"), version, image, base, timeout=600)
             base = image
         return base
 
     def image(self) -> str:
         """The node image with both versions. The old one is in PATH, so a new cluster gets it."""
-        image = f"{IMAGE}{'-' if ':' in IMAGE else ':'}with-{'-'.join(self.packages) or self.old}"
+        image = f"{IMAGE}{'-' if ':' in IMAGE else ':'}{self._tag(len(self.packages))}"
         with open(Path(tempfile.gettempdir()) / "pgvigil-majors.lock", "w", encoding="ascii") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             recipe = (f"FROM {self._base()}\nCOPY --from={IMAGE} /usr/local/bin/pgvigil* /usr/local/bin/\n"
@@ -69,5 +75,7 @@ class Pair(NamedTuple):
 DEBIAN_15_TO_17 = Pair(15, 17, ())
 V16_TO_17 = Pair(16, 17, ("16.14",))
 V17_TO_18 = Pair(17, 18, ("18.6", "17.10"))
+V18_TO_19 = Pair(18, 19, ("18.6",))
+DEBIAN_17_TO_19 = Pair(17, 19, ())
 # 17.12 gives columns an option that 18.6 does not know. "pg_upgrade --check" does not notice.
 DEBIAN_17_TO_18 = Pair(17, 18, ("18.6",))

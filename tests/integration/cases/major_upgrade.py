@@ -8,6 +8,8 @@ from lab import majors, upgrade
 from lab.cluster import CLIENT_BIN, IMAGE, PASSWORDS, wait_for
 from lab.pooler import APP, Pgbench, accept_poolers, create_app, start_pooler
 from scenarios import evidence
+from scenarios.members import roles
+from scenarios.slots import CDC, patch, wait_synchronized
 
 from . import case
 
@@ -96,6 +98,15 @@ def to_18(context):
     return result
 
 
+@case("major-upgrade-18-to-19")
+def to_19(context):
+    """The same as from 16 to 17, and the upgraded cluster keeps a logical slot on its standby."""
+    result = under_load(context, majors.V18_TO_19)
+    patch(context.cluster, {"slots": {"cdc": CDC}})
+    wait_synchronized(roles(context.cluster)[1], "cdc")
+    return result
+
+
 @case("major-upgrade-undone")
 def undone(context):
     """pg_upgrade fails, and then outlasts its limit. The same member serves the old version again, and says why."""
@@ -129,7 +140,7 @@ def obstacles(context):
     refused("synchronous_mode_strict")
     primary.rest("/config", "PATCH", {"synchronous_mode_strict": False, "synchronous_mode": False})
     refused("already", to=17)
-    refused("does not support that version", to=19)
+    refused("does not support that version", to=99)
     programs = majors.bin_dir(18)
     primary.exec("mv", f"{programs}/postgres", f"{programs}/absent", user="root")
     refused("lacks the new version")

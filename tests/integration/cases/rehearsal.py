@@ -126,6 +126,16 @@ def debian(context):
         assert "pg_attver" in said, said
 
 
+@case("rehearsal-debian-19")
+def debian_to_19(context):
+    """Release candidate 1 of 19 is older than 17.12 too."""
+    primary = context.up(**majors.DEBIAN_17_TO_19.options()).wait_leader()
+    primary.sql("create table notes(id serial primary key, body text)")
+    with untouched(context):
+        said = primary.ctl("upgrade", "--to", "19", "--force", ok=False, timeout=240)
+        assert "pg_attver" in said, said
+
+
 @case("rehearsal-obstacles")
 def obstacles(context):
     """One run lists every obstacle, and their remedies clear the way."""

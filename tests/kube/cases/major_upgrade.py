@@ -9,7 +9,7 @@ from kubelab.backups import listed, verify
 from kubelab.cluster import wait_for
 from kubelab.credentials import secret
 from kubelab.findings import wait_finding
-from kubelab.major_images import NEW, OLD, provide_images
+from kubelab.major_images import NEW, NEWEST, OLD, provide_19, provide_images
 from kubelab.poolers import POOLER, PooledWriter, applications, postgres_image
 from kubelab.release import CHART
 from kubelab.rollouts import MAJOR, alarms, check_failover, wait_event, wait_rolled_out
@@ -99,6 +99,23 @@ def refused(context):
     release.sql("create table orders(id int)", database="app")
     assert_refused(release, f"--set=postgres.image={NEW},upgrade.from={postgres_image()}", "pg_attver")
     assert "strict" in rehearsal(release), rehearsal(release)
+
+
+@case("major-upgrade-19", own=True, **{"postgres.image": NEW, "backup.enabled": True, "backup.volume.size": "1Gi"})
+def to_19(context):
+    """The hook refuses the default pgBackRest. One command then changes both, and the new version is backed up."""
+    provide_19()
+    release, _ = context.up()
+    context.installed = None
+    wait_for("the first backup", lambda: listed(release) == ["full"], 180, 3)
+    images = f"--set=postgres.image={NEWEST},upgrade.from={NEW}"
+    assert_refused(release, images, "sidecar.newerPgbackrest=true")
+    began = context.load().now()
+    upgrade(release, images, "--set=sidecar.newerPgbackrest=true")
+    wait_event(release, "UpgradeCompleted", "18 to 19")
+    wait_for("a backup of the new version", lambda: listed(release) == ["full", "full"], 180, 3)
+    verify(release)
+    return context.settle(began, bound=60, moves=None)
 
 
 @case("major-upgrade-production", own=True)

@@ -65,7 +65,7 @@ static const struct {
     { "etcd: {controller: {at: 999999900}}", 1, "members=critical(controller-silent)" },
     { "etcd: {controller: {at: 1000000000, problems: [{code: c, critical: true, message: m, remedy: r.}]}}",
       1, "members=critical(c)" },
-    { STATUS("b", "server_version: 190000"), 3, "members=warning(untested-version)" },
+    { STATUS("b", "server_version: 990000"), 3, "members=warning(untested-version)" },
     { "members: {w: " SILENT "}", 3,
       "members=warning(unreachable) disk=unknown(blocked) certificates=unknown(blocked) "
       "alarms=unknown(blocked)" },

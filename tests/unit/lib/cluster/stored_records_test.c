@@ -36,9 +36,11 @@ START_TEST(a_member_key_carries_each_report)
 {
     struct member read,
         member = { .checked = 5, .upgrade = { _i == 0, UPGRADE_FOUND_NO_SPACE, _i == 1, _i == 2 } };
+    member.upgrade.newest_major = 19;
     auto_json json_t *json = member_to_json(&member, NULL);
     auto_text struct text text = json_to_text(json, LIMIT_FILE);
     ck_assert_int_eq(member_from_json("a", text.data, text.len, &read, NULL), ERR_OK);
+    ck_assert_int_eq(read.upgrade.newest_major, 19);
     ck_assert(read.checked == 5 && read.upgrade.finding == UPGRADE_FOUND_NO_SPACE);
     ck_assert(read.upgrade.superseded == (_i == 1) && read.upgrade.unfinished == (_i == 2));
 }

@@ -168,13 +168,25 @@ START_TEST(superseded_data_does_not_keep_fencing_suspended)
 }
 END_TEST
 
-START_TEST(a_version_that_cannot_be_archived_is_refused)
+START_TEST(every_member_must_support_the_version)
 {
     char why[LIMIT_REASON];
     view_of_leader(&view);
     record(UPGRADE_PREPARING);
-    view.dcs.upgrade.to = POSTGRES_NEWEST_TESTED;
+    struct upgrade_report *peer = &view.dcs.peers[0].member.upgrade;
+    view.dcs.upgrade.to = POSTGRES_NEWEST_UNPUBLISHED;
     ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_POSSIBLE);
+    view.dcs.upgrade.to = POSTGRES_NEWEST_TESTED;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_REFUSED);
+    peer->survey--;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_UNANSWERED);
+    peer->survey++;
+    peer->newest_major = POSTGRES_NEWEST_TESTED;
+    peer->finding = UPGRADE_FOUND_OLD_PGBACKREST;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_REFUSED);
+    peer->finding = UPGRADE_FOUND_NOTHING;
+    ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_POSSIBLE);
+    peer->newest_major++;
     view.dcs.upgrade.to++;
     ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_REFUSED);
 }
@@ -195,7 +207,7 @@ int main(void)
     tcase_add_test(tests, a_member_that_never_streams_does_not_delay_the_end);
     tcase_add_loop_test(tests, slots_from_before_the_upgrade_are_forgotten, 0, 2);
     tcase_add_test(tests, superseded_data_does_not_keep_fencing_suspended);
-    tcase_add_test(tests, a_version_that_cannot_be_archived_is_refused);
+    tcase_add_test(tests, every_member_must_support_the_version);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
