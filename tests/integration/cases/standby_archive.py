@@ -381,7 +381,8 @@ def loss_before_fork(context):
     assert [line.split()[0] for line in history.splitlines() if line.strip()] == ["1"], history
     leader.sql("insert into t values (0)", timeout=60)
     wait_same_rows(context, leader, other)
-    assert not evidence.planned(other, "remove data") and not context.writer.missing(leader)
+    assert not any(evidence.planned(other, step) for step in ("remove data", "pg_rewind"))
+    assert not context.writer.missing(leader)
 
 
 @case("archive-site-full-volume")

@@ -417,6 +417,71 @@ START_TEST(the_finding_of_a_promotion_is_recorded_once)
 }
 END_TEST
 
+START_TEST(only_the_forks_ahead_are_hidden)
+{
+    start_aiming_at(AHEAD);
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, AHEAD } } };
+    view.pg.state = PG_DOWN;
+    run_for(1);
+    ck_assert(hidden.n_segments == 1 && hidden.segments[0].tli == 2);
+    view.pg.timeline = aim;
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+    view.pg.in_backup = true; /* rewound */
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 2);
+}
+END_TEST
+
+START_TEST(nothing_is_hidden_from_a_server_that_cannot_follow_the_aim)
+{
+    start_aiming_at(AHEAD);
+    view.pg.held = true;
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+    view.pg.held = false;
+    replay_segments(1);
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+    view.pg.position = VIEW_LSN;
+    archive.forks[2] = AHEAD;
+    dismiss(2);
+    run_for(1);
+    ck_assert_uint_eq(hidden.n_segments, 0);
+}
+END_TEST
+
+START_TEST(an_accepted_loss_restarts_no_held_server)
+{
+    local = (struct timeline){ 2, 1, { { 1, AHEAD } } };
+    view.policy.promoting = view.requests.accept_loss = view.pg.held = true;
+    run_for(1);
+    ck_assert(promotion_update_memory(&view) && !view.requests.restart);
+}
+END_TEST
+
+START_TEST(only_a_member_that_follows_the_remote_asks)
+{
+    view.policy.promoting = true;
+    run_for(30);
+    view.policy.promoting = false;
+    copy_member_name(view.dcs.leader, "b");
+    view.lease.owns_key = false;
+    run_for(30);
+    ck_assert_uint_eq(archive.fetches, 0);
+}
+END_TEST
+
+START_TEST(a_stream_makes_the_timelines_that_were_left_irrelevant)
+{
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    view.pg.standby.streaming = true;
+    for (int i = 0; i < 10; i++, archive.end++)
+        run_for(60);
+    ck_assert_uint_eq(view.archive.finding.tli, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("archive_survey");
@@ -445,6 +510,11 @@ int main(void)
     tcase_add_test(tests, an_accepted_loss_needs_no_restart_otherwise);
     tcase_add_test(tests, a_missing_history_is_reported_once_replay_stands_still);
     tcase_add_test(tests, the_finding_of_a_promotion_is_recorded_once);
+    tcase_add_test(tests, only_the_forks_ahead_are_hidden);
+    tcase_add_test(tests, nothing_is_hidden_from_a_server_that_cannot_follow_the_aim);
+    tcase_add_test(tests, an_accepted_loss_restarts_no_held_server);
+    tcase_add_test(tests, only_a_member_that_follows_the_remote_asks);
+    tcase_add_test(tests, a_stream_makes_the_timelines_that_were_left_irrelevant);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -225,6 +225,32 @@ START_TEST(a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_know
 }
 END_TEST
 
+START_TEST(a_missing_ancestors_history_must_come_from_the_source)
+{
+    view.archive.timeline = (struct timeline){ 3, 2, { { 1, VIEW_LSN }, { 2, VIEW_LSN + 8 } } };
+    view.archive.gap = 2;
+    ck_assert(!alarm_says("timeline"));
+    begin_promotion();
+    ck_assert(alarm_says("source's pg_wal") && !promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(a_full_volume_does_not_keep_data_that_is_useless_or_on_another_member)
+{
+    struct effects effects = { .cycle_now = false };
+    view.archive = (struct archive_view){ .newest = 0 };
+    view.pg.no_space = true;
+    reinit_request(&view, false);
+    reinit_update(&view, ACT_WAIT, &effects);
+    view.dcs.n_peers = 0;
+    view.pg.down.rewinding = true;
+    reinit_update(&view, ACT_WAIT, &effects);
+    view.pg.dir = DATA_DIR_BROKEN;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(view.requests.reinit && !effects.reinit_canceled);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conflict");
@@ -244,6 +270,8 @@ int main(void)
     tcase_add_test(tests, a_growing_timeline_that_was_passed_over_is_a_conflict);
     tcase_add_test(tests, an_idle_stream_does_not_overrule_the_archive);
     tcase_add_test(tests, a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_known);
+    tcase_add_test(tests, a_missing_ancestors_history_must_come_from_the_source);
+    tcase_add_test(tests, a_full_volume_does_not_keep_data_that_is_useless_or_on_another_member);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

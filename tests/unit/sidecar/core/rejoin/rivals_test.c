@@ -167,6 +167,27 @@ START_TEST(a_slow_backlog_is_no_growth)
 }
 END_TEST
 
+START_TEST(a_sibling_with_a_mark_is_left_out_until_that_changes)
+{
+    archive[2].history = (struct timeline){ 2, 1, { { 1, FORK } } };
+    archive_commits(2, 1000000, LATER);
+    ck_assert_uint_eq(unexplained(), 2);
+    branch_marks_put(&marks, rivals_unexplained(&rivals));
+    ck_assert_uint_eq(unexplained(), 0);
+    marks.marks[0].dismissed = true;
+    ck_assert(!rivals_are_current(&rivals, &own, &marks));
+}
+END_TEST
+
+START_TEST(only_the_last_ancestors_are_searched)
+{
+    own = (struct timeline){ .tli = 21, .n = 20 };
+    for (uint32_t i = 0; i < own.n; i++)
+        own.entries[i] = (struct timeline_entry){ i + 1, FORK + 8 * i };
+    ck_assert(unexplained() == 0 && fetches == 8);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rivals");
@@ -179,6 +200,8 @@ int main(void)
     tcase_add_test(tests, a_sibling_is_read_from_where_the_histories_part);
     tcase_add_test(tests, every_sibling_and_earlier_ancestor_is_searched);
     tcase_add_test(tests, a_slow_backlog_is_no_growth);
+    tcase_add_test(tests, a_sibling_with_a_mark_is_left_out_until_that_changes);
+    tcase_add_test(tests, only_the_last_ancestors_are_searched);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
