@@ -112,6 +112,12 @@ void damage_raise_alarm(struct alarms *alarms, const struct view *view,
     else if (view->pg.damage_shared)
         alarm_raise(alarms, ALARM_DATA_DAMAGED,
                     "%s. The leader has the same damage; repair or drop it there", damage);
+    else if (damage[0] != '\0' && damage_forbids_copy(view, view->dcs.leader))
+        alarm_raise(alarms, ALARM_DATA_DAMAGED,
+                    "%s. This member is not promoted automatically, and the leader is damaged too. "
+                    "Repair the leader until its alarm ends (docs/runbook.md#data-damaged), and "
+                    "then run \"pgvigilctl reinit %s\"",
+                    damage, view->self);
     else if (damage[0] != '\0')
         alarm_raise(alarms, ALARM_DATA_DAMAGED,
                     "%s. This member is not promoted automatically. While a sound member leads, "

@@ -320,7 +320,7 @@ def clone_inherits(context):
 
 @case("damaged-clone-inherits-many")
 def clone_inherits_many(context):
-    """The leader has published only a digest, and its files exist again. The clone is damaged until it is cleared."""
+    """The leader has published only a digest, and its files exist again. The clone is damaged until its reinit."""
     primary, standby = up(context, dcs=OFTEN)
     primary.sql("; ".join(f"create table many{n} as select 1" for n in range(40)))
     primary.sql("checkpoint", timeout=60)
@@ -334,14 +334,13 @@ def clone_inherits_many(context):
     primary.start()
     standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
     standby.start()
-    wait_alarm(standby, DAMAGED, "too many files were lost")
+    wait_alarm(standby, DAMAGED, "Repair the leader")
     assert old_directories(standby)
     wait_for("the stream", lambda: primary.sql("select 1 from pg_stat_replication"), 60, 0.3)
     primary.sql("drop table " + ", ".join(f"many{n}" for n in range(40)), timeout=60)
     wait_for("the leader's repair", lambda: DAMAGED not in primary.alarms(), 60, 0.3)
     assert DAMAGED in standby.alarms()
-    standby.exec("rm", FINDING)
-    primary.ctl("restart", standby.name, "--force")
+    assert "Success" in primary.ctl("reinit", standby.name, "--force", "--wait")
     wait_for("the end of the alarm", lambda: DAMAGED not in standby.alarms(), 60, 0.3)
     assert context.settle() is primary
 
@@ -474,11 +473,11 @@ def search_beside_failing_clone(context):
     def edit(node, config):
         if node.name == "n3":
             config["postgresql"].update(create_replica_methods=["broken"], broken={"command": "/bin/false"})
-            config["tags"] = {"nofailover": True}
     cluster = context.make(data=3, edit=edit)
-    cluster.start()
+    cluster.start(cluster.voters)
     old = cluster.wait_leader(120)
     new, empty = (node for node in cluster.data if node is not old)
+    empty.start()
     cluster.wait_sync(120, standby=new)
     wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
     context.load(pause=0.02)
