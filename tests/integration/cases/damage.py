@@ -487,12 +487,12 @@ def search_beside_failing_clone(context):
     diverge(context, old, new)
     new.ctl("edit-config", "--force", "-p", "pre_auth_delay=1")
     wait_for("slow logins", lambda: new.sql("show pre_auth_delay") == [("1s",)], 30, 0.3)
-    attempts = empty.logs().count("/bin/false")
+    attempts = empty.logs().count("clone: broken")
     old.start()
     wait_for("the wait", lambda: awaits_search(old), 60, 0.3)
     cluster.wait_sync(180, standby=old)
     assert evidence.planned(old, "pg_rewind") and STALLED not in old.logs()
-    assert empty.logs().count("/bin/false") > attempts
+    assert empty.logs().count("clone: broken") > attempts
     new.ctl("edit-config", "--force", "-p", "pre_auth_delay=null")
     wait_for("every row", lambda: not context.writer.missing(old), 60, 0.5)
 
