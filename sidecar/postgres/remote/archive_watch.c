@@ -31,7 +31,8 @@ struct archive_watch {
     bool broken; /* the last fetch was */
     struct source *work;
     struct mono read_at;
-    struct timeline local;      /* see struct survey_facts */
+    bool scanned;               /* the data directory, since the sidecar started */
+    struct timeline local, aim; /* see struct survey_facts */
     char awaited[WAL_NAME_MAX]; /* the hidden segment of a closed backup's timeline; "": none */
     unsigned requests;          /* of recovery for it */
     char *command;              /* whose archive the survey is of; NULL: none */
@@ -160,24 +161,31 @@ static void hide_files(struct archive_watch *watch, const struct view *view,
     conf_hide_files(watch->conf, text_str(&names));
 }
 
-/* The scan precedes each start, and is repeated by a new sidecar. */
-static const struct timeline *aim_of_start(const struct scan_result *found)
+/* A running server can find a history at any time, and then goes on as PostgreSQL does. A new sidecar
+ * cannot tell that from the aim of the start. */
+static void track_aim(struct archive_watch *watch, const struct view *view)
 {
-    return found->later_history.tli == 0 && scan_result_in_backup(found) ? &found->timeline
-                                                                         : &found->later_history;
+    const struct scan_result *found = watch->found;
+    if (watch->scanned && view->pg.state != PG_DOWN)
+        return;
+    watch->scanned = found->dir.dir != DATA_DIR_UNKNOWN;
+    watch->aim = found->later_history.tli == 0 && scan_result_in_backup(found)
+                     ? found->timeline
+                     : found->later_history;
 }
 
 void archive_watch_update(struct archive_watch *watch, struct view *view)
 {
     follow_settings(watch, view);
     watch_local_history(watch, view);
+    track_aim(watch, view);
     struct hidden_files hidden = { .history = 0 };
     const struct survey_facts facts = {
         .segment_size = watch->found->control_known ? watch->found->control.segment_size : 0,
         .now = clock_wall(),
         .last_commit = { probe_state(watch->server->probe)->facts.replayed_timestamp_us / 1000 },
         .local = &watch->local,
-        .aim = aim_of_start(watch->found),
+        .aim = &watch->aim,
         .asks_for_hidden = watch->requests >= REQUESTS_NEEDED,
     };
     if (watch->command != NULL)
@@ -186,7 +194,7 @@ void archive_watch_update(struct archive_watch *watch, struct view *view)
         view->archive = (struct archive_view){ .newest = 0 };
     hide_files(watch, view, &hidden, facts.segment_size);
     /* Until its first scan, a new sidecar does not know which files must stay hidden. */
-    if (watch->command != NULL && watch->found->dir.dir == DATA_DIR_UNKNOWN)
+    if (watch->command != NULL && !watch->scanned)
         view->pg.pending_reload = false;
     if (watch->command == NULL || facts.segment_size == 0 || !archive_survey_runs(view)) {
         watch->fetch = archive_fetch_free(watch->fetch);
