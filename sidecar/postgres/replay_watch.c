@@ -5,6 +5,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/view/cluster_kind.h"
+#include "sidecar/postgres/version.h"
 
 enum {
     SAMPLE_MS = 2000,
@@ -21,6 +23,14 @@ static const char terminate_sql[] =
     " WHERE startup.backend_type = 'startup' AND client.backend_type = 'client backend'"
     " AND client.pid <> pg_backend_pid() AND (client.pid = ANY (holders)"
     " OR (holders = '{}' AND client.wait_event = 'ClientWrite'))";
+
+/* A process handles no barrier while it waits for its client to read, or to authenticate. */
+static const char barrier_sql[] =
+    "SELECT pid, pg_terminate_backend(pid) FROM pg_stat_activity"
+    " WHERE backend_type IN ('client backend', 'walsender') AND (wait_event = 'ClientWrite'"
+    " OR (state = 'starting' AND wait_event = 'ClientRead' AND backend_start < now() - '1s'::interval))"
+    " AND EXISTS (SELECT FROM pg_stat_activity"
+    " WHERE backend_type = 'startup' AND wait_event = 'ProcSignalBarrier')";
 
 struct replay_watch {
     const struct pg_server *server;
@@ -69,12 +79,25 @@ static void on_terminated(void *arg, const struct session_answer *answer)
     session_close(watch->session);
 }
 
+static void end_blockers_if_due(struct replay_watch *watch, const struct view *view, bool stands)
+{
+    bool cancels = watch->role->cancel_blocking_queries;
+    bool conflict = cancels && view->pg.standby.replay_wait == REPLAY_BLOCKED;
+    bool barrier = cluster_kind(view)->leader_is_primary &&
+                   version_promotes_with_barrier(pg_server_version(watch->server));
+    if (!stands || !view->lease.owns_key || !(cancels || barrier))
+        watch->terminate_at = mono_add(view->now, CANCEL_MS);
+    else if ((conflict || barrier) && !mono_before(view->now, watch->terminate_at) &&
+             !session_busy(watch->session))
+        session_run(watch->session, conflict ? terminate_sql : barrier_sql, TIMEOUT_MS,
+                    on_terminated, watch);
+}
+
 void replay_watch_update(struct replay_watch *watch, struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     enum replay_wait wait = pg->standby.replay_wait;
     bool stands = pg->state == PG_UP && pg->in_recovery && pg->standby.replayed == watch->replayed;
-    bool promotes = view->lease.owns_key && watch->role->cancel_blocking_queries;
     watch->replayed = pg->standby.replayed;
     if (!stands || pg->position <= pg->standby.replayed) {
         watch->tool = tool_call_free(watch->tool);
@@ -85,11 +108,7 @@ void replay_watch_update(struct replay_watch *watch, struct view *view)
     } else if (wait == REPLAY_UNKNOWN) {
         sample_io_if_due(watch, view->now);
     }
-    if (!stands || !promotes)
-        watch->terminate_at = mono_add(view->now, CANCEL_MS);
-    else if (wait == REPLAY_BLOCKED && !mono_before(view->now, watch->terminate_at) &&
-             !session_busy(watch->session))
-        session_run(watch->session, terminate_sql, TIMEOUT_MS, on_terminated, watch);
+    end_blockers_if_due(watch, view, stands);
     view->pg.stall.startup_active_at = watch->active_at;
 }
 

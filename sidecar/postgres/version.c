@@ -44,6 +44,11 @@ bool version_retries_slot_sync(int version)
     return version >= 190000;
 }
 
+bool version_promotes_with_barrier(int version)
+{
+    return version >= 190000;
+}
+
 static bool parse_line(const char *line, size_t len, struct installation *ret)
 {
     char banner[128];

@@ -21,6 +21,9 @@ bool version_decodes_at_replica_level(int version);
 /* Does pg_sync_replication_slots() go on until every slot is synchronized? */
 bool version_retries_slot_sync(int version);
 
+/* Does a promotion wait until each of the server's processes has handled a signal? */
+bool version_promotes_with_barrier(int version);
+
 static inline int version_major(int version)
 {
     return version / 10000;

@@ -1,10 +1,12 @@
 """Crashes, diverged timelines and rewinds."""
 import os
 import signal
+import subprocess
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
-from lab.cluster import BIN, DATA, Cluster, Node, wait_for
+from lab.cluster import BIN, DATA, PG, Cluster, Node, wait_for
 from scenarios import Config, Context, evidence
 from scenarios.members import streaming
 
@@ -24,6 +26,24 @@ def up(context: Context, **options: Any) -> tuple[Node, Node]:
         cluster.wait_sync()
     context.load(pause=0.02)
     return primary, next(node for node in cluster.data if node is not primary)
+
+
+def hold_checkpoints(context: Context, standby: Node) -> Callable[[], object]:
+    """No checkpoint ends after its promotion, until the result is called."""
+    pid, = standby.pids("^postgres: .*checkpointer")
+    if int(PG) < 19:
+        os.kill(pid, signal.SIGSTOP)
+        return lambda: os.kill(pid, signal.SIGCONT)
+    # The promotion would wait for a stopped process.
+    tracer = subprocess.Popen(["strace", "-qq", "-p", str(pid), "-e", "signal=none", "-e", "trace=fsync",
+                               "-e", "inject=fsync:delay_enter=600s"], stderr=subprocess.DEVNULL)
+
+    def release() -> None:
+        tracer.kill()
+        tracer.wait()
+    context.more.append(release)
+    wait_for("strace", lambda: f"TracerPid:\t{tracer.pid}\n" in Path(f"/proc/{pid}/status").read_text(), 20)
+    return release
 
 
 def timeline(node: Node) -> int:

@@ -8,7 +8,7 @@ from scenarios import evidence
 from scenarios.archive import ARCHIVE, wait_archived, wait_first_checkpoint, write_segments
 from scenarios.leftovers import CLUSTER, TABLE, assert_equal_copies, crash_in, use_up_reserved_oids, with_table
 from scenarios.members import roles, streaming, wait_alarm
-from scenarios.rejoin import PGDATA, catch_up, old_directories, timeline
+from scenarios.rejoin import PGDATA, catch_up, hold_checkpoints, old_directories, timeline
 from scenarios.stall import STREAMING_SENDER
 from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
 
@@ -45,7 +45,7 @@ def lose_before_first_checkpoint(context, synchronous):
     cluster = context.cluster
     a.sql("create extension pg_buffercache; create extension pg_prewarm; checkpoint", timeout=60)
     catch_up(a, b)
-    assert b.signal("checkpointer", signal.SIGSTOP)
+    hold_checkpoints(context, b)
     a.stop()
     assert cluster.wait_leader(90, other_than=a) is b
     a.start()
@@ -144,7 +144,7 @@ def sound_copy_follows(context):
 def sound_copy_just_promoted(context):
     """Without pg_rewind, a primary that is lost before its first checkpoint replays its own WAL, and follows."""
     a, b = with_table(context, dcs={**NO_REWIND, "synchronous_mode": False})
-    assert b.signal("checkpointer", signal.SIGSTOP)
+    hold_checkpoints(context, b)
     a.ctl("switchover", "--force", "--candidate", b.name)
     b.sql("create table newest as select 1", timeout=30)
     catch_up(b, a)

@@ -17,7 +17,7 @@ VALUES = {
     "TimeZone": ("Asia/Tokyo", f"<{'A' * 200}>-3"),
     "DateStyle": ("ISO, YMD",),
     "IntervalStyle": ("iso_8601",),
-    "standard_conforming_strings": ("off",),
+    **({"standard_conforming_strings": ("off",)} if int(PG) < 19 else {}),
     "default_transaction_read_only": ("on",),
     **({"scram_iterations": ("5000",)} if int(PG) >= 16 else {}),
     **({"search_path": PATHS} if int(PG) >= 18 else {}),

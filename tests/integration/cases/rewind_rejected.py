@@ -7,7 +7,7 @@ from lab.cluster import DATA, wait_for
 from scenarios import evidence
 from scenarios.file_backup import clone_by_copy, copy_files, start_backup, stop_backup
 from scenarios.members import streaming
-from scenarios.rejoin import catch_up, old_directories, up, up_with_third
+from scenarios.rejoin import catch_up, hold_checkpoints, old_directories, up, up_with_third
 from scenarios.standby_cluster import hosts, standby_leader, two_sites, wait_rows, wait_site
 
 from . import case
@@ -116,7 +116,7 @@ def two_failovers(context, commits):
     first.sql("checkpoint", timeout=60)
     catch_up(first, second)
     third.cut_wal(first)
-    assert second.signal("^postgres: .*checkpointer", signal.SIGSTOP)
+    release = hold_checkpoints(context, second)
     fail_over(context, first, second)
     third.heal()
     wait_for(f"{third} is in /sync", lambda: context.cluster.sync_standbys() == [third.name], 60, 0.2)
@@ -126,7 +126,7 @@ def two_failovers(context, commits):
         node.cut_wal(second)
     second.sql("commit prepared 'open'" if commits else "create table lonely ()", options=LOCAL)
     assert second.sql("select count(*) from t") == [(0 if commits else 1000,)]
-    second.signal("^postgres: .*checkpointer", signal.SIGCONT)
+    release()
     second.sql("checkpoint", timeout=60)
     fail_over(context, second, third)
     first.heal()

@@ -1,9 +1,11 @@
 """A standby that is slow, or held up by a reader, is not hung: it stays ready and takes over."""
 import os
 import signal
+import socket
+import struct
 
 from lab import stall
-from lab.cluster import PASSWORDS, wait_for
+from lab.cluster import PASSWORDS, PG, wait_for
 from lab.docker import docker
 from scenarios.stall import first_commit, holds, rejoined, up
 
@@ -79,6 +81,32 @@ def reader_stuck_failover(context):
     first_commit(context, standby, now())
     bystander.cursor().execute("select n from wide")
     assert context.settle() is standby
+
+
+@case("clients-stuck-failover")
+def clients_stuck_failover(context):
+    """A promotion of PostgreSQL 19 waits for every process, also for a dump, a base backup and a login that hang."""
+    primary, standby = up(context, dcs={"postgresql": {"parameters": {"authentication_timeout": "10min"}}})
+    primary.sql("create table wide as select repeat('x', 20000000) from generate_series(1, 5)", timeout=60,
+                options="-c synchronous_commit=remote_apply")
+    for user, command in (("postgres", "pg_dump -t wide"), ("replicator", "pg_basebackup -D - -Ft -X none -c fast")):
+        docker("exec", "-d", "-e", f"PGPASSWORD={PASSWORDS[user]}", standby.container,
+               "sh", "-c", f"{command} -h {standby.ip} -U {user} | sleep 3600")
+    login = socket.create_connection((standby.ip, standby.pg_port), timeout=10)
+    context.more.append(login.close)
+    greeting = b"user\0postgres\0\0"
+    login.sendall(struct.pack("!II", 8 + len(greeting), 3 << 16) + greeting)
+    assert login.recv(1) == b"R", "no password was requested"
+    stuck = "select count(*) from pg_stat_activity where wait_event = 'ClientWrite' and now() - backend_start > '3s'"
+    wait_for("both are stuck", lambda: standby.sql(stuck) == [(2,)], 60, 0.5)
+    bystander = standby.connect(timeout=10)
+    context.more.append(bystander.close)
+    os.kill(primary.postmaster(), signal.SIGKILL)
+    took = first_commit(context, standby, now())
+    bystander.cursor().execute("select 1")
+    assert int(PG) >= 19 or standby.sql(stuck) == [(2,)], "a client was ended without need"
+    assert context.settle() is standby
+    return f"takeover {took:.1f} s"
 
 
 @case("reader-stuck-switchover")
