@@ -45,14 +45,19 @@ bool hook_allows_unrehearsed(const struct hook *hook)
     return hook->unchanged || json_true_at(hook->cluster, "upgraded");
 }
 
-void hook_add_obstacles(const struct hook *hook, int to, struct findings *findings)
+void hook_check_pgbackrest(const struct hook *hook, int major, struct findings *findings)
+{
+    struct err err;
+    if (hook->active &&
+        pgbackrest_check_version(variable("HOOK_PGBACKREST"), major, &err) != ERR_OK)
+        findings_add(findings, "obstacle", "%s; " PGBACKREST_REMEDY ".", err.text);
+}
+
+void hook_add_obstacles(const struct hook *hook, struct findings *findings)
 {
     const char *old = variable("HOOK_OLD_SYSTEM"), *new = variable("HOOK_NEW_SYSTEM");
-    struct err err;
     if (!hook->active)
         return;
-    if (pgbackrest_check_version(variable("HOOK_PGBACKREST"), to, &err) != ERR_OK)
-        findings_add(findings, "obstacle", "%s; " PGBACKREST_REMEDY ".", err.text);
     if (!text_equal(old, new))
         findings_add(
             findings, "obstacle",

@@ -24,5 +24,7 @@ bool hook_prepare_password(void);
 /* Whether the values may be applied although the primary cannot be asked. They may repair it, but
  * must not start an upgrade that nobody has rehearsed. */
 bool hook_allows_unrehearsed(const struct hook *hook);
-/* Adds the obstacles that the leader and the images show. */
-void hook_add_obstacles(const struct hook *hook, int to, struct findings *findings);
+/* Adds an obstacle if the new values' pgBackRest is too old for that version. */
+void hook_check_pgbackrest(const struct hook *hook, int major, struct findings *findings);
+/* Adds the obstacles that the leader and PostgreSQL's images show. */
+void hook_add_obstacles(const struct hook *hook, struct findings *findings);

@@ -153,6 +153,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     struct survey *survey = &rehearsal->survey;
     if (survey->major == rehearsal->to) {
         progress_print("The cluster already runs PostgreSQL %s.", survey->version);
+        findings_print(&rehearsal->findings);
         return ERR_OK;
     }
     if (survey->major > rehearsal->to || survey->major < OLDEST_MAJOR)
@@ -186,7 +187,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (rehearsal->pause_s > 0)
         progress_print(
             "All standbys stop serving until they are cloned. Until the first clone, there is one copy of the data and no automatic failover.");
-    hook_add_obstacles(&rehearsal->hook, rehearsal->to, &rehearsal->findings);
+    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
     findings_print(&rehearsal->findings);
     return code;
 }
@@ -197,6 +198,8 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
         progress_print("There is no database to upgrade yet.");
         return ERR_OK;
     }
+    /* Also after the upgrade, when Helm may have lost a value of the command that began it. */
+    hook_check_pgbackrest(&rehearsal->hook, rehearsal->to, &rehearsal->findings);
     enum err_code code = connect_to_primary(rehearsal, err);
     /* A NetworkPolicy can take a moment to admit a new pod. */
     for (int attempt = 1; code == ERR_REFUSED && attempt < HOOK_ATTEMPTS; attempt++) {
@@ -209,6 +212,7 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
     if (hook_allows_unrehearsed(&rehearsal->hook)) {
         progress_print("Nothing was rehearsed, and these values may repair the primary: %s",
                        err->text);
+        findings_print(&rehearsal->findings);
         return ERR_OK;
     }
     findings_add(
@@ -216,7 +220,7 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
         "The rehearsal %s. Repair the cluster, or allow that login in postgresql.hba. To go on without a "
         "rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks.",
         err->text);
-    hook_add_obstacles(&rehearsal->hook, rehearsal->to, &rehearsal->findings);
+    hook_add_obstacles(&rehearsal->hook, &rehearsal->findings);
     findings_print(&rehearsal->findings);
     return ERR_OK;
 }

@@ -65,3 +65,12 @@ def test_the_newer_pgbackrest_keeps_registry_and_digests(release):
         given = f"r.test/sidecar:1-newer-pgbackrest@{other}"
         assert suppliers(given) == {given}
         refused(release, values(f"r.test/sidecar:1@{other}"), "its own digest", chart)
+
+
+@pytest.mark.parametrize(("values", "warns"), [
+    ("postgres.image=postgres:19.0-trixie", True), ("postgres.image=postgres:17.19-trixie", False),
+    ("postgres.image=postgres:19.0-trixie,sidecar.newerPgbackrest=true", False)])
+def test_notes_warn_of_a_pgbackrest_that_is_too_old(release, values, warns):
+    said = release.helm("install", "db", CHART, "--dry-run=client", "--set",
+                        f"backup.enabled=true,backup.volume.size=1Gi,{values}")
+    assert ("sidecar.newerPgbackrest" in said.partition("NOTES:")[2]) == warns

@@ -17,7 +17,8 @@
 {{- else if eq (len $parts) 1 }}{{ .Values.sidecar.image }}{{ $suffix }}
 {{- else if eq (last $parts) (first $digests) }}{{ regexReplaceAll ":[^:/]+$" (first $parts) "" }}:{{ .Chart.AppVersion }}{{ $suffix }}@{{ last $digests }}
 {{- else }}
-{{- fail (printf "sidecar.newerPgbackrest: this chart knows no such counterpart of the digest in sidecar.image. Set sidecar.image to the tag %s%s with its own digest" .Chart.AppVersion $suffix) }}
+{{- $remedy := ternary "Use this chart's default for sidecar.image, or set" "It was published without that tag; if you have one, set" (eq (len $digests) 2) }}
+{{- fail (printf "sidecar.newerPgbackrest: this chart knows no %s tag for the digest in sidecar.image. %s sidecar.image to that tag with its own digest" $suffix $remedy) }}
 {{- end }}
 {{- end }}
 

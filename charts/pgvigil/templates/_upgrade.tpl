@@ -47,7 +47,7 @@
 {{- define "pgvigil.refuseOldImage" -}}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
 {{- $image := include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) | include "pgvigil.shortImage" }}
-{{- $repeat := "After a failed helm upgrade, --reuse-values has the earlier values; set the new postgres.image and upgrade.from again" }}
+{{- $repeat := "After a failed helm upgrade, --reuse-values has the earlier values; set the new postgres.image, upgrade.from and that command's other values again" }}
 {{- if eq $image (dig "metadata" "annotations" "pgvigil/superseded-image" "" $set | include "pgvigil.shortImage") }}
 {{- fail (printf "postgres.image=%s: the data is upgraded, or being upgraded, to a version that this image cannot read. %s (docs/operate/major-upgrade.md)" .Values.postgres.image $repeat) }}
 {{- end }}

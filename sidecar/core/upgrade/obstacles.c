@@ -23,7 +23,7 @@ static const struct {
     [UPGRADE_FOUND_NO_FILE] = { UPGRADE_REFUSED,
                                 "lacks a file for the new version; install its package there, or stop using it" },
     [UPGRADE_FOUND_UNCHECKED] = { UPGRADE_NOT_YET,
-                                  "could not check the extensions of its databases" },
+                                  "could not check the extensions of its databases, or its pgBackRest" },
     [UPGRADE_FOUND_BAD_CONFIG] = { UPGRADE_REFUSED,
                                    "would not start with the new data directory; correct its own configuration" },
     [UPGRADE_FOUND_UNREADABLE] = { UPGRADE_REFUSED,

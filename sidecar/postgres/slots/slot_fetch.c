@@ -129,7 +129,8 @@ static void on_slot_sync_done(void *arg, const struct session_answer *answer)
     struct slot_fetch *fetch = arg;
     const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
     bool name_taken = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
-    bool canceled = strcmp(answer->sqlstate, "57014") == 0;
+    bool canceled =
+        fetch->tick == end_sync_after_first_pass && strcmp(answer->sqlstate, "57014") == 0;
     fetch->err = canceled ? (struct err){ .code = ERR_OK } : *answer->err;
     if (text_starts_with(answer->sqlstate, "08")) {
         err_wrap(&fetch->err, "pg_hba.conf on the primary must admit the replication role to "

@@ -224,11 +224,12 @@ static void on_pgbackrest_asked(void *arg, const struct tool_result *result)
     struct err err;
     if (result->code == ERR_OK && result->exit_code == 127)
         answer_with_detail(survey, UPGRADE_FOUND_OLD_PGBACKREST, "pgbackrest was not found");
-    else if (tool_check_result(result, "pgbackrest version", &err) == ERR_OK &&
-             pgbackrest_check_version(result->output, survey->major, &err) == ERR_OK)
-        check_files(survey);
-    else
+    else if (tool_check_result(result, "pgbackrest version", &err) != ERR_OK)
+        answer_with_detail(survey, UPGRADE_FOUND_UNCHECKED, err.text);
+    else if (pgbackrest_check_version(result->output, survey->major, &err) != ERR_OK)
         answer_with_detail(survey, UPGRADE_FOUND_OLD_PGBACKREST, err.text);
+    else
+        check_files(survey);
     survey->tool = tool_call_free(survey->tool);
 }
 

@@ -115,6 +115,7 @@ def to_19(context):
     wait_event(release, "UpgradeCompleted", "18 to 19")
     wait_for("a backup of the new version", lambda: listed(release) == ["full", "full"], 180, 3)
     verify(release)
+    assert_refused(release, "--set=sidecar.newerPgbackrest=false", "sidecar.newerPgbackrest=true")
     return context.settle(began, bound=60, moves=None)
 
 

@@ -32,7 +32,8 @@ START_TEST(only_a_repair_passes_without_evidence)
     setenv("HOOK_NEW_SYSTEM", rows[_i].new_system, 1);
     setenv("HOOK_PGBACKREST", rows[_i].pgbackrest != NULL ? rows[_i].pgbackrest : "", 1);
     struct hook hook = hook_read();
-    hook_add_obstacles(&hook, 19, &findings);
+    hook_check_pgbackrest(&hook, 19, &findings);
+    hook_add_obstacles(&hook, &findings);
     ck_assert(hook_allows_unrehearsed(&hook) == rows[_i].unrehearsed);
     ck_assert_uint_eq(json_array_size(findings.obstacles), rows[_i].obstacles);
     hook_done(&hook);
