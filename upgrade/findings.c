@@ -17,7 +17,7 @@ void findings_done(struct findings *findings)
     json_decref(findings->afterwards);
 }
 
-void findings_add(struct findings *findings, const char *kind, const char *format, ...)
+void findings_note(struct findings *findings, const char *kind, const char *format, ...)
 {
     struct text text = text_new(LIMIT_FILE);
     json_t *list = findings->obstacles;
@@ -43,7 +43,7 @@ enum err_code findings_query(struct findings *findings, const char *bin, const c
     enum err_code code = tool_query(bin, sql, &values, err);
     for (const char *kind, *text = NULL; (kind = tool_next_value(&values, text)) != NULL &&
                                          (text = tool_next_value(&values, kind)) != NULL;)
-        findings_add(findings, kind, "%s", text);
+        findings_note(findings, kind, "%s", text);
     return code;
 }
 

@@ -14,7 +14,7 @@ struct findings {
 struct findings findings_new(const struct upgrade_options *options);
 void findings_done(struct findings *findings);
 
-void findings_add(struct findings *findings, const char *kind, const char *format, ...)
+void findings_note(struct findings *findings, const char *kind, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Runs SQL as tool_query() does. Each row is a finding: a kind and a text. */
 enum err_code findings_query(struct findings *findings, const char *bin, const char *sql,

@@ -50,7 +50,7 @@ void hook_check_pgbackrest(const struct hook *hook, int major, struct findings *
     struct err err;
     if (hook->active &&
         pgbackrest_check_version(variable("HOOK_PGBACKREST"), major, &err) != ERR_OK)
-        findings_add(findings, "obstacle", "%s; " PGBACKREST_REMEDY ".", err.text);
+        findings_note(findings, "obstacle", "%s; " PGBACKREST_REMEDY ".", err.text);
 }
 
 void hook_add_obstacles(const struct hook *hook, struct findings *findings)
@@ -59,7 +59,7 @@ void hook_add_obstacles(const struct hook *hook, struct findings *findings)
     if (!hook->active)
         return;
     if (!text_equal(old, new))
-        findings_add(
+        findings_note(
             findings, "obstacle",
             "The old image is based on %s and the new one on %s. Another C library can change "
             "the sort order and corrupt indexes; use a new image based on %s.",
@@ -68,8 +68,8 @@ void hook_add_obstacles(const struct hook *hook, struct findings *findings)
     if (hook->unchanged && hook->upgrades)
         return;
     if (hook->cluster == NULL)
-        findings_add(findings, "obstacle",
-                     "The leader could not be asked; see the log of the container members.");
+        findings_note(findings, "obstacle",
+                      "The leader could not be asked; see the log of the container members.");
     else if (json_string_at(hook->cluster, "obstacle") != NULL)
-        findings_add(findings, "obstacle", "%s", json_string_at(hook->cluster, "obstacle"));
+        findings_note(findings, "obstacle", "%s", json_string_at(hook->cluster, "obstacle"));
 }

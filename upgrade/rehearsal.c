@@ -84,7 +84,7 @@ static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
             "the %d s that are advised for switchovers, so raise them first.",
             ADVISED_TIMEOUT_S);
     if (hold_s > 0 && rehearsal->pause_s > hold_s - UNDO_S)
-        findings_add(
+        findings_note(
             &rehearsal->findings, "pause",
             "The pooler holds clients for only %d s, which is not enough, so transactions may fail.",
             hold_s);
@@ -109,10 +109,10 @@ static enum err_code upgrade_twin(struct rehearsal *rehearsal, struct twin *twin
         predict_pause(rehearsal, mono_diff(clock_mono(), began) + twin->restart_ms);
     if (code != ERR_REFUSED)
         return code;
-    findings_add(&rehearsal->findings, "obstacle",
-                 "%s. Install, change or drop what it names. If that is part of PostgreSQL, use a "
-                 "release of version %d that is at least as recent as %s.",
-                 err->text, rehearsal->to, rehearsal->survey.version);
+    findings_note(&rehearsal->findings, "obstacle",
+                  "%s. Install, change or drop what it names. If that is part of PostgreSQL, use a "
+                  "release of version %d that is at least as recent as %s.",
+                  err->text, rehearsal->to, rehearsal->survey.version);
     return ERR_OK;
 }
 
@@ -181,7 +181,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (code == ERR_OK)
         code = inventory_take_cluster(&rehearsal->inventory, rehearsal->old_bin, err);
     for (char *rest = rehearsal->inventory.warnings.data; rest != NULL && *rest != '\0';)
-        findings_add(&rehearsal->findings, "afterwards", "%s", strsep(&rest, "\n"));
+        findings_note(&rehearsal->findings, "afterwards", "%s", strsep(&rest, "\n"));
     if (code == ERR_OK)
         code = rehearse_in_scratch(rehearsal, err);
     if (rehearsal->pause_s > 0)
@@ -215,7 +215,7 @@ static enum err_code rehearse_as_hook(struct rehearsal *rehearsal, struct err *e
         findings_print(&rehearsal->findings);
         return ERR_OK;
     }
-    findings_add(
+    findings_note(
         &rehearsal->findings, "obstacle",
         "The rehearsal %s. Repair the cluster, or allow that login in postgresql.hba. To go on without a "
         "rehearsal, set upgrade.check.enabled=false, or give helm rollback --no-hooks.",

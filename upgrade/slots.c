@@ -38,9 +38,10 @@ static void judge_slot(struct findings *findings, const char *name, const char *
         risk =
             "although its consumer keeps up now; without this consent, the upgrade would be undone instead";
     if (risk != NULL)
-        findings_add(findings, "slots",
-                     "Logical slot %s will be lost if it has unconfirmed changes at the pause, %s.",
-                     name, risk);
+        findings_note(
+            findings, "slots",
+            "Logical slot %s will be lost if it has unconfirmed changes at the pause, %s.", name,
+            risk);
 }
 
 enum err_code slots_predict_losses(const char *bin, int major, struct findings *findings,

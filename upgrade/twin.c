@@ -65,7 +65,7 @@ enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
     if (code == ERR_OK)
         code = load_dump(twin, dump, err);
     if (code == ERR_OK && inventory_carry(twin->inventory, step->old_bin, err) != ERR_OK)
-        findings_add(twin->findings, "obstacle", "%s. Change or remove it.", err->text);
+        findings_note(twin->findings, "obstacle", "%s. Change or remove it.", err->text);
     if (code == ERR_OK)
         code = servers_stop(step->old_data, step->new_data, err);
     return code == ERR_OK ? steps_prepare(step, err) : code;
@@ -85,10 +85,10 @@ static enum err_code check_parameters(const struct twin *twin, struct err *err)
                                         "shared_memory_size", err);
     if (code != ERR_REFUSED)
         return code;
-    findings_add(twin->findings, "obstacle",
-                 "PostgreSQL %d rejects the configuration: %s. Remove or correct that; "
-                 "pg_file_settings shows where it is set.",
-                 twin->step.to, err->text);
+    findings_note(twin->findings, "obstacle",
+                  "PostgreSQL %d rejects the configuration: %s. Remove or correct that; "
+                  "pg_file_settings shows where it is set.",
+                  twin->step.to, err->text);
     return ERR_OK;
 }
 
