@@ -34,15 +34,16 @@ def hold_checkpoints(context: Context, standby: Node) -> Callable[[], object]:
     if int(PG) < 19:
         os.kill(pid, signal.SIGSTOP)
         return lambda: os.kill(pid, signal.SIGCONT)
-    # The promotion would wait for a stopped process.
+    # The promotion would wait for a stopped process, so this one stops in the checkpoint.
     tracer = subprocess.Popen(["strace", "-qq", "-p", str(pid), "-e", "signal=none", "-e", "trace=fsync",
-                               "-e", "inject=fsync:delay_enter=600s"], stderr=subprocess.DEVNULL)
+                               "-e", "inject=fsync:signal=SIGSTOP"], stderr=subprocess.DEVNULL)
+    context.more.append(tracer.kill)
+    wait_for("strace", lambda: f"TracerPid:\t{tracer.pid}\n" in Path(f"/proc/{pid}/status").read_text(), 20)
 
     def release() -> None:
         tracer.kill()
         tracer.wait()
-    context.more.append(release)
-    wait_for("strace", lambda: f"TracerPid:\t{tracer.pid}\n" in Path(f"/proc/{pid}/status").read_text(), 20)
+        os.kill(pid, signal.SIGCONT)
     return release
 
 

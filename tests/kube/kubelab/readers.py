@@ -48,7 +48,9 @@ class Readers:
               "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djdk.net.hosts.file=/tmp/hosts", "Reads")
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure, *_):
+        for container in self.containers.values() if failure else ():
+            print(docker("logs", "--tail=20", container))
         docker("rm", "-f", *self.containers.values())
 
     def times(self, driver, beginning, since=0.0):
@@ -57,12 +59,8 @@ class Readers:
         return [moment for moment in found if moment >= since]
 
     def wait_for(self, beginning, since):
-        def seen():
-            for driver, container in self.containers.items():
-                if not self.times(driver, beginning, since):
-                    raise ValueError(docker("logs", "--tail=4", container))
-            return True
-        wait_for(f'"{beginning}" from each driver', seen, 180, 1)
+        for driver in self.containers:
+            wait_for(f'"{beginning}" from {driver}', lambda d=driver: self.times(d, beginning, since), 120, 1)
 
     def begin(self):
         """Begins a step once both routes lead to the standby."""
