@@ -13,7 +13,7 @@ CHART_LIMITS = {"postgresql": {"parameters": {"max_connections": 100, "reserved_
 def set_up(context: Context, poolers: int = 1, config: Config | None = None, **options: Any) -> Any:
     cluster = context.up(**{"edit": accept_poolers, **options})
     context.load(lanes=1, pause=0.02)
-    create_app(cluster.leader())
+    create_app(cluster.wait_leader())
     started = [start_pooler(cluster, number + 1, **(config or {})) for number in range(poolers)]
     context.others += started
     return cluster, *started

@@ -72,7 +72,7 @@ def logins(context):
     cluster, debian = set_up(context)
     shipped = start_pooler(cluster, 2, shipped=True)
     context.others.append(shipped)
-    primary = cluster.leader()
+    primary = cluster.wait_leader()
     primary.sql("create database closed", timeout=60)
     primary.sql("revoke connect on database closed from public")
     assert not judge(primary, (debian, shipped), LOCKS + LIMITS, "locked")
@@ -98,8 +98,8 @@ def mix_releases(context, old_members):
     cluster.image = IMAGE if old_members else old
     pooler = start_pooler(cluster)
     context.others.append(pooler)
-    assert not judge(cluster.leader(), (pooler,), LOCKS, "locked")
-    assert not judge(cluster.leader(), (pooler,), HIDING, "hidden")
+    assert not judge(cluster.wait_leader(), (pooler,), LOCKS, "locked")
+    assert not judge(cluster.wait_leader(), (pooler,), HIDING, "hidden")
     context.settle()
 
 
@@ -119,7 +119,7 @@ def older_pooler(context):
 def without_password(context):
     """With trust, cert and peer, an ordinary role without a password logs in, and a hidden or locked one does not."""
     cluster, pooler = set_up(context)
-    primary = cluster.leader()
+    primary = cluster.wait_leader()
     trust(primary, pooler)
     authority, folder = Authority(context), scratch(context)
     files = authority.issue("DNS:member")
@@ -165,7 +165,7 @@ def without_password(context):
 def own_auth_query(context):
     """Doctor warns of a user's own look-up, whose NULL or missing row admits nobody to our build."""
     (cluster,) = set_up(context, poolers=0)
-    primary = cluster.leader()
+    primary = cluster.wait_leader()
     primary.sql("create function public.lookup(login text, out u name, out p text)"
                 " returns setof record security definer"
                 " language sql as $$ select rolname, case when rolvaliduntil < now() then null else rolpassword end"
@@ -189,7 +189,7 @@ def run_remedy(primary, kind, holder="mallory"):
 def role_refused(context):
     """A role, schema or function that a non-superuser controls is refused until the alarm's command has run."""
     cluster, pooler = set_up(context)
-    primary = cluster.leader()
+    primary = cluster.wait_leader()
     primary.sql("create role mallory login createrole password 'm'; alter database postgres owner to mallory")
     verifier = primary.sql("select rolpassword from pg_authid where rolname = 'mallory'")[0][0]
     look_up = f"select verifier from pgvigil_pooler.credentials('{APP}')"

@@ -192,7 +192,7 @@ def upgrade(context, release, order, replace=Installation.replace):
     installation = Installation(context, release)
     cluster, pooler = installation.cluster, installation.pooler
     installation.wait_steady()
-    cluster.leader().ctl("switchover", "--force")  # the release leaves a second timeline, and a backup on it
+    cluster.wait_leader().ctl("switchover", "--force")  # the release leaves a second timeline, and a backup on it
     primary, standby = installation.wait_steady()
     backup.take(cluster)
     backup.wait_backups(primary, ["full", "incr"])

@@ -108,12 +108,13 @@ static void answer_first_patch(const char *config)
 START_TEST(a_rollback_removes_the_new_setting)
 {
     static char key[] = "check_timeline";
-    world_key(&world, "pgvigil/values", "{\"ttl\":5}");
+    world_key(&world, "pgvigil/values", "{\"ttl\":30}");
+    world_key(&world, "config", "{\"ttl\":30}"); /* the Lease outlasts a stall of this process */
     kube_api_intercept(world.api, hold_first_patch);
-    put_settings("ttl: 5\ncheck_timeline: true\n");
+    put_settings("ttl: 30\ncheck_timeline: true\n");
     (void)world_begin(&world, 0, "c-0");
-    answer_first_patch("{\"ttl\":5,\"check_timeline\":true}");
-    put_settings("ttl: 5\n");
+    answer_first_patch("{\"ttl\":30,\"check_timeline\":true}");
+    put_settings("ttl: 30\n");
     ck_assert(until(world.loop, config_lacks, key, 20000));
 }
 END_TEST
@@ -203,20 +204,20 @@ enum giving_up { ROLLBACK, OMISSION, UNINSTALL, RESTART, TIMEOUT, UNKNOWN_OUTCOM
 /* The member has accepted the promotion and hangs. control_dcs_test has its side. */
 START_TEST(a_patch_that_is_given_up_is_revoked)
 {
-    static const char standby[] = "{\"ttl\":5,\"standby_cluster\":{\"host\":\"a\"}}";
+    static const char standby[] = "{\"ttl\":30,\"standby_cluster\":{\"host\":\"a\"}}";
     world_key(&world, "pgvigil/values", standby);
     world_key(&world, "config", standby);
     kube_api_intercept(world.api, hold_all_patches);
-    put_promoted_settings("ttl: 5\n");
+    put_promoted_settings("ttl: 30\n");
     (void)world_begin(&world, 0, "c-0");
     run_until(world.loop, &patch_arrived, 20000);
     run_for(world.loop, REPLY_MS);
     ck_assert_int_eq(world_revision(&world, "pgvigil/values"), patch_values_revision);
     ck_assert_int_eq(world_revision(&world, "config"), patch_config_revision);
     if (_i == ROLLBACK)
-        put_settings("ttl: 5\nstandby_cluster: {host: a}\n");
+        put_settings("ttl: 30\nstandby_cluster: {host: a}\n");
     if (_i == OMISSION)
-        put_settings("ttl: 5\n");
+        put_settings("ttl: 30\n");
     if (_i == UNINSTALL)
         kube_api_delete(world.api, "/api/v1/namespaces/x/configmaps/db-settings");
     if (_i == UNKNOWN_OUTCOME)

@@ -273,6 +273,7 @@ START_TEST(a_delayed_patch_needs_the_same_values)
     put(world, "config", NULL);
     struct http_call *call = rest_start(&world->rest, request, "{\"standby_cluster\":null}");
     WAIT_UNTIL(world->loop, world->dcs->ops != NULL);
+    world->dcs->ops->until = MONO_NEVER; /* however long the next writes take */
     if (_i == REVOKED)
         put(world, "pgvigil/values", standby);
     put(world, "config", standby);

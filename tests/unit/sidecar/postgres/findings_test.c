@@ -80,6 +80,7 @@ int main(void)
     enum { SIZES = sizeof(sizes) / sizeof(sizes[0]) };
     Suite *suite = suite_create("postgres/findings");
     TCase *tests = tcase_create("findings");
+    tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, one_more_file_is_other_damage, 0, SIZES);
     tcase_add_loop_test(tests, a_clone_is_never_sound, 0, SIZES);
     tcase_add_loop_test(tests, a_clone_that_finds_the_files_has_the_same_damage, 0, SIZES);
