@@ -12,6 +12,9 @@ struct branch_mark {
     lsn_t begin;  /* where that timeline begins; LSN_NONE for the first */
     lsn_t from;   /* `begin` for a whole timeline, or else the fork at which the cluster left it */
     bool dismissed; /* it is not the source's. Otherwise the cluster has left it, and it goes on */
+    /* If it has WAL that no failover explains, in Unix time: its last commit, and the promotion that
+     * began the timeline that was followed instead. 0: there is none. */
+    int64_t commit_ms, promoted_ms;
 };
 
 struct branch_marks {

@@ -95,7 +95,9 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(uint32_t, tli)                                                                           \
     FIELD(lsn_t, begin)                                                                            \
     FIELD(lsn_t, from)                                                                             \
-    FIELD(bool, dismissed)
+    FIELD(bool, dismissed)                                                                         \
+    FIELD(int64_t, commit_ms)                                                                      \
+    FIELD(int64_t, promoted_ms)
 #define BRANCH_MARKS_FIELDS(FIELD, TEXT, LIST) LIST(struct branch_mark, marks, BRANCH_MARKS_MAX, n)
 #define TAG_FIELDS(FIELD, TEXT, LIST)                                                              \
     TEXT(name, LIMIT_NAME)                                                                         \

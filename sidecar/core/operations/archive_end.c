@@ -73,18 +73,35 @@ static enum archive_verdict continue_with_rivals(struct archive_end *search)
 {
     if (!rivals_pass_is_over(&search->rivals))
         return enter_stage(search, STAGE_RIVALS);
-    return rivals_unexplained(&search->rivals).tli != 0
-               ? ARCHIVE_HAS_MORE
-               : enter_stage(search, STAGE_EARLIER_SEGMENT);
+    if (!search->delivers)
+        return enter_stage(search, STAGE_EARLIER_SEGMENT);
+    return rivals_unexplained(&search->rivals).tli != 0 ? ARCHIVE_HAS_MORE
+                                                        : enter_stage(search, STAGE_RECHECK);
 }
 
+static enum archive_verdict begin_rivals(struct archive_end *search)
+{
+    rivals_begin_pass(&search->rivals, true, search->position);
+    return continue_with_rivals(search);
+}
+
+static enum archive_verdict handle_rival_result(struct archive_end *search,
+                                                const struct fetch *fetch)
+{
+    bool of_segment = rivals_next_file(&search->rivals).file.segment != WAL_HISTORY;
+    if (of_segment && fetch->outcome == FETCH_NOTHING && fetch->status != search->status)
+        return ARCHIVE_FAILS;
+    rivals_handle_fetch(&search->rivals, fetch, (struct mono){ 0 });
+    return continue_with_rivals(search);
+}
+
+/* A remote that has confirmed the position is on this member's timeline. */
 static enum archive_verdict end_histories(struct archive_end *search)
 {
-    if (search->remote_confirmed)
-        return enter_stage(search, STAGE_EARLIER_SEGMENT);
-    rivals_init(&search->rivals, &search->timeline, &search->branches, search->segment_size);
-    rivals_begin_pass(&search->rivals, true);
-    return continue_with_rivals(search);
+    static const struct timeline without_rivals = { .n = 0 };
+    rivals_init(&search->rivals, search->remote_confirmed ? &without_rivals : &search->timeline,
+                &search->branches, search->segment_size, (struct wall){ 0 });
+    return begin_rivals(search);
 }
 
 /* Handles the fetch of a later timeline's history file. Skips a timeline that recovery does not follow:
@@ -113,8 +130,9 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
 
 static enum archive_verdict handle_earlier_segment_result(struct archive_end *search, bool found)
 {
+    search->delivers = found;
     if (found)
-        return enter_stage(search, STAGE_RECHECK);
+        return begin_rivals(search);
     if (++search->tried < EARLIER_SEGMENTS_MAX && search->tried + 1 < search->missing &&
         !search->remote_confirmed)
         return ARCHIVE_UNCHECKED;
@@ -139,8 +157,7 @@ enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const 
     case STAGE_CHILD_TIMELINE:
         return found ? verdict_for_later_timeline(search) : try_next_history_file(search);
     case STAGE_RIVALS:
-        rivals_handle_fetch(&search->rivals, fetch, (struct mono){ 0 });
-        return continue_with_rivals(search);
+        return handle_rival_result(search, fetch);
     case STAGE_EARLIER_SEGMENT:
         return handle_earlier_segment_result(search, found);
     case STAGE_RECHECK:

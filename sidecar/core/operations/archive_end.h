@@ -7,7 +7,8 @@
  * be fetched; and the next segment is still missing after that.
  *
  * It also looks for commits that no failover explains on the timelines that the standby has left or passed
- * over (core/rejoin/rivals.h). The search then ends in STAGE_RIVALS with ARCHIVE_HAS_MORE. */
+ * over (core/rejoin/rivals.h), before and after that earlier segment. If it finds any, it ends in
+ * STAGE_RIVALS with ARCHIVE_HAS_MORE. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -48,6 +49,7 @@ struct archive_end {
     unsigned absent;      /* the number of history files that the archive lacks */
     unsigned tried;       /* the number of files tried in this stage */
     bool after_skipped;   /* the last history file was empty, so a later timeline exists */
+    bool delivers;        /* an earlier segment has been fetched */
     struct rivals rivals; /* from STAGE_RIVALS on */
 };
 

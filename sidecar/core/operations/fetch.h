@@ -20,10 +20,10 @@ static inline struct wal_file fetch_segment_file(const struct timeline *timeline
     return (struct wal_file){ .tli = timeline->tli, .segment = segment };
 }
 
-/* By the clock of the server that wrote the records; 0: there is no such record. */
+/* In Unix time, by the clock of the server that wrote the records; 0: there is no such record. */
 struct wal_times {
-    int64_t last_commit_us;
-    int64_t promoted_us; /* the first record is that of a standby's promotion */
+    int64_t last_commit_ms;
+    int64_t promoted_ms; /* the first record is that of a standby's promotion */
 };
 
 enum fetch_outcome {

@@ -206,6 +206,26 @@ bool promotion_decide_enable_archive(const struct view *view, struct decision *d
 
 /* --- both kinds of cluster --- */
 
+/* PostgreSQL would name the timeline that it aims at as the new one's parent. One restart without that
+ * history ends the aim; more could hold up the promotion for good. A request works in a pause too. */
+static bool restarts_first(struct view *view)
+{
+    struct promotion_memory *memory = &view->memory.promotion;
+    if (memory->given_up == 0 && view->archive.aim != 0) {
+        memory->given_up = view->archive.aim;
+        view->requests.restart = true;
+    }
+    return memory->given_up != 0 && view->requests.restart;
+}
+
+/* Unless its loss is accepted, a timeline that the archive delivers after all must be replayed. */
+static void forget_given_up_timeline(struct view *view)
+{
+    bool returned = view->drain.archive == ARCHIVE_HAS_MORE && !view->requests.accept_loss;
+    if (returned || !promotion_is_pending(view))
+        view->memory.promotion.given_up = 0;
+}
+
 bool promotion_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
@@ -229,6 +249,7 @@ bool promotion_update_memory(struct view *view)
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
     other_timelines_remember(view);
+    forget_given_up_timeline(view);
     /* A member that returns gets the whole time to compare its WAL. */
     mono_track_since(&memory->waits_since,
                      promotion_is_waiting_for_wal(view) && other_timelines_unreported(view) == NULL,
@@ -237,10 +258,7 @@ bool promotion_update_memory(struct view *view)
         return false;
     if (!view->requests.accept_loss && !has_all_wal(view))
         return false;
-    /* PostgreSQL would name the timeline that it aims at as the new one's parent. Only a requested
-     * restart also happens in a pause. */
-    view->requests.restart |= view->archive.misled;
-    if (view->archive.misled)
+    if (restarts_first(view))
         return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);

@@ -70,8 +70,8 @@ static bool old_data_is_needed(const struct view *view)
     const struct admin_requests *requests = &view->requests;
     bool last_copy = requests->from_remote && !view->policy.remote_streams &&
                      !another_member_has(view, LSN_NONE);
-    bool has_data =
-        view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding && !requests->reinit_emptied;
+    bool has_files = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_BROKEN;
+    bool has_data = has_files && !view->pg.down.rewinding && !requests->reinit_emptied;
     return (requests->reinit_keeps_data || last_copy) && has_data;
 }
 

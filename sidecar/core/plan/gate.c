@@ -233,7 +233,7 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
         return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
-    used = later(used, view->archive.newest);
+    used = later(used, later(view->archive.newest, view->memory.promotion.given_up));
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
     bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);

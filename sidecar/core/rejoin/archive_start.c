@@ -5,7 +5,8 @@
 
 bool archive_start_applies(const struct view *view)
 {
-    return view->policy.remote_archive && remote_is_wal_source(view);
+    bool has_choice = view->policy.remote_archive || view->memory.promotion.given_up != 0;
+    return has_choice && remote_is_wal_source(view);
 }
 
 /* A demoted primary has no WAL past its checkpoint, and starts with restore_command. */

@@ -6,7 +6,7 @@
  * unless it contains the local WAL. A hold could not be used instead, because only a server can end one. */
 #include "sidecar/core/view/view.h"
 
-/* Would this member read the archive once it starts? */
+/* Would this member read the archive once it starts, or has its promotion given up a history? */
 bool archive_start_applies(const struct view *view);
 /* It is stopped, and has yet to ask for the later histories. */
 bool archive_start_asks(const struct view *view);

@@ -94,7 +94,8 @@ static uint32_t choose_hidden(const struct archive_survey *survey, const struct 
 {
     const struct branch_marks *all = &view->dcs.branches;
     uint32_t offered = view->archive.timeline.tli, wanted = offered != 0 ? offered : survey->own;
-    if (view->requests.accept_loss && view->archive.newest > survey->own)
+    bool accepts_loss = view->requests.accept_loss && view->archive.newest > survey->own;
+    if (accepts_loss || view->memory.promotion.given_up != 0)
         return survey->own + 1;
     if (view->remote.timeline.tli > wanted) /* a remote primary overrules a dismissal */
         wanted = view->remote.timeline.tli;
@@ -126,32 +127,16 @@ static bool is_misled(const struct view *view, const struct timeline *local)
     return !leader_has_later && view->remote.timeline.tli <= own && is_dismissed(view, local);
 }
 
-/* An accepted loss gives up every later timeline. It allows one restart, because nothing may hold up
- * that promotion for good. */
-static bool is_misled_for_loss(struct archive_survey *survey, const struct view *view,
-                               const struct timeline *local)
+/* A timeline that begins right at this member's position is a correct parent for the next. */
+uint32_t archive_survey_aim(const struct view *view, const struct timeline *local)
 {
     const struct pg_view *pg = &view->pg;
-    bool aims_later = view_standby_is_running(view) && !pg->held && local->tli > pg->timeline.tli;
-    if (aims_later && local->tli > survey->given_up)
-        survey->given_up = local->tli;
-    survey->stopped_for_loss |= !view->guard.tree_alive;
-    return aims_later && !survey->stopped_for_loss;
-}
-
-static void judge_aim(struct archive_survey *survey, const struct timeline *local,
-                      struct view *view)
-{
-    struct archive_view *archive = &view->archive;
-    if (!view->requests.accept_loss) {
-        survey->given_up = 0;
-        survey->stopped_for_loss = false;
-    }
-    archive->misled = view->policy.remote_archive &&
-                      (view->requests.accept_loss ? is_misled_for_loss(survey, view, local)
-                                                  : is_misled(view, local));
-    if (survey->given_up > archive->newest)
-        archive->newest = survey->given_up;
+    if (!view_standby_is_running(view) || pg->held || local->tli <= pg->timeline.tli ||
+        local->n == 0)
+        return 0;
+    bool begins_here = timeline_contains(local, &pg->timeline, pg->position) &&
+                       local->entries[local->n - 1].switch_at == pg->position;
+    return begins_here ? 0 : local->tli;
 }
 
 /* ---- the segment with the fork ---- */
@@ -231,7 +216,7 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     if (!view_standby_is_running(view) || facts->segment_size == 0)
         return (struct branch_mark){ .tli = 0 };
     if (!survey->has_rivals || !rivals_are_current(&survey->rivals, own, marks)) {
-        rivals_init(&survey->rivals, own, marks, facts->segment_size);
+        rivals_init(&survey->rivals, own, marks, facts->segment_size, facts->now);
         survey->has_rivals = true;
         survey->in_round &= survey->next_history != 0; /* a fetch under way is of a former one */
     }
@@ -242,7 +227,7 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     }
     if (!view->policy.promoting || branch_marks_find(marks, &survey->found) != NULL)
         survey->found.tli = 0;
-    return survey->found.tli != 0 ? survey->found : rivals_growing(&survey->rivals);
+    return survey->found.tli != 0 ? survey->found : rivals_alive(&survey->rivals);
 }
 
 void archive_survey_note_rival(struct archive_survey *survey, struct branch_mark branch)
@@ -282,7 +267,7 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
     bool awaits = awaits_fork_segment(survey, facts->aim, view);
     view->archive.finding =
         find_growth(survey, facts, view, awaits ? facts->aim : &view->pg.timeline);
-    judge_aim(survey, facts->local, view);
+    view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
     struct hidden_files hidden = { .history = choose_hidden(survey, view) };
     if (awaits)
         hide_fork_segment(survey, facts, view, &hidden);
@@ -320,7 +305,7 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
         survey->n > 0 && !survey->lost_newest &&
         (survey->rounds % GAP_ROUNDS != 1 || survey->n == newest_number(survey) - survey->own);
     survey->next_history = from_newest ? newest_number(survey) : survey->own + 1;
-    rivals_begin_pass(&survey->rivals, false);
+    rivals_begin_pass(&survey->rivals, false, view->pg.position);
 }
 
 bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,

@@ -31,10 +31,6 @@ struct archive_survey {
     bool has_rivals;          /* they are initialized */
     struct branch_mark found; /* by a promotion's search; tli 0: none */
 
-    /* Since a loss was accepted: the newest history that recovery had read, and whether it has stopped. */
-    uint32_t given_up;
-    bool stopped_for_loss;
-
     /* The branch that this member has diverged from, and the growth of its own timeline since. */
     struct branch_mark fork;
     struct mono fork_since;
@@ -75,6 +71,9 @@ struct hidden_files {
 /* Once per cycle, after view->pg and view->remote are filled. Sets view->archive. */
 struct hidden_files archive_survey_update(struct archive_survey *survey,
                                           const struct survey_facts *facts, struct view *view);
+
+/* The value of view->archive.aim. A host sends histories too, so this needs no archive. */
+uint32_t archive_survey_aim(const struct view *view, const struct timeline *local);
 
 /* A running member that follows the remote asks in rounds. A promotion has its own search. */
 bool archive_survey_runs(const struct view *view);

@@ -79,6 +79,26 @@ static void describe_gap(const struct archive_view *archive, char ret_text[ALARM
         tli);
 }
 
+static void describe_late_commit(const struct view *view, const char *repair,
+                                 char ret_text[ALARM_TEXT_MAX])
+{
+    const struct branch_mark *mark = growing_branch(view);
+    uint32_t followed = followed_instead(view);
+    char origin[LIMIT_REASON] = "shows no promotion of a standby";
+    if (mark->promoted_ms != 0)
+        (void)snprintf(origin, sizeof(origin), "began %lld s earlier, at %lld",
+                       (long long)((mark->commit_ms - mark->promoted_ms) / 1000),
+                       (long long)(mark->promoted_ms / 1000));
+    (void)snprintf(
+        ret_text, ALARM_TEXT_MAX,
+        "timeline %u has a commit in the archive, at Unix time %lld, that no failover explains: this member follows "
+        "timeline %u, which %s. If the source is on timeline %u, as after its restore or if clocks differ, "
+        "run \"pgvigilctl dismiss timeline %u\". If that is a promoted copy's, run "
+        "\"pgvigilctl dismiss timeline %u\", and then %s",
+        mark->tli, (long long)(mark->commit_ms / 1000), followed, origin, followed, mark->tli,
+        followed, repair);
+}
+
 void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
 {
     const struct conflict conflict = conflict_of(view);
@@ -99,6 +119,8 @@ void conflict_describe(const struct view *view, char ret_text[ALARM_TEXT_MAX])
             "source has failed over or was restored, this cluster lacks every commit since: %s. If a copy was "
             "promoted and has archived there, run \"pgvigilctl dismiss timeline %u\"",
             conflict.tli, fork, repair, conflict.tli);
+    else if (conflict.kind == CONFLICT_LEFT_GROWS && growing_branch(view)->commit_ms != 0)
+        describe_late_commit(view, repair, ret_text);
     else if (conflict.kind == CONFLICT_LEFT_GROWS)
         (void)snprintf(
             ret_text, ALARM_TEXT_MAX,

@@ -5,8 +5,9 @@
 enum {
     ANCESTORS_MAX = 8,
     IN_EVERY_PASS = 3,
-    DISCARDED_SEGMENTS_MAX = 32, /* more are not read one by one, and count as unexplained */
-    GROWS_MS = 20000,            /* one late segment proves nothing */
+    CURRENT_EVERY_PASSES = 6,
+    DISCARDED_BYTES_MAX = 512 << 20, /* more is not read, and counts as unexplained */
+    GROWS_MS = 20000,                /* one late segment proves nothing */
 };
 
 enum question { ASK_HISTORY, ASK_SEGMENT, ASK_SUCCESSOR, ASK_OWN_HISTORY };
@@ -20,9 +21,10 @@ static void set_branch(const struct rivals *rivals, struct rival *rival, struct 
 }
 
 void rivals_init(struct rivals *rivals, const struct timeline *own,
-                 const struct branch_marks *marks, uint64_t segment_size)
+                 const struct branch_marks *marks, uint64_t segment_size, struct wall now)
 {
-    *rivals = (struct rivals){ .own = *own, .marks = *marks, .segment_size = segment_size };
+    *rivals =
+        (struct rivals){ .own = *own, .marks = *marks, .segment_size = segment_size, .since = now };
     if (own->n == 0)
         return;
     uint32_t oldest = own->entries[own->n > ANCESTORS_MAX ? own->n - ANCESTORS_MAX : 0].tli;
@@ -56,38 +58,60 @@ bool rivals_are_current(const struct rivals *rivals, const struct timeline *own,
 
 /* ---- the verdict ---- */
 
-static bool is_unexplained(const struct rivals *rivals, const struct rival *rival)
+static uint64_t segments_found(const struct rivals *rivals, const struct rival *rival)
 {
-    uint64_t first = rival->branch.from / rivals->segment_size;
-    return rival->last_commit_us > rival->promoted_us ||
-           rival->next > first + DISCARDED_SEGMENTS_MAX;
+    return rival->next - rival->branch.from / rivals->segment_size;
 }
 
-/* A former primary can take minutes to archive what it had written. Its commits show that. */
-static void judge_growth(const struct rivals *rivals, struct rival *rival, struct mono now)
+/* The successor's first segment can come late. Until then, its history shows that it had begun. */
+static bool has_late_commit(const struct rivals *rivals, const struct rival *rival)
+{
+    int64_t begun_ms = rivals->since.ms != 0 ? rivals->since.ms + GROWS_MS : 0;
+    return rival->last_commit_ms > (rival->successor_read ? rival->promoted_ms : begun_ms);
+}
+
+static bool is_unexplained(const struct rivals *rivals, const struct rival *rival)
+{
+    return has_late_commit(rivals, rival) ||
+           segments_found(rivals, rival) > 1 + DISCARDED_BYTES_MAX / rivals->segment_size;
+}
+
+/* A former primary can take minutes to archive what it had written, which is no growth. */
+static void judge(const struct rivals *rivals, struct rival *rival, struct mono now)
 {
     bool arrived = rival->end != 0 && rival->next > rival->end;
-    bool is_backlog = rival->ends_with_commit && !is_unexplained(rivals, rival);
+    bool all_known = rival->successor_read && rivals->own_history_read;
     rival->end = rival->next;
-    if (!arrived)
-        return;
-    mono_track_since(&rival->arrived_at, !is_backlog, now);
-    rival->grows = mono_true_for(rival->arrived_at, now, GROWS_MS);
+    if (arrived)
+        mono_track_since(&rival->arrived_at, has_late_commit(rivals, rival) || rival->ends_idle,
+                         now);
+    rival->lives |= (arrived && mono_true_for(rival->arrived_at, now, GROWS_MS)) ||
+                    (all_known && is_unexplained(rivals, rival));
+}
+
+static struct branch_mark mark_of(const struct rivals *rivals, const struct rival *rival)
+{
+    struct branch_mark mark = rival->branch;
+    if (has_late_commit(rivals, rival)) {
+        mark.commit_ms = rival->last_commit_ms;
+        mark.promoted_ms = rival->promoted_ms;
+    }
+    return mark;
 }
 
 struct branch_mark rivals_unexplained(const struct rivals *rivals)
 {
     for (size_t i = 0; i < rivals->n; i++)
         if (is_unexplained(rivals, &rivals->all[i]))
-            return rivals->all[i].branch;
+            return mark_of(rivals, &rivals->all[i]);
     return (struct branch_mark){ .tli = 0 };
 }
 
-struct branch_mark rivals_growing(const struct rivals *rivals)
+struct branch_mark rivals_alive(const struct rivals *rivals)
 {
     for (size_t i = 0; i < rivals->n; i++)
-        if (rivals->all[i].grows)
-            return rivals->all[i].branch;
+        if (rivals->all[i].lives)
+            return mark_of(rivals, &rivals->all[i]);
     return (struct branch_mark){ .tli = 0 };
 }
 
@@ -104,11 +128,12 @@ static void go_on_at(struct rivals *rivals, size_t at)
     while (at < rivals->n && !is_due(rivals, at))
         at++;
     rivals->at = at;
-    rivals->asked_successor = rivals->asked_own_history = false;
+    rivals->asked_successor = rivals->asked_own_history = rivals->asked_current = false;
 }
 
-void rivals_begin_pass(struct rivals *rivals, bool thorough)
+void rivals_begin_pass(struct rivals *rivals, bool thorough, lsn_t position)
 {
+    rivals->current = position / rivals->segment_size;
     rivals->passes++;
     rivals->thorough = thorough;
     go_on_at(rivals, 0);
@@ -119,7 +144,7 @@ static enum question next_question(const struct rivals *rivals)
     const struct rival *rival = &rivals->all[rivals->at];
     if (rival->branch.tli == 0)
         return ASK_HISTORY;
-    if (rival->last_commit_us != 0 && !rival->successor_read && !rivals->asked_successor)
+    if (segments_found(rivals, rival) > 0 && !rival->successor_read && !rivals->asked_successor)
         return ASK_SUCCESSOR;
     bool may_be_restore = !rivals->own_history_read && is_unexplained(rivals, rival);
     return may_be_restore && !rivals->asked_own_history ? ASK_OWN_HISTORY : ASK_SEGMENT;
@@ -179,6 +204,14 @@ static void handle_own_history(struct rivals *rivals, const struct fetch *fetch)
         rivals->n--;
 }
 
+/* The segment with the fork may have been cleaned up, although the timeline is ahead of this member. */
+static bool asks_for_current(const struct rivals *rivals, const struct rival *rival)
+{
+    bool due = rivals->thorough || rivals->passes % CURRENT_EVERY_PASSES == 1;
+    return due && !rivals->asked_current && segments_found(rivals, rival) == 0 &&
+           rivals->current > rival->next;
+}
+
 /* Once no commit can explain it any more, only its end matters, and that can be far ahead. */
 static void handle_segment(struct rivals *rivals, const struct fetch *fetch, struct mono now)
 {
@@ -187,13 +220,18 @@ static void handle_segment(struct rivals *rivals, const struct fetch *fetch, str
         bool strides = is_unexplained(rivals, rival) && rival->skip < UINT16_MAX;
         rival->next += rival->skip + 1;
         rival->skip = strides ? 2 * rival->skip + 1 : 0;
-        rival->ends_with_commit = fetch->times.last_commit_us != 0;
-        if (fetch->times.last_commit_us > rival->last_commit_us)
-            rival->last_commit_us = fetch->times.last_commit_us;
-    } else if (rival->skip > 0) {
+        rival->ends_idle =
+            fetch->times.last_commit_ms == 0 && fetch->data_end < rivals->segment_size / 2;
+        if (fetch->times.last_commit_ms > rival->last_commit_ms)
+            rival->last_commit_ms = fetch->times.last_commit_ms;
+    } else if (asks_for_current(rivals, rival)) {
+        rivals->asked_current = true;
+        rival->skip = rivals->current - rival->next;
+    } else if (rival->skip > 0 && segments_found(rivals, rival) > 0) {
         rival->skip = 0;
     } else {
-        judge_growth(rivals, rival, now);
+        rival->skip = 0;
+        judge(rivals, rival, now);
         go_on_at(rivals, rivals->at + 1);
     }
 }
@@ -210,8 +248,8 @@ void rivals_handle_fetch(struct rivals *rivals, const struct fetch *fetch, struc
         break;
     case ASK_SUCCESSOR:
         rivals->asked_successor = true;
-        rival->promoted_us = fetch->times.promoted_us;
-        rival->successor_read = fetch_has_data(fetch) || rival->promoted_us != 0;
+        rival->promoted_ms = fetch->times.promoted_ms;
+        rival->successor_read = fetch_has_data(fetch) || rival->promoted_ms != 0;
         break;
     case ASK_SEGMENT:
         handle_segment(rivals, fetch, now);

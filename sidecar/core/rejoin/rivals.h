@@ -22,38 +22,41 @@ struct rival {
     uint64_t next, skip; /* the segment after the last one found, and how far to look past it */
     uint64_t end;        /* `next` after the last pass; 0: there was none */
 
-    int64_t last_commit_us; /* 0: none was seen */
-    bool ends_with_commit;  /* the last segment that was found has one */
-    bool successor_read; /* the beginning of the timeline that this member has followed instead */
-    int64_t promoted_us; /* of that timeline; 0: no promotion has begun it */
+    int64_t last_commit_ms; /* 0: none was seen */
+    bool ends_idle; /* the last segment that was found has no commit, and was completed early */
+    /* The beginning of the timeline that this member has followed instead, and its promotion; 0: none. */
+    bool successor_read;
+    int64_t promoted_ms;
 
     struct mono arrived_at; /* a missing segment was first delivered after all; 0: never */
-    bool grows;
+    bool lives;             /* it grows, or all is known of it and it is unexplained */
 };
 
 struct rivals {
     struct timeline own;
     struct branch_marks marks;
     uint64_t segment_size;
+    struct wall since; /* `own` existed by then; 0: not known */
     bool own_history_read;
 
     unsigned passes;
-    bool thorough;                           /* this pass leaves none out */
-    size_t at;                               /* the one that it has reached */
-    bool asked_successor, asked_own_history; /* for that one */
+    bool thorough;    /* this pass leaves none out */
+    uint64_t current; /* the segment of this member's position */
+    size_t at;        /* the one that it has reached */
+    bool asked_successor, asked_own_history, asked_current; /* for that one */
 
     size_t n;
     struct rival all[RIVALS_MAX]; /* newest first; none that has a mark */
 };
 
 void rivals_init(struct rivals *rivals, const struct timeline *own,
-                 const struct branch_marks *marks, uint64_t segment_size);
+                 const struct branch_marks *marks, uint64_t segment_size, struct wall now);
 /* Were they initialized with these? */
 bool rivals_are_current(const struct rivals *rivals, const struct timeline *own,
                         const struct branch_marks *marks);
 
 /* Unless it is thorough, a pass covers the newest few, and one of the others in turn. */
-void rivals_begin_pass(struct rivals *rivals, bool thorough);
+void rivals_begin_pass(struct rivals *rivals, bool thorough, lsn_t position);
 static inline bool rivals_pass_is_over(const struct rivals *rivals)
 {
     return rivals->at >= rivals->n;
@@ -64,4 +67,4 @@ void rivals_handle_fetch(struct rivals *rivals, const struct fetch *fetch, struc
 
 /* Both return the newest such branch. Its tli is 0 if there is none. */
 struct branch_mark rivals_unexplained(const struct rivals *rivals);
-struct branch_mark rivals_growing(const struct rivals *rivals);
+struct branch_mark rivals_alive(const struct rivals *rivals);

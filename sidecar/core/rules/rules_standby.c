@@ -153,8 +153,10 @@ static const char *reason_to_restart(const struct view *view)
     bool automatic = !view->policy.pause;
     if (automatic && view->pg.standby.slot_files_due && view_other_leads(view))
         return "PostgreSQL reads copied replication slots only at start";
-    if ((automatic || view->requests.restart) && view->archive.misled)
-        return "recovery may be aiming at a timeline that is dismissed or given up";
+    if (automatic && view->archive.misled)
+        return "recovery may be aiming at a timeline that is dismissed";
+    if (view->requests.restart && view->memory.promotion.given_up != 0)
+        return "recovery may be aiming at a timeline that the promotion gives up";
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
     if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)

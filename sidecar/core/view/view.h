@@ -99,8 +99,10 @@ struct remote_view {
     FIELD(uint32_t, newest)   /* the highest number in use there, dismissed or not */              \
     FIELD(uint32_t, gap)      /* a number below that timeline without a history file; 0: none */   \
     FIELD(bool, stands_still) /* replay has not advanced for most of a minute */                   \
-    /* recovery has read a history that is now given up, and may aim at it until a restart */      \
+    /* recovery has read a history that is now dismissed, and may aim at it until a restart */     \
     FIELD(bool, misled)                                                                            \
+    FIELD(uint32_t,                                                                                \
+          aim) /* recovery may aim at this timeline, which has not begun here; 0: none */          \
     FIELD(struct branch_mark, finding) /* to be added to pgvigil/branches; tli 0: none */
 struct archive_view {
     VIEW_MEMBERS(ARCHIVE_VIEW_FIELDS)

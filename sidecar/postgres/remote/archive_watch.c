@@ -77,7 +77,7 @@ static void fetch_next_file(struct archive_watch *watch, const struct view *view
 struct local_job {
     struct archive_watch *watch; /* not to be used in the worker thread */
     struct pg_paths paths;
-    uint32_t own;
+    uint64_t segment_size;
     struct timeline found;
     char awaited[WAL_NAME_MAX];
     bool requested;
@@ -92,12 +92,27 @@ static bool was_requested(const struct pg_paths *paths, const char *name)
     return unlink(path_join(path, paths->data, trace)) == 0;
 }
 
+static bool has_first_segment(const struct local_job *job)
+{
+    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    const struct timeline *history = &job->found;
+    uint64_t size = job->segment_size;
+    if (history->n == 0 || size == 0)
+        return false;
+    const struct wal_file first = { history->tli,
+                                    history->entries[history->n - 1].switch_at / size };
+    return wal_segment_matches_name(path_join(wal, job->paths.data, "pg_wal"),
+                                    wal_file_name(first, size, name), size);
+}
+
 static void read_local_history(void *arg)
 {
     struct local_job *job = arg;
     uint32_t newest;
-    if (timelines_newest(job->paths.data, &newest, NULL) == ERR_OK && newest > job->own)
+    if (timelines_newest(job->paths.data, &newest, NULL) == ERR_OK && newest > 1)
         (void)datadir_history(&job->paths, newest, &job->found, NULL);
+    if (has_first_segment(job))
+        job->found.tli = 0;
     job->requested = job->awaited[0] != '\0' && was_requested(&job->paths, job->awaited);
 }
 
@@ -113,14 +128,15 @@ static void on_local_history(void *arg)
 static void watch_local_history(struct archive_watch *watch, const struct view *view)
 {
     bool runs = view->pg.in_recovery && (view->pg.state == PG_UP || view->pg.state == PG_STARTING);
-    if (!runs || watch->command == NULL) {
+    if (!runs || (watch->command == NULL && !view->policy.promoting)) {
         watch->work = source_free(watch->work);
         watch->local.tli = watch->requests = 0;
         watch->read_at = view->now;
     } else if (watch->work == NULL &&
                (view->policy.promoting || !mono_before(view->now, watch->read_at))) {
         struct local_job *job = mem_struct(struct local_job);
-        *job = (struct local_job){ watch, watch->server->paths, watch->found->later_wal };
+        *job =
+            (struct local_job){ watch, watch->server->paths, watch->found->control.segment_size };
         memcpy(job->awaited, watch->awaited, sizeof(job->awaited));
         watch->read_at = mono_add(view->now, READ_AGAIN_MS);
         watch->work =
@@ -192,6 +208,7 @@ void archive_watch_update(struct archive_watch *watch, struct view *view)
         hidden = archive_survey_update(&watch->survey, &facts, view);
     else
         view->archive = (struct archive_view){ .newest = 0 };
+    view->archive.aim = archive_survey_aim(view, &watch->local);
     hide_files(watch, view, &hidden, facts.segment_size);
     /* Until its first scan, a new sidecar does not know which files must stay hidden. */
     if (watch->command != NULL && !watch->scanned)

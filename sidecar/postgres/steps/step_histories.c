@@ -16,7 +16,7 @@ enum { PATIENCE_MS = 15000, POLL_MS = 10 };
 struct histories {
     struct archive_survey *survey;
     struct branch_marks branches;
-    bool gives_up; /* a promotion has accepted the loss of every later timeline */
+    bool gives_up; /* a promotion has given up every later timeline */
     struct archive_fetch *fetch;
     uint32_t own, wanted, last; /* this member's, the last that is not barred, the last fetched */
 };
@@ -108,7 +108,7 @@ void pg_plan_histories(struct pg_op *op, struct archive_survey *survey, const st
 {
     histories_of(op)->survey = survey;
     histories_of(op)->branches = view->dcs.branches;
-    histories_of(op)->gives_up = view->requests.accept_loss;
+    histories_of(op)->gives_up = view->memory.promotion.given_up != 0;
 }
 
 /* The stop or the clone that precedes this step may not be scanned yet. */

@@ -128,7 +128,7 @@ static void examine_files(void *arg)
     if (job->reads_times && fetch_has_data(&job->result))
         job->result.times = wal_times_read(job->delivered, job->times_from);
     else if (job->reads_times) /* a member that streams can be ahead of the archive */
-        job->result.times.promoted_us = wal_times_read(job->local, job->times_from).promoted_us;
+        job->result.times.promoted_ms = wal_times_read(job->local, job->times_from).promoted_ms;
     if (job->keeps_history && job->result.history.tli != 0 && keep_history(job) != ERR_OK)
         job->result = (struct fetch){ .outcome = FETCH_BROKEN };
     remove_files(job);

@@ -35,6 +35,8 @@ enum {
     XACT_COMMIT_PREPARED = 0x30,
 };
 
+static const int64_t postgres_epoch_ms = 946684800000; /* 2000-01-01 */
+
 static uint64_t read_u64(const uint8_t *at)
 {
     uint64_t value;
@@ -64,7 +66,8 @@ static int64_t time_of_record(const uint8_t *record)
         at += 1 + sizeof(uint32_t);
     if (*at != ID_DATA_SHORT && *at != ID_DATA_LONG)
         return 0;
-    return (int64_t)read_u64(at + 1 + (*at == ID_DATA_SHORT ? 1 : sizeof(uint32_t)));
+    int64_t us = (int64_t)read_u64(at + 1 + (*at == ID_DATA_SHORT ? 1 : sizeof(uint32_t)));
+    return us / 1000 + postgres_epoch_ms;
 }
 
 static void note_record(struct wal_times *times, const uint8_t *record, bool first)
@@ -72,10 +75,10 @@ static void note_record(struct wal_times *times, const uint8_t *record, bool fir
     uint8_t manager = record[RECORD_MANAGER_AT], info = record[RECORD_INFO_AT];
     uint8_t kind = info & XACT_KIND_MASK;
     bool commits = manager == MANAGER_XACT && (kind == XACT_COMMIT || kind == XACT_COMMIT_PREPARED);
-    if (commits && time_of_record(record) > times->last_commit_us)
-        times->last_commit_us = time_of_record(record);
+    if (commits && time_of_record(record) > times->last_commit_ms)
+        times->last_commit_ms = time_of_record(record);
     if (first && manager == MANAGER_XLOG && (info & XLOG_KIND_MASK) == XLOG_END_OF_RECOVERY)
-        times->promoted_us = time_of_record(record);
+        times->promoted_ms = time_of_record(record);
 }
 
 static uint64_t first_record_of(const uint8_t *page, uint64_t offset)
@@ -98,7 +101,7 @@ static bool read_page(int fd, uint64_t offset, uint8_t page[PAGE_BYTES + RECORD_
 /* A recycled file goes on with old pages, which have another address. */
 struct wal_times wal_times_read(const char *path, uint64_t from)
 {
-    struct wal_times times = { .last_commit_us = 0 };
+    struct wal_times times = { .last_commit_ms = 0 };
     uint8_t page[PAGE_BYTES + RECORD_PREFIX_MAX];
     auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || !read_page(fd, 0, page))

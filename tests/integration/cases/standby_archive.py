@@ -309,7 +309,7 @@ def first_segment_late(context):
 
 @case("archive-site-followed-copy-promotion")
 def followed_copy_then_promoted(context):
-    """The source has one more commit when the site starts and follows a copy. Only the promotion can notice."""
+    """The source has one more commit when the site starts and follows a copy. The promotion waits."""
     primary, _, leader, other = sites(context)
     stop_site(context, primary, leader, other)
     promote_copy(context.cluster)
@@ -352,7 +352,7 @@ def followed_sibling(context):
     leader, other = wait_site([leader, other], "in archive recovery")
     wait_for("the copy's commit", lambda: leader.sql("select count(*) from of_copy"), 60, 0.3)
     remove_standby_cluster(leader)
-    wait_alarm(leader, CONFLICT, "timeline 2 goes on")
+    wait_alarm(leader, CONFLICT, "timeline 2 has a commit")
     leader.ctl("switchover", "--force", "--candidate", other.name)
     leader, other = other, leader
     assert_blocked(leader, "pgvigilctl dismiss timeline 3")

@@ -177,7 +177,8 @@ START_TEST(another_exit_status_in_the_recheck_is_a_failure)
 }
 END_TEST
 
-static enum archive_verdict search_on_timeline_2(int64_t last_commit_us, bool dismissed)
+static enum archive_verdict search_on_timeline_2(int64_t last_commit_ms, bool dismissed,
+                                                 int fails_once)
 {
     char name[WAL_NAME_MAX];
     struct archive_end search = { { 2, 1, { { 1, POSITION - 8 } } }, POSITION, SEGMENT };
@@ -187,18 +188,26 @@ static enum archive_verdict search_on_timeline_2(int64_t last_commit_us, bool di
     while (verdict == ARCHIVE_UNCHECKED) {
         next_name(&search, name);
         bool has = lists(FILE_4 FILE_5 "000000020000000000000005", name);
+        int status = 1;
+        if (fails_once != 0 && lists(FILE_5, name)) {
+            status = fails_once;
+            has = false;
+            fails_once = 0;
+        }
         verdict = archive_end_handle_fetch(
-            &search, &(struct fetch){ has ? FETCH_SAME : FETCH_NOTHING, .data_end = has,
-                                      .times = { last_commit_us, .promoted_us = 100 } });
+            &search, &(struct fetch){ has ? FETCH_SAME : FETCH_NOTHING, status, .data_end = has,
+                                      .times = { last_commit_ms, .promoted_ms = 100 } });
     }
     return verdict;
 }
 
 START_TEST(a_timeline_that_was_left_counts_if_it_has_a_later_commit)
 {
-    ck_assert_int_eq(search_on_timeline_2(99, false), ARCHIVE_ENDS);
-    ck_assert_int_eq(search_on_timeline_2(101, false), ARCHIVE_HAS_MORE);
-    ck_assert_int_eq(search_on_timeline_2(101, true), ARCHIVE_ENDS);
+    ck_assert_int_eq(search_on_timeline_2(99, false, 0), ARCHIVE_ENDS);
+    ck_assert_int_eq(search_on_timeline_2(101, false, 0), ARCHIVE_HAS_MORE);
+    ck_assert_int_eq(search_on_timeline_2(101, false, 1), ARCHIVE_HAS_MORE);
+    ck_assert_int_eq(search_on_timeline_2(101, false, 2), ARCHIVE_FAILS);
+    ck_assert_int_eq(search_on_timeline_2(101, true, 0), ARCHIVE_ENDS);
 }
 END_TEST
 

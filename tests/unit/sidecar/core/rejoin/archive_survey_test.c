@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/unit/support/suite.h"
@@ -65,6 +67,7 @@ static void run_for(int seconds)
             archive_survey_handle_fetch(&survey, &result, view.now);
         }
         hidden = archive_survey_update(&survey, &facts, &view);
+        view.archive.aim = archive_survey_aim(&view, &local);
     }
 }
 
@@ -353,20 +356,51 @@ START_TEST(a_backup_does_not_see_a_history_that_lacks_it)
 }
 END_TEST
 
-START_TEST(an_accepted_loss_restarts_a_server_that_aims_later_once)
+enum ending { LOSS_ACCEPTED, ARCHIVE_ENDED, HOST_LOST };
+
+static void end_promotions_wait(enum ending ending)
 {
     local = (struct timeline){ 3, 1, { { 1, AHEAD } } };
-    view.policy.promoting = view.requests.accept_loss = true;
+    view.dcs.n_peers = 0;
+    view.policy.promoting = true;
+    view.requests.accept_loss = ending == LOSS_ACCEPTED;
+    view.policy.remote_streams = ending == HOST_LOST;
+    view.policy.remote_archive = ending != HOST_LOST;
+    view.drain = (struct drain_view){ REMOTE_UNREACHABLE, .archive = ARCHIVE_ENDS };
     run_for(1);
-    ck_assert(!promotion_update_memory(&view) && hidden.history == 2);
-    ck_assert(view.requests.restart);
+}
+
+START_TEST(a_promotion_restarts_a_server_that_aims_later_once)
+{
+    end_promotions_wait((enum ending)_i);
+    ck_assert(!promotion_update_memory(&view) && !promotion_update_memory(&view));
+    run_for(1);
+    ck_assert(hidden.history == 2 && archive_start_applies(&view));
     DECIDES(&view, "restart", ACT_RESTART);
-    view.guard.tree_alive = false;
+    view.requests.restart = false;
+    run_for(1); /* a host can send the history again */
+    ck_assert(promotion_update_memory(&view));
+    ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .flush = LSN_NONE }), 3);
+}
+END_TEST
+
+START_TEST(a_timeline_that_returns_is_not_given_up)
+{
+    end_promotions_wait(ARCHIVE_ENDED);
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.archive = ARCHIVE_HAS_MORE;
+    ck_assert(!promotion_update_memory(&view));
     run_for(1);
-    view.guard.tree_alive = true;
-    local.tli = _i == 0 ? 0 : 3; /* a host can send the history again */
+    ck_assert_uint_eq(hidden.history, 0);
+}
+END_TEST
+
+START_TEST(a_timeline_that_begins_at_the_position_needs_no_restart)
+{
+    end_promotions_wait(ARCHIVE_ENDED);
+    local.entries[0].switch_at = VIEW_LSN;
     run_for(1);
-    ck_assert(promotion_update_memory(&view) && hidden.history == 2 && view.archive.newest == 3);
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -506,7 +540,10 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_passed_over_is_watched_too);
     tcase_add_test(tests, a_missing_history_does_not_hide_a_later_one);
     tcase_add_test(tests, a_backup_does_not_see_a_history_that_lacks_it);
-    tcase_add_loop_test(tests, an_accepted_loss_restarts_a_server_that_aims_later_once, 0, 2);
+    tcase_add_loop_test(tests, a_promotion_restarts_a_server_that_aims_later_once, LOSS_ACCEPTED,
+                        HOST_LOST + 1);
+    tcase_add_test(tests, a_timeline_that_returns_is_not_given_up);
+    tcase_add_test(tests, a_timeline_that_begins_at_the_position_needs_no_restart);
     tcase_add_test(tests, an_accepted_loss_needs_no_restart_otherwise);
     tcase_add_test(tests, a_missing_history_is_reported_once_replay_stands_still);
     tcase_add_test(tests, the_finding_of_a_promotion_is_recorded_once);

@@ -136,6 +136,10 @@ START_TEST(either_side_of_a_growing_fork_can_be_dismissed)
     ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
     branch_marks_put(&view.dcs.branches, branch_left_by(&view.pg.timeline, 1));
     ck_assert(alarm_says("dismiss timeline 1") && alarm_says("dismiss timeline 2"));
+    view.dcs.branches.marks[0].commit_ms = 61000;
+    ck_assert(alarm_says("time 61,") && alarm_says("no promotion") && alarm_says("old data"));
+    view.dcs.branches.marks[0].promoted_ms = 60000;
+    ck_assert(alarm_says("1 s earlier, at 60.") && alarm_says("dismiss timeline 1"));
     begin_promotion();
     ck_assert(!promotion_update_memory(&view));
     const struct branch_marks growing = view.dcs.branches;
@@ -214,6 +218,9 @@ START_TEST(a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_know
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.dcs.n_peers = 0;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
+    view.pg.dir = DATA_DIR_BROKEN;
+    ck_assert(reinit_moves_data_aside(&view));
+    view.pg.dir = DATA_DIR_VALID;
     struct effects effects = { .cycle_now = false };
     view.pg.no_space = true;
     reinit_update(&view, ACT_WAIT, &effects);
@@ -245,7 +252,7 @@ START_TEST(a_full_volume_does_not_keep_data_that_is_useless_or_on_another_member
     view.dcs.n_peers = 0;
     view.pg.down.rewinding = true;
     reinit_update(&view, ACT_WAIT, &effects);
-    view.pg.dir = DATA_DIR_BROKEN;
+    view.pg.dir = DATA_DIR_EMPTY;
     reinit_update(&view, ACT_WAIT, &effects);
     ck_assert(view.requests.reinit && !effects.reinit_canceled);
 }

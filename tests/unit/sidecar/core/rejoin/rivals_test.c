@@ -9,12 +9,15 @@ static struct timeline own;
 static struct branch_marks marks;
 static struct rivals rivals;
 static struct mono now;
+static struct wall since;
+static lsn_t position;
+static uint64_t oldest; /* of timeline 1 */
 static unsigned fetches;
 static uint32_t restored;
 static struct {
     struct timeline history;
     uint64_t segments; /* from FIRST on */
-    int64_t commit_us, promoted_us;
+    int64_t commit_ms, promoted_ms;
     uint64_t read_from; /* the offset that was last requested for its first segment */
 } archive[TIMELINES];
 
@@ -27,10 +30,13 @@ static void setup(void)
     own = (struct timeline){ 3, 1, { { 1, FORK } } };
     archive[3].history = own;
     archive[3].segments = 1;
-    archive[3].promoted_us = PROMOTED;
+    archive[3].promoted_ms = PROMOTED;
     marks.n = fetches = restored = 0;
     now.ms = 1000;
-    rivals_init(&rivals, &own, &marks, SEGMENT);
+    since.ms = 0;
+    position = FORK;
+    oldest = FIRST;
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
 }
 
 static struct fetch fetch(struct fetch_request request)
@@ -39,20 +45,21 @@ static struct fetch fetch(struct fetch_request request)
     fetches++;
     if (file.segment == WAL_HISTORY)
         return (struct fetch){ .history = archive[file.tli].history, .restored = restored };
-    if (file.segment < FIRST || file.segment >= FIRST + archive[file.tli].segments)
+    if (file.segment < (file.tli == 1 ? oldest : FIRST) ||
+        file.segment >= FIRST + archive[file.tli].segments)
         return (struct fetch){ .outcome = FETCH_NOTHING };
     ck_assert(request.reads_times);
     if (file.segment == FIRST)
         archive[file.tli].read_from = request.times_from;
     return (
-        struct fetch){ FETCH_NEW, .data_end = 1,
-                       .times = { archive[file.tli].commit_us, archive[file.tli].promoted_us } };
+        struct fetch){ FETCH_NEW, .data_end = SEGMENT,
+                       .times = { archive[file.tli].commit_ms, archive[file.tli].promoted_ms } };
 }
 
 static void pass(bool thorough)
 {
     now.ms += 10000;
-    for (rivals_begin_pass(&rivals, thorough); !rivals_pass_is_over(&rivals);) {
+    for (rivals_begin_pass(&rivals, thorough, position); !rivals_pass_is_over(&rivals);) {
         const struct fetch result = fetch(rivals_next_file(&rivals));
         rivals_handle_fetch(&rivals, &result, now);
     }
@@ -60,15 +67,15 @@ static void pass(bool thorough)
 
 static uint32_t unexplained(void)
 {
-    rivals_init(&rivals, &own, &marks, SEGMENT);
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
     pass(true);
     return rivals_unexplained(&rivals).tli;
 }
 
-static void archive_commits(uint32_t tli, uint64_t segments, int64_t commit_us)
+static void archive_commits(uint32_t tli, uint64_t segments, int64_t commit_ms)
 {
     archive[tli].segments += segments;
-    archive[tli].commit_us = commit_us;
+    archive[tli].commit_ms = commit_ms;
 }
 
 START_TEST(a_failover_explains_the_commits_before_it)
@@ -96,7 +103,7 @@ END_TEST
 START_TEST(a_restore_explains_nothing_unless_it_was_in_place)
 {
     archive_commits(1, 10000, EARLIER);
-    archive[3].promoted_us = 0;
+    archive[3].promoted_ms = 0;
     ck_assert(unexplained() == 1 && fetches < 100);
     restored = 3;
     ck_assert_uint_eq(unexplained(), 0);
@@ -131,7 +138,7 @@ START_TEST(every_sibling_and_earlier_ancestor_is_searched)
 {
     own = (struct timeline){ 60, 3, { { 1, FORK }, { 3, FORK + 8 }, { 4, FORK + 16 } } };
     archive[60].segments = 1;
-    archive[60].promoted_us = PROMOTED;
+    archive[60].promoted_ms = PROMOTED;
     for (uint32_t tli = 50; tli < 59; tli++)
         archive[tli].history = (struct timeline){ .tli = tli };
     archive[59].history = (struct timeline){ 59, 1, { { 1, FORK } } };
@@ -142,7 +149,7 @@ START_TEST(every_sibling_and_earlier_ancestor_is_searched)
     ck_assert_uint_eq(unexplained(), 1);
     archive_commits(40, 1, LATER);
     ck_assert_uint_eq(unexplained(), 40);
-    rivals_init(&rivals, &own, &marks, SEGMENT);
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
     for (int i = 0; i < 2 * RIVALS_MAX; i++)
         pass(false);
     ck_assert_uint_eq(rivals_unexplained(&rivals).tli, 40);
@@ -157,13 +164,39 @@ START_TEST(a_slow_backlog_is_no_growth)
     for (int i = 0; i < 20; i++) {
         archive_commits(1, 1, i % 2 == 0 ? EARLIER : 0);
         pass(false);
-        ck_assert_uint_eq(rivals_growing(&rivals).tli, 0);
+        ck_assert_uint_eq(rivals_alive(&rivals).tli, 0);
     }
-    for (int i = 0; i < 3; i++) {
-        archive_commits(1, 1, LATER);
+    archive_commits(1, 1, LATER);
+    pass(false);
+    const struct branch_mark mark = rivals_alive(&rivals);
+    ck_assert(mark.tli == 1 && mark.commit_ms == LATER && mark.promoted_ms == PROMOTED);
+}
+END_TEST
+
+START_TEST(without_the_successor_only_growth_with_new_commits_counts)
+{
+    archive[3].segments = 0;
+    since.ms = PROMOTED;
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    for (int i = 0; i < 12; i++) {
+        ck_assert_uint_eq(rivals_alive(&rivals).tli, 0);
+        archive_commits(1, 1, i < 9 ? EARLIER : PROMOTED + 60000);
         pass(false);
     }
-    ck_assert_uint_eq(rivals_growing(&rivals).tli, 1);
+    ck_assert_uint_eq(rivals_alive(&rivals).tli, 1);
+}
+END_TEST
+
+START_TEST(a_timeline_that_is_ahead_is_found_without_its_first_segments)
+{
+    oldest = FIRST + 3;
+    position = FORK + (lsn_t)4 * SEGMENT;
+    ck_assert(unexplained() == 0 && fetches == 3);
+    archive_commits(1, 6, LATER);
+    ck_assert_uint_eq(unexplained(), 1);
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    pass(false);
+    ck_assert_uint_eq(rivals_alive(&rivals).tli, 1);
 }
 END_TEST
 
@@ -202,6 +235,8 @@ int main(void)
     tcase_add_test(tests, a_slow_backlog_is_no_growth);
     tcase_add_test(tests, a_sibling_with_a_mark_is_left_out_until_that_changes);
     tcase_add_test(tests, only_the_last_ancestors_are_searched);
+    tcase_add_test(tests, without_the_successor_only_growth_with_new_commits_counts);
+    tcase_add_test(tests, a_timeline_that_is_ahead_is_found_without_its_first_segments);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

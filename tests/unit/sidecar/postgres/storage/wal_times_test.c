@@ -30,13 +30,14 @@ static void begin_page(uint32_t rest, bool continues)
 }
 
 /* Returns the offset at which it begins. */
-static size_t append(enum kind kind, int64_t time, uint32_t length)
+static size_t append(enum kind kind, int64_t unix_ms, uint32_t length)
 {
     static const uint8_t infos[] = {
         [COMMIT] = 0x80, [COMMIT_WITH_ORIGIN] = 0x80, [COMMIT_PREPARED] = 0xB0,
         [ABORT] = 0x20,  [PROMOTION] = 0x90,          [CHECKPOINT] = 0x00
     };
     static uint8_t record[2 * PAGE];
+    int64_t time = (unix_ms - 946684800000) * 1000;
     size_t at = 24, begin = end;
     memset(record, 0, sizeof(record));
     memcpy(record, &length, sizeof(length));
@@ -72,10 +73,10 @@ START_TEST(only_commits_from_the_offset_on_count)
     append(COMMIT, 900, 40);
     size_t fork = append((enum kind)_i, 100, 48);
     append(ABORT, 200, 40);
-    ck_assert_int_eq(read_from(0).last_commit_us, 900);
-    ck_assert_int_eq(read_from(fork).last_commit_us, _i <= COMMIT_PREPARED ? 100 : 0);
-    ck_assert_int_eq(read_from(fork).promoted_us, _i == PROMOTION ? 100 : 0);
-    ck_assert_int_eq(read_from(0).promoted_us, 0);
+    ck_assert_int_eq(read_from(0).last_commit_ms, 900);
+    ck_assert_int_eq(read_from(fork).last_commit_ms, _i <= COMMIT_PREPARED ? 100 : 0);
+    ck_assert_int_eq(read_from(fork).promoted_ms, _i == PROMOTION ? 100 : 0);
+    ck_assert_int_eq(read_from(0).promoted_ms, 0);
 }
 END_TEST
 
@@ -84,9 +85,9 @@ START_TEST(a_record_can_begin_anywhere_in_a_page)
     append(ABORT, 1, (uint32_t)(PAGE - 40 - 8 * _i));
     size_t fork = append(PROMOTION, 100, 48);
     append(COMMIT, 200, PAGE + 100);
-    ck_assert(read_from(fork).promoted_us == 100 && read_from(fork).last_commit_us == 200);
+    ck_assert(read_from(fork).promoted_ms == 100 && read_from(fork).last_commit_ms == 200);
     append(COMMIT, 300, 40);
-    ck_assert_int_eq(read_from(0).last_commit_us, 300);
+    ck_assert_int_eq(read_from(0).last_commit_ms, 300);
 }
 END_TEST
 
@@ -95,11 +96,11 @@ START_TEST(old_pages_and_other_files_have_no_times)
     append(ABORT, 1, PAGE - 40);
     append(COMMIT, 100, 40);
     segment[PAGE + 12] ^= 1;
-    ck_assert_int_eq(read_from(0).last_commit_us, 0);
+    ck_assert_int_eq(read_from(0).last_commit_ms, 0);
     memset(segment, 0xFF, sizeof(segment));
-    ck_assert_int_eq(read_from(0).last_commit_us, 0);
-    ck_assert_int_eq(read_from(2 * sizeof(segment)).last_commit_us, 0);
-    ck_assert_int_eq(wal_times_read("/nonexistent", 0).last_commit_us, 0);
+    ck_assert_int_eq(read_from(0).last_commit_ms, 0);
+    ck_assert_int_eq(read_from(2 * sizeof(segment)).last_commit_ms, 0);
+    ck_assert_int_eq(wal_times_read("/nonexistent", 0).last_commit_ms, 0);
 }
 END_TEST
 
