@@ -85,7 +85,7 @@ class PatroniNode(Node):
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", "--user", "postgres",
                "-v", f"{self.volume}:{PATRONI_HOME}", "-w", PATRONI_HOME, "--entrypoint", "patroni",
-               self.cluster.image, "/etc/patroni-bench/pgvigil.yml")
+               *self.docker_options, self.cluster.image, "/etc/patroni-bench/pgvigil.yml")
         self.configure(self.cluster.config_of(self))
 
     def configure(self, config):
@@ -156,6 +156,24 @@ def wait_ready(cluster, timeout=120):
     if cluster.voters and cluster.witness.witness:
         wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, timeout, 0.2)
     return cluster.leader() or leader
+
+
+def start_from_copies(cluster, timeout):
+    """Starts a new cluster whose data members all have a copy of one stopped primary."""
+    first = cluster.data[0]
+
+    def advises(command):
+        return command in str(first.rest("/patroni")[1])
+    if isinstance(cluster, PatroniCluster):
+        first.start()
+        cluster.wait_leader(timeout)
+    cluster.start()
+    if not isinstance(cluster, PatroniCluster):
+        wait_for("the members' reports", lambda: advises("recover-quorum"), 60, 0.2)
+        first.ctl("recover-quorum", "--force", "--member", first.name)
+        wait_for("a leader, or the choice of one", lambda: cluster.leader() or (
+            advises("pgvigilctl accept") and first.ctl("accept", "--force", first.name)), timeout, 0.5)
+    wait_ready(cluster, timeout)
 
 
 def members_urls(cluster):

@@ -6,7 +6,7 @@ import time
 from typing import Any
 
 import rows_gap
-from clusters import PatroniCluster, now, synchronous_on, wait_ready
+from clusters import PatroniCluster, now, start_from_copies, synchronous_on, wait_ready
 from load import Template
 from phases import repair
 from rows_idle import meter, use_peer_authentication
@@ -84,19 +84,11 @@ def start(bench: Any, who: str, n: int, template: Template) -> None:
     cluster = QuietPatroni(bench.name, bench.lane, IMAGE) if who else Cluster(bench.name, bench.lane, edit=edit)
     bench.cluster = cluster
     cluster.make()
-    first = cluster.data[0]
     for node in cluster.data:
         template.copy_to(node.volume, "bench" if who else "pg/data")
         if not who:
             node.on_volume(f"cat >{FILE}", stdin=roles_file(n))
-    if who:
-        first.start()
-        cluster.wait_leader(300)
-    cluster.start()
-    if not who:  # managed etcd is not bootstrapped beside existing data without a request
-        wait_for("the members' reports", lambda: "recover-quorum" in str(first.rest("/patroni")[1]), 60, 0.2)
-        first.ctl("recover-quorum", "--force", "--member", first.name)
-    wait_ready(cluster, 600)
+    start_from_copies(cluster, 600)
 
 
 def wait_settled(cluster: Any) -> Any:
