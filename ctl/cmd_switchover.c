@@ -97,6 +97,23 @@ static void pick_time(struct ctl *ctl, struct switchover_request *request)
     request->scheduled = ctl_parse_scheduled_time(answer != NULL ? answer : args->scheduled);
 }
 
+/* A switchover does not wait for it. Without a candidate, any standby may be chosen. */
+static void mention_warming(const struct ctl_cluster *cluster,
+                            const struct switchover_request *request)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
+        const char *name = json_string_or_empty(member, "name");
+        if (json_true_at(member, "pgvigil_warming") && request->scheduled[0] == '\0' &&
+            (request->candidate[0] == '\0' || text_equal(request->candidate, name)))
+            (void)fprintf(stderr,
+                          "Note: %s is still warming its cache, so queries may be slow at first "
+                          "if it takes over now\n",
+                          name);
+    }
+}
+
 static bool confirm_switchover(struct ctl *ctl, const struct ctl_cluster *cluster,
                                const struct switchover_request *request)
 {
@@ -208,6 +225,7 @@ static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
     if (!pick_leader(ctl, cluster, request) || !pick_candidate(ctl, cluster, request))
         return CTL_FAILED;
     pick_time(ctl, request);
+    mention_warming(cluster, request);
     if (!confirm_switchover(ctl, cluster, request))
         return CTL_FAILED;
     if (request->failover && !ctl->args.force && !leader_is_unchanged(ctl, cluster))

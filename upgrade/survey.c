@@ -92,7 +92,9 @@ static const char needs_sql[] = BOUNDED
     "SELECT count(*) FROM pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384;"
 
     "SELECT format('INSERT INTO used_extension VALUES (%L, %L, %L);',"
-    " current_database(), extname, extversion) FROM pg_extension;"
+    /* The sidecar works with any version of the extension that it has created. */
+    " current_database(), extname, CASE WHEN extname <> 'pg_buffercache'"
+    " OR extnamespace::regnamespace::text <> 'pgvigil_warm' THEN extversion END) FROM pg_extension;"
 
     "SELECT format('INSERT INTO used_collation VALUES (%L, %L, %L);', provider, locale, version) FROM ("
     " SELECT datlocprovider, coalesce(j->>'datlocale', j->>'daticulocale', datcollate),"

@@ -119,13 +119,35 @@ static bool (*const rules[])(const struct rollout_view *, struct rollout_decisio
     replacement_rule_begin,
 };
 
+/* Only a sound primary that nothing else is about to remove can postpone its switchover. */
+static bool primary_can_wait(const struct rollout_view *view)
+{
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    if (primary == NULL || primary->deleting || primary->cordoned ||
+        scale_in_is_surplus(view, primary->name))
+        return false;
+    const struct member *leader = cluster_member(view->cluster, primary->name);
+    return leader != NULL && !leader->damaged && !leader->stalled;
+}
+
+/* The standby bounds this wait. No other reason for a switchover is subject to it. */
+static struct rollout_decision unless_successor_is_warming(const struct rollout_view *view,
+                                                           struct rollout_decision step)
+{
+    if (step.action != ROLLOUT_SWITCHOVER || !primary_can_wait(view) ||
+        !cluster_member(view->cluster, step.pod->name)->warming)
+        return step;
+    return (struct rollout_decision){ .action = ROLLOUT_WAIT,
+                                      .reason = "the next primary is warming its cache" };
+}
+
 static struct rollout_decision decide_step(const struct rollout_view *view)
 {
     struct rollout_decision decision;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
         if (rules[i](view, &decision))
             return decision;
-    return rollout_decide(view);
+    return unless_successor_is_warming(view, rollout_decide(view));
 }
 
 /* A deleted claim lasts only as long as its pod, and no new pod can mount it. */
@@ -161,17 +183,11 @@ static struct rollout_decision unless_it_interrupts_rewind(const struct rollout_
     };
 }
 
-/* Only a sound primary that nothing else is about to remove can wait for a slot's copy. */
 static struct rollout_decision unless_it_loses_slot(const struct rollout_view *view,
                                                     struct rollout_decision step)
 {
-    const struct pod *primary = labels_primary(view->cluster, view->pods);
-    if (step.action != ROLLOUT_SWITCHOVER || view->accept_slot_loss || primary == NULL ||
-        primary->deleting || primary->cordoned || scale_in_is_surplus(view, primary->name))
-        return step;
-    const struct member *leader = cluster_member(view->cluster, primary->name);
-    const struct member *successor = cluster_member(view->cluster, step.pod->name);
-    if (leader == NULL || leader->damaged || leader->stalled || successor->lacks_slot[0] == '\0')
+    if (step.action != ROLLOUT_SWITCHOVER || view->accept_slot_loss || !primary_can_wait(view) ||
+        cluster_member(view->cluster, step.pod->name)->lacks_slot[0] == '\0')
         return step;
     return (struct rollout_decision){
         .action = ROLLOUT_WAIT,

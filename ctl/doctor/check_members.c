@@ -64,6 +64,14 @@ static void check_data_member(struct check *check, const json_t *member)
                 LEVEL_WARNING, "database-unchecked", name,
                 "If the login is refused, put \"local all postgres scram-sha-256\" first in pg_hba.conf, or set the database's ALLOW_CONNECTIONS; see docs/operate/failover.md#damaged-data." },
             "%s cannot search for lost files in %s", name, unchecked);
+    const char *cold = json_text_at_path(member, "status.pgvigil.warming_error");
+    if (cold[0] != '\0')
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "warming-failed", name,
+                "Correct the cause and run \"pgvigilctl reload\", or set standby_warm_size to 0; see docs/replication/standbys.md#warm-standby." },
+            "standby_warm_size has no effect on %s: %s", name, cold);
     int major = (int)(json_int_at_path(member, "status.server_version") / 10000);
     if (major > POSTGRES_NEWEST_TESTED)
         check_add_finding(

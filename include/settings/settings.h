@@ -31,6 +31,7 @@ struct settings {
     int64_t primary_start_timeout_s; /* 0: fail over at once if there is a candidate */
     int64_t primary_stop_timeout_s;  /* 0: the built-in limits */
     int64_t damage_check_interval_s; /* 0: off */
+    int64_t standby_warm_size;       /* bytes; 0: off */
     int64_t primary_stall_timeout_s; /* -1: three times ttl; 0: off */
     int synchronous_mode;            /* enum sync_mode */
     bool synchronous_mode_strict;

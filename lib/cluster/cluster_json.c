@@ -52,8 +52,10 @@ static void add_lsn_and_lag(json_t *entry, const char *lsn_key, const char *lag_
 json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
                             const json_t *member)
 {
-    static const char *const copied[] = { "timeline", "pending_restart", "pending_restart_reason",
-                                          "scheduled_restart", "tags" };
+    static const char *const copied[] = {
+        "timeline", "pending_restart", "pending_restart_reason", "scheduled_restart",
+        "tags",     "pgvigil_warming"
+    };
     json_t *entry = json_object();
     const char *role = published_role(facts, name, member);
     bool leader = strcmp(role, "leader") == 0;

@@ -133,6 +133,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
                     json_string_or_empty(reader.object, "pgvigil_lacks_slot"));
     (void)text_copy(member->saves_slot, sizeof(member->saves_slot),
                     json_string_or_empty(reader.object, "pgvigil_saves_slot"));
+    member->warming = json_true_at(reader.object, "pgvigil_warming");
     member->searched = json_int_at(reader.object, "pgvigil_searched");
     member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
@@ -247,6 +248,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_closed", member->closed);
     json_set_nonempty(object, "pgvigil_lacks_slot", member->lacks_slot);
     json_set_nonempty(object, "pgvigil_saves_slot", member->saves_slot);
+    put_flag_if_true(object, "pgvigil_warming", member->warming);
     upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);

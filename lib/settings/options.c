@@ -402,6 +402,10 @@ static const struct option rows[] = {
             .fallback = "3600",
             .help =
                 "time between routine searches of every database for lost files; 0 turns them off"),
+    DCS_ROW("standby_warm_size", OPTION_BYTES, standby_warm_size, .fallback = "0",
+            .help =
+                "how much of the data that the primary uses each standby keeps in the "
+                "operating system's cache, such as 2GB; at most 64GB are read, and 0 turns it off"),
     DCS_ROW("synchronous_mode", OPTION_CHOICE, synchronous_mode, .choices = "off|on|quorum",
             .fallback = "off",
             .help = "whether commits wait for a synchronous standby; on in a new cluster; "

@@ -141,6 +141,10 @@ static enum err_code validate_settings(const struct settings *settings, struct e
         return err_set(
             err, ERR_INVALID,
             "config: archive_ignore_before: expected the name of a WAL segment or history file, such as 00000002.history");
+    if (settings->standby_warm_size > 0 && settings->standby_warm_size < 1 << 20)
+        return err_set(err, ERR_INVALID,
+                       "config: standby_warm_size: expected 0 or at least 1MB; a number without a "
+                       "unit is in bytes");
     const char *member;
     json_t *stopped;
     json_object_foreach (settings->stopped_members, member, stopped)

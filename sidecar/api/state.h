@@ -53,10 +53,11 @@ struct api_postgres {
     lsn_t latest_end; /* the primary's WAL end, as last reported to the WAL receiver */
     int64_t replayed_timestamp_us;
     bool replay_paused;
-    bool archive_recovery;  /* standby, not streaming, restore_command is set */
-    const char *progress;   /* a message about the clone or rewind in progress */
-    const char *unchecked;  /* databases that the search for damage has skipped, or NULL */
-    const char *collations; /* databases with a collation version mismatch */
+    bool archive_recovery; /* standby, not streaming, restore_command is set */
+    const char *progress;  /* a message about the clone or rewind in progress */
+    const char *unchecked; /* databases that the search for damage has skipped, or NULL */
+    const char *warming_progress, *warming_error; /* as in struct pg_facts, or NULL */
+    const char *collations;                       /* databases with a collation version mismatch */
     const char
         *ssl_error; /* why the running server could not start again; NULL: no reason is known */
     int64_t sync_wait_ms;

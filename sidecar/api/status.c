@@ -226,6 +226,16 @@ static void add_failover_vote(json_t *object, const struct view *view)
                                       "location", (json_int_t)vote.position));
 }
 
+/* Warming is no decision, so it is not in the log of decisions or in the recorded views. */
+static void add_reason(json_t *object, const struct api_state *state)
+{
+    const char *reason = state->decision->reason, *warming = state->postgres.warming_progress;
+    if (warming != NULL && text_equal(state->decision->rule, "idle"))
+        json_object_set_new(object, "reason", json_sprintf("%s; %s", reason, warming));
+    else
+        add_text(object, "reason", reason);
+}
+
 json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
 {
     json_t *object = json_object();
@@ -236,7 +246,7 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     } else {
         add_text(object, "rule", state->decision->rule);
         add_text(object, "action", action_name(state->decision->action));
-        add_text(object, "reason", state->decision->reason);
+        add_reason(object, state);
     }
     add_text(object, "running", state->running);
     add_text(object, "step", state->running_step);
@@ -244,6 +254,7 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     add_alarms(object, &state->alarms);
     add_text(object, "unchecked", state->postgres.unchecked);
     add_text(object, "other_collations", state->postgres.collations);
+    add_text(object, "warming_error", state->postgres.warming_error);
     add_text(object, "etcd", state->etcd.warning);
     if (state->etcd.managed)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));

@@ -22,6 +22,8 @@
 #include "sidecar/postgres/upgrade/survey.h"
 #include "sidecar/postgres/upgrade/sweep.h"
 #include "sidecar/postgres/wal_end_watch.h"
+#include "sidecar/postgres/warm/warm_reader.h"
+#include "sidecar/postgres/warm/warm_setup.h"
 
 /* The parts of a probe result whose change triggers a new decision. LSNs are left out. */
 struct probe_fingerprint {
@@ -77,6 +79,8 @@ struct postgres {
     struct upgrade_sweep sweep;
     struct upgrade_analyze analyze;
     struct upgrade_warnings warnings;
+    struct warm_setup warm_setup;
+    struct warm_reader *warm_reader;
 
     /* State that postgres.c derives from the probe's results. */
     struct probe_fingerprint fingerprint;

@@ -103,6 +103,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->transfer = (struct transfer_watch){ { server }, &postgres->activity };
     upgrade_warnings_init(&postgres->warnings, server);
     upgrade_analyze_init(&postgres->analyze, server, &postgres->warnings);
+    warm_setup_init(&postgres->warm_setup, server);
+    postgres->warm_reader = warm_reader_new(server);
     datadir_rescan(postgres->scan);
     postgres_guard_changed(postgres);
     return postgres;
@@ -112,6 +114,8 @@ struct postgres *postgres_free(struct postgres *postgres)
 {
     if (postgres == NULL)
         return NULL;
+    warm_reader_free(postgres->warm_reader);
+    upkeep_done(&postgres->warm_setup.upkeep);
     upgrade_analyze_done(&postgres->analyze);
     upgrade_warnings_done(&postgres->warnings);
     upkeep_done(&postgres->sweep.upkeep);
@@ -166,6 +170,8 @@ void postgres_config_changed(struct postgres *postgres, const struct config *con
     declared_reload(postgres->declared);
     upkeep_schedule_in(&postgres->grants, 0);
     upkeep_schedule_in(&postgres->file_access, 0);
+    upkeep_schedule_in(&postgres->warm_setup.upkeep, 0);
+    warm_reader_reload(postgres->warm_reader);
     postgres->pending.round = 0;
     conf_config_changed(postgres->conf);
 }
@@ -384,6 +390,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     pg.recovery_failed = postmaster_start_history(postgres->postmaster)->recovery_failed;
     pg.no_space = mono_before(view->now, postgres->activity.no_space_until);
     view->pg = pg;
+    warm_reader_update(postgres->warm_reader, view);
     conf_fill_view(postgres->conf, view);
     unmanaged_update(postgres->unmanaged, view);
     wal_end_watch_update(postgres->wal_end, view);
@@ -411,6 +418,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     ssl_check_update(postgres->ssl);
     checkup_update(postgres->checkup, view);
     grants_update(&postgres->grants, view);
+    warm_setup_update(&postgres->warm_setup, view);
     oid_gap_update(&postgres->oid_gap, view);
     transfer_watch_update(&postgres->transfer, view->now);
     file_access_update(&postgres->file_access, view);

@@ -139,6 +139,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, replay_waits)                                                                      \
     TEXT(lacks_slot, LIMIT_NAME)                                                                   \
     TEXT(saves_slot, LIMIT_NAME)                                                                   \
+    FIELD(bool, warming)                                                                           \
     FIELD(bool, streaming)                                                                         \
     FIELD(bool, has_receive_lsn)                                                                   \
     FIELD(lsn_t, xlog_location)                                                                    \

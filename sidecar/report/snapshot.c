@@ -189,6 +189,8 @@ static void fill_postgres(struct snapshot *shot)
         .archive_recovery = facts->archive_recovery,
         .progress = null_if_empty(facts->progress),
         .unchecked = null_if_empty(facts->unchecked),
+        .warming_progress = null_if_empty(facts->warming_progress),
+        .warming_error = null_if_empty(facts->warming_error),
         .collations = null_if_empty(facts->collations),
         .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
         .sync_wait_ms = facts->sync_wait_ms,

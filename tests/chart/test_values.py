@@ -394,3 +394,16 @@ def test_parameter_names_and_limits(release):
     line = "host all all 192.0.2.0/24 reject"
     render(release, {"postgresql": {"parameters": {"app.jwt_exp": "1"}, "hba": [line] * 1000}})
     refused(release, {"postgresql": {"hba": [line] * 5000}}, "pg_hba")
+
+
+def test_standby_warm_size(release):
+    """It replaces no member, and gives the hook the time that the switchover may wait."""
+    def with_size(size):
+        return {"settings": {"standby_warm_size": size}, "rolloutHook": {"enabled": True}}
+    for size, timeout in ((None, "270"), (0, "270"), ("0MB", "270"), ("1.5 GB", "390"), (2 << 30, "390")):
+        objects = render(release, with_size(size))
+        assert pods(objects)["rollout"]["spec"]["containers"][0]["command"][-1] == timeout, size
+        assert settings(objects).get("standby_warm_size") == size
+        assert pods(objects)["data"] == pods(render(release, {}))["data"]
+    for size in ("2Gi", "2gb", 2048, -1, True, "512kB"):
+        refused(release, with_size(size), "standby_warm_size")

@@ -108,6 +108,7 @@
 {{- include "pgvigil.refuseLayoutChange" . }}
 {{- include "pgvigil.refuseHibernation" . }}
 {{- include "pgvigil.refuseStrict" . }}
+{{- $_ := include "pgvigil.warmSize" . }}
 {{- include "pgvigil.refuseRename" . }}
 {{- include "pgvigil.refuseStorage" . }}
 {{- include "pgvigil.refuseTls" . }}

@@ -1,5 +1,25 @@
 {{/* Parts of the pods that wait for a rollout. */}}
 
+{{/* settings.standby_warm_size as text, or nothing if it is off. A value that the members would reject fails. */}}
+{{- define "pgvigil.warmSize" -}}
+{{- $value := (.Values.settings).standby_warm_size | default 0 -}}
+{{- $text := kindIs "float64" $value | ternary (toJson $value) (toString $value) -}}
+{{- $units := dict "" 1 "B" 1 "kB" 1024 "MB" 1048576 "GB" 1073741824 "TB" 1099511627776 -}}
+{{- $bytes := -1.0 -}}
+{{- if regexMatch "^[0-9]+([.][0-9]+)? *(B|kB|MB|GB|TB)?$" $text -}}
+{{- $bytes = mulf (regexFind "^[0-9.]+" $text) (get $units (regexFind "[A-Za-z]*$" $text)) -}}
+{{- end -}}
+{{- if and (ge $bytes 1048576.0) (lt $bytes 9e15) }}{{ $text }}
+{{- else if ne $bytes 0.0 }}
+{{- fail (printf "settings.standby_warm_size=%s: expected 0, or at least 1MB in PostgreSQL's units, such as 512MB or 2GB" $text) }}
+{{- end -}}
+{{- end }}
+
+{{/* The longest time for which a rollout's switchover waits for the standby's cache. */}}
+{{- define "pgvigil.warmingSeconds" -}}
+{{ empty (include "pgvigil.warmSize" .) | ternary 0 120 }}
+{{- end }}
+
 {{- define "pgvigil.waiterPod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false

@@ -1,5 +1,6 @@
 {{- if include "pgvigil.enabled" . }}
 {{- if and .Values.rolloutHook.enabled (not .Values.hibernate) }}
+{{- $timeout := add .Values.rolloutHook.timeoutSeconds (include "pgvigil.warmingSeconds" .) }}
 # After an upgrade or a rollback: waits until the controller has rolled the pods to what the chart says now.
 apiVersion: batch/v1
 kind: Job
@@ -13,7 +14,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 0
-  activeDeadlineSeconds: {{ add .Values.rolloutHook.timeoutSeconds 60 }}
+  activeDeadlineSeconds: {{ add $timeout 60 }}
   template:
     metadata:
       labels:
@@ -27,7 +28,7 @@ spec:
       {{- include "pgvigil.waiterPod" . | nindent 6 }}
       containers:
         - name: rollout
-          command: [pgvigilctl, rollout, {{ include "pgvigil.revision" . | quote }}, --wait, --timeout, {{ .Values.rolloutHook.timeoutSeconds | quote }}]
+          command: [pgvigilctl, rollout, {{ include "pgvigil.revision" . | quote }}, --wait, --timeout, {{ $timeout | quote }}]
           {{- include "pgvigil.waiterContainer" . | nindent 10 }}
           {{- include "pgvigil.waiterAccess" . | nindent 10 }}
 {{- end }}

@@ -66,7 +66,6 @@ struct transfer {
 struct pg_activity {
     /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
     enum member_state state;
-    char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME]; /* as in struct member */
     char progress[LIMIT_REASON];
     struct mono progress_at;
     struct transfer transfer;
@@ -125,5 +124,8 @@ struct pg_facts {
     char roles_revision[LIMIT_NAME]; /* of the roles_file that was last reconciled; "": none */
     char roles_error[LIMIT_REASON];  /* "": the roles file is fully applied */
     char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME]; /* as in struct member */
-    char progress[LIMIT_REASON]; /* last output line of the running program, or "" */
+    bool warming;                                        /* as in struct member */
+    char warming_progress[LIMIT_NAME];  /* of the first round of standby_warm_size, or "" */
+    char warming_error[LIMIT_LOG_LINE]; /* why that setting has no effect, or "" */
+    char progress[LIMIT_REASON];        /* last output line of the running program, or "" */
 };

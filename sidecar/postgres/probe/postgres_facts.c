@@ -233,6 +233,8 @@ void postgres_fill_facts(struct postgres *postgres)
     facts->ssl_rejected = ssl_check_error(postgres->ssl)[0] != '\0';
     declared_fill_facts(postgres->declared, facts);
     slot_upkeep_fill_facts(postgres->slot_upkeep, facts);
+    text_copy(facts->warming_error, sizeof(facts->warming_error), postgres->warm_setup.failure);
+    warm_reader_fill_facts(postgres->warm_reader, facts);
     fill_pending_restart(postgres, probe);
     text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));
     report_slow_start(postgres, probe, facts);

@@ -76,6 +76,7 @@ static const struct {
       "pending-restart=unknown(blocked) alarms=unknown(blocked)" },
     { STATUS("b", "state: stopped"), 3,
       "members=warning(postgres-down) slots=unknown(blocked) pending-restart=unknown(blocked)" },
+    { STATUS("b", "pgvigil: {warming_error: e}"), 3, "members=warning(warming-failed)" },
     { DETAILS("a", "seconds_since_crash: 0"), 3, "members=warning(postgres-crashed)" },
     { DETAILS("a", "seconds_since_crash: 3600"), 0, "" },
     { DETAILS("a", "archiving: false, timeline_skip: {id: i, from: 1, to: 3, client: c}"), 3,

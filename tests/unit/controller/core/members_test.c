@@ -362,6 +362,40 @@ START_TEST(a_rollout_waits_for_the_copy_of_a_slot)
 }
 END_TEST
 
+START_TEST(a_rollout_waits_for_a_warming_standby_only_beside_a_sound_primary)
+{
+    install(2);
+    (void)text_copy(db[0].revision, sizeof(db[0].revision), "old");
+    cluster.members[1].warming = true;
+    ck_assert_int_eq(after(ROLLOUT_HEALTHY_MS).step.action, ROLLOUT_WAIT);
+    ck_assert_ptr_null(after(0).step.event);
+    bool *const changes[] = { &cluster.members[1].warming, &db[0].cordoned,
+                              &cluster.members[0].damaged, &cluster.members[0].stalled };
+    *changes[_i] = !*changes[_i];
+    ck_assert_int_eq(action(), ROLLOUT_SWITCHOVER);
+}
+END_TEST
+
+START_TEST(nothing_else_waits_for_a_warming_standby)
+{
+    install(2);
+    cluster.members[1].warming = true;
+    ck_assert_int_eq(action(), ROLLOUT_DONE);
+    view.cordons_known = db[0].cordoned = true;
+    ck_assert_ptr_eq(after(0).uncordoned, &db[1]);
+    db[0].cordoned = false;
+    terminate(&db[0]);
+    ck_assert_ptr_null(after(0).stops.held);
+
+    install(3);
+    set_roles(2, 0);
+    cluster.members[0].warming = cluster.members[1].warming = cluster.paused = true;
+    view.replicas = 2;
+    terminate(&db[2]);
+    ck_assert_int_eq(action(), ROLLOUT_SWITCHOVER);
+}
+END_TEST
+
 START_TEST(a_rollout_prefers_a_standby_with_the_slots)
 {
     install(3);
@@ -588,6 +622,9 @@ int main(void)
     tcase_add_loop_test(tcase, a_new_witness_waits_for_its_predecessor_and_the_data_pods, 0, 2);
     tcase_add_loop_test(tcase, a_witness_without_a_vote_makes_room, 0, 2);
     tcase_add_loop_test(tcase, a_rollout_waits_for_the_copy_of_a_slot, 0, 3);
+    tcase_add_loop_test(tcase, a_rollout_waits_for_a_warming_standby_only_beside_a_sound_primary, 0,
+                        4);
+    tcase_add_test(tcase, nothing_else_waits_for_a_warming_standby);
     tcase_add_test(tcase, a_rollout_prefers_a_standby_with_the_slots);
     tcase_add_loop_test(tcase, a_rollout_waits_after_an_outage_of_etcd_but_not_after_a_late_reply,
                         0, 2);

@@ -174,6 +174,8 @@ static const struct {
     { "{\"postgresql\":{\"pg_hba\":{}}}", "config: postgresql.pg_hba: expected a list" },
     { "{\"archive_ignore_before\":\"yesterday\"}",
       "config: archive_ignore_before: expected the name" },
+    { "{\"standby_warm_size\":2048}", "config: standby_warm_size: expected 0 or at least 1MB" },
+    { "{\"standby_warm_size\":\"2Gi\"}", "config: standby_warm_size: expected a size" },
     { "[]", "config: expected a mapping of settings" },
     { "5", "config: expected a mapping of settings" },
 };
