@@ -37,31 +37,43 @@ def cluster_of(bench: Any, major: int, lane: int) -> Cluster:
     return Cluster(f"{bench.name}v{major}", lane, **PAIR.options(choose))
 
 
-def once(bench: Any, old: Cluster, fault: str, _number: int) -> tuple[float, dict[str, Any]]:
+class Turns:
     """The two clusters take turns, because a machine's speed drifts by more than their difference."""
-    wait_ready(bench.cluster)
-    bench.samples.add(rows_of(bench.samples, fault)[0].name, rows_gap.gap_once(old, FAULTS[fault][1], None, 60)[0])
-    wait_ready(old)
-    gap, more = rows_gap.gap_once(bench.cluster, FAULTS[fault][1], None, 60)
-    return gap, more
+
+    def __init__(self, bench: Any) -> None:
+        self.bench = bench
+        self.old: Cluster | None = None
+
+    def drop(self) -> None:
+        self.bench.drop()
+        if self.old is not None:
+            self.old.destroy()
+            self.old = None
+
+    def start(self) -> None:
+        bench = self.bench
+        if bench.cluster is not None:
+            return
+        self.drop()
+        self.old, bench.cluster = cluster_of(bench, PAIR.old, bench.lane + 1), cluster_of(bench, PAIR.new, bench.lane)
+        for cluster in (self.old, bench.cluster):
+            cluster.make()
+            cluster.start()
+
+    def once(self, fault: str, _number: int) -> tuple[float, dict[str, Any]]:
+        bench, hurt = self.bench, FAULTS[fault][1]
+        wait_ready(bench.cluster)
+        bench.samples.add(rows_of(bench.samples, fault)[0].name, rows_gap.gap_once(self.old, hurt, None, 60)[0])
+        wait_ready(self.old)
+        gap, more = rows_gap.gap_once(bench.cluster, hurt, None, 60)
+        return gap, more
 
 
 def run(bench: Any) -> None:
-    def start() -> None:
-        if bench.cluster is None:
-            bench.cluster = cluster_of(bench, PAIR.new, bench.lane)
-            bench.cluster.make()
-            bench.cluster.start()
-
-    if not any(bench.wanted.search(row.name) for row in rows(bench.samples)):
-        return
-    bench.drop()
-    old = cluster_of(bench, PAIR.old, bench.lane + 1)
+    turns = Turns(bench)
+    turns.drop()
     try:
-        old.make()
-        old.start()
         for fault in FAULTS:
-            bench.repeat(rows_of(bench.samples, fault)[1], functools.partial(once, bench, old, fault), start)
+            bench.repeat(rows_of(bench.samples, fault)[1], functools.partial(turns.once, fault), turns.start)
     finally:
-        old.destroy()
-        bench.drop()
+        turns.drop()
