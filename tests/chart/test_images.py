@@ -57,7 +57,8 @@ def test_the_newer_pgbackrest_keeps_registry_and_digests(release):
         refused(release, values(f"r.test/sidecar:1@{ordinary}"), "its own digest", chart)
         description = (chart / "Chart.yaml").read_text()
         version = re.search(r"appVersion: (.*)", description)[1]
-        (chart / "Chart.yaml").write_text(f"{description}annotations: {{pgvigil/sidecar-digests: {ordinary} {newer}}}\n")
+        description += f"annotations: {{pgvigil/sidecar-digests: {ordinary} {newer}}}\n"
+        (chart / "Chart.yaml").write_text(description)
         assert suppliers("r.test:5000/sidecar:1") == {"r.test:5000/sidecar:1-newer-pgbackrest"}
         for tag in (f":{version}", ""):
             assert suppliers(f"r.test:5000/sidecar{tag}@{ordinary}") == {

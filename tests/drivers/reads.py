@@ -1,4 +1,4 @@
-"""Reads through psycopg, with a new connection each time. tests/kube/kubelab/readers.py describes the input and output."""
+"""Reads through psycopg, with a new connection each time. tests/kube/kubelab/readers.py has the input and output."""
 import os
 import threading
 import time

@@ -86,7 +86,7 @@ def use_old_pgbackrest(node, old=True):
 
 @case("backup-too-old-for-19")
 def too_old(context):
-    """One member with pgvigil 1.0.0 or pgBackRest 2.55 prevents the upgrade. On 19, that pgBackRest names the remedy."""
+    """One member with pgvigil 1.0.0 or pgBackRest 2.55 prevents the upgrade. On 19, errors name the remedy."""
     options = majors.V18_TO_19.options()
     recipe = f"FROM {options['image']}\nCOPY --from=pgvigil/node-base /usr/bin/pgbackrest /usr/bin/pgbackrest-old"
     options["image"] += "-old-pgbackrest"

@@ -28,7 +28,7 @@ def gain_keys_and_password(release):
 
 @case("read-uri", own=True)
 def read_uri(context):
-    """Reads go to the standby, and to the primary while that lags, is cloned or is replaced. Neither accepts a write."""
+    """Reads go to the standby, or to the primary while that lags, is cloned or is replaced. Neither takes a write."""
     release, primary = context.up()
     gain_keys_and_password(release)
     began = context.load().now()

@@ -30,10 +30,11 @@ def provide_19():
     setup = ROOT / "scripts/setup"
     run("env", "PG=19", str(setup / "images.sh"), "node-base", timeout=900)
     prefix = run(str(setup / "conda.sh"), "postgresql=18.6")
+    parents = " ".join(map(str, Path(prefix).parents))
     docker("build", "-t", NEWEST, "-", timeout=300, stdin=f"""FROM pgvigil/node-base:pg19
         USER root
         COPY --from={NEW} /usr/lib/os-release /usr/lib/
-        RUN rm -r /usr/*/postgresql/17 && mkdir -p '{Path(prefix).parent}' && chmod a+x {" ".join(map(str, Path(prefix).parents))} \\
+        RUN rm -r /usr/*/postgresql/17 && mkdir -p '{Path(prefix).parent}' && chmod a+x {parents} \\
             && ln -s /usr/pgsql-previous/root/usr/lib/postgresql/18 '{prefix}'
         ENTRYPOINT []""")
     run("env", "PGBACKREST=testing", str(setup / "images.sh"), "pgbackrest", timeout=900)

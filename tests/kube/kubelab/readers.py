@@ -82,5 +82,6 @@ class Readers:
             return max(later - earlier for earlier, later in pairwise(times))
         for driver in self.containers:
             speed.within(f"{step}: read gap of {driver}", gap(driver, "READ"), GAP_S)
-        return f"{step}: " + ", ".join(f"{driver} {gap(driver, 'READ'):.1f} s (db-replicas {gap(driver, 'REPLICAS'):.1f} s)"
-                                       for driver in self.containers)
+        return f"{step}: " + ", ".join(
+            f"{driver} {gap(driver, 'READ'):.1f} s (db-replicas {gap(driver, 'REPLICAS'):.1f} s)"
+            for driver in self.containers)
