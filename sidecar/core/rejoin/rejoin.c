@@ -1,5 +1,6 @@
 #include "sidecar/core/rejoin/rejoin.h"
 
+#include "sidecar/core/rejoin/history.h"
 #include <string.h>
 
 #include "sidecar/core/rejoin/history.h"
@@ -46,10 +47,31 @@ static bool has_rejoined(const struct view *view, const char *name)
     return view_is_primary(view) && replica && peer->member.timeline == view->pg.timeline.tli;
 }
 
+bool rejoin_may_aim_at_skipped_timeline(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct timeline *leader = history_of_leader(view);
+    bool refuses = pg->standby.starved && pg->standby.upstream_check == UPSTREAM_SERVES;
+    if (!refuses || pg->held || !view_leader_is_primary(view) || leader == NULL)
+        return false;
+    return timeline_next_skipped(leader, pg->timeline.tli) != 0 &&
+           history_compare(view, HISTORY_OF_LEADER) == HISTORY_SAME;
+}
+
+static void restart_for_skipped_timeline(struct view *view)
+{
+    if (view->policy.pause || !rejoin_may_aim_at_skipped_timeline(view))
+        return;
+    uint32_t tli = history_of_leader(view)->tli;
+    view->requests.restart |= view->memory.restarted_for != tli;
+    view->memory.restarted_for = tli;
+}
+
 void rejoin_update_memory(struct view *view)
 {
     const struct lease_holder *former = &view->dcs.holder;
     char *rewinder = view->memory.rewinder;
+    restart_for_skipped_timeline(view);
     if (!view->dcs.loaded || !view->dcs.reachable)
         view->memory.dcs_away_at = view->now;
     if (view_other_leads(view) || has_rejoined(view, rewinder)) {

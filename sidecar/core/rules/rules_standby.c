@@ -6,6 +6,7 @@
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -134,20 +135,6 @@ bool rule_follow(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
-/* Recovery that has read the history of timeline 2 refuses the leader's 3 unless that descends from it,
- * and chooses anew only at a start. A server that started with the leader's history aims at that. */
-static bool may_aim_at_skipped_timeline(const struct view *view)
-{
-    const struct pg_view *pg = &view->pg;
-    const struct timeline *leader = history_of_leader(view);
-    if (!standby_up(view) || pg->held || !view_leader_is_primary(view) || leader == NULL)
-        return false;
-    bool refuses = pg->standby.starved && pg->standby.upstream_check == UPSTREAM_SERVES;
-    return refuses && pg->newest_history < leader->tli &&
-           timeline_next_skipped(leader, pg->timeline.tli) != 0 &&
-           history_compare(view, HISTORY_OF_LEADER) == HISTORY_SAME;
-}
-
 static const char *reason_to_restart(const struct view *view)
 {
     bool automatic = !view->policy.pause;
@@ -157,12 +144,12 @@ static const char *reason_to_restart(const struct view *view)
         return "recovery may be aiming at a timeline that is dismissed";
     if (view->requests.restart && view->memory.promotion.given_up != 0)
         return "recovery may be aiming at a timeline that the promotion gives up";
+    if (view->requests.restart && rejoin_may_aim_at_skipped_timeline(view))
+        return "recovery may be aiming at a timeline that the leader has skipped";
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
     if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)
         return "recovery is paused because parameter settings are lower than on the primary";
-    if (automatic && may_aim_at_skipped_timeline(view))
-        return "recovery may be aiming at a timeline that the leader has skipped";
     return NULL;
 }
 

@@ -243,7 +243,8 @@ struct catch_up_memory {
     /* V2, until the next start. True: the archive has no later WAL. False: it has, or the */      \
     /* start as primary has failed. */                                                             \
     FIELD(enum fact, may_resume)                                                                   \
-    FIELD(bool, archive_asked) /* for its later histories, since the server last ran */            \
+    FIELD(uint32_t, restarted_for) /* the leader's timeline that recovery refused; 0: none */      \
+    FIELD(bool, archive_asked)     /* for its later histories, since the server last ran */        \
     /* since when a peer has been starting while this standby races; 0: none is */                 \
     FIELD(struct mono, rival_starts_since)                                                         \
     FIELD(struct mono, dcs_away_at) /* etcd was last unreachable; 0: never */                      \

@@ -379,7 +379,7 @@ def loss_before_fork(context):
     leader.exec("rm", "/shared/silent")
     (history,), = leader.sql("select pg_read_file('pg_wal/00000003.history')")
     assert [line.split()[0] for line in history.splitlines() if line.strip()] == ["1"], history
-    leader.sql("insert into t values (0)", timeout=60)
+    leader.sql("insert into t values (0)", options=LOCAL)
     wait_same_rows(context, leader, other)
     assert not any(evidence.planned(other, step) for step in ("remove data", "pg_rewind"))
     assert not context.writer.missing(leader)

@@ -4,6 +4,7 @@
 
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
@@ -340,21 +341,27 @@ END_TEST
 START_TEST(restarts_once_if_the_leader_has_skipped_its_aim)
 {
     struct view view;
-    struct decision decision;
     view_of_standby(&view);
     view_edit_peer(&view, "b")->member.timeline = 3;
     view.dcs.confirmed_exists = true;
-    view.dcs.confirmed = (struct timeline){ 3, 1, { { 1, VIEW_LSN } } };
-    ck_assert(!rule_restart(&view, &decision));
-    view.pg.standby.starved = true;
-    ck_assert(!rule_restart(&view, &decision));
-    view.pg.standby.upstream_check = UPSTREAM_SERVES;
-    DECIDES(&view, "restart", ACT_RESTART);
-    view.pg.newest_history = 3;
-    ck_assert(!rule_restart(&view, &decision));
-    view.pg.newest_history = 0;
     view.dcs.confirmed = (struct timeline){ 3, 2, { { 1, VIEW_LSN }, { 2, VIEW_LSN } } };
-    ck_assert(!rule_restart(&view, &decision));
+    view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    rejoin_update_memory(&view);
+    view.dcs.confirmed = (struct timeline){ 3, 1, { { 1, VIEW_LSN } } };
+    view.pg.standby.upstream_check = UPSTREAM_REFUSES;
+    rejoin_update_memory(&view);
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    view.policy.pause = true;
+    rejoin_update_memory(&view);
+    ck_assert(!view.requests.restart);
+    view.policy.pause = false;
+    rejoin_update_memory(&view);
+    struct decision decision = DECIDES(&view, "restart", ACT_RESTART);
+    SAYS(decision, "skipped");
+    view.requests.restart = false;
+    rejoin_update_memory(&view);
+    ck_assert(!view.requests.restart);
 }
 END_TEST
 
