@@ -84,7 +84,7 @@ static void describe_late_commit(const struct view *view, const char *repair,
 {
     const struct branch_mark *mark = growing_branch(view);
     uint32_t followed = followed_instead(view);
-    char origin[LIMIT_REASON] = "shows no promotion of a standby";
+    char origin[LIMIT_REASON] = "shows no promotion of a standby, or has lost its first segment";
     if (mark->promoted_ms != 0)
         (void)snprintf(origin, sizeof(origin), "began %lld s earlier, at %lld",
                        (long long)((mark->commit_ms - mark->promoted_ms) / 1000),
