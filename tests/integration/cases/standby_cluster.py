@@ -49,7 +49,7 @@ def standby_cluster_swap(context):
     """Two sites swap roles twice under load, with no lost row and no rewind."""
     cluster, a, b = two_sites(context)
     assert not any(evidence.message("postgresql.conf was edited") in node.logs() for node in b)
-    assert "checkpoint starting: force wait" not in cluster.wait_leader().logs(), "the copy waited for a spread checkpoint"
+    assert "checkpoint starting: force wait" not in cluster.wait_leader().logs(), "the copy waited for a checkpoint"
     writer = context.load()
     leader, other = wait_site(b)
     statuses = [leader.rest(path)[0] for path in ("/leader", "/read-only", "/readiness", "/primary", "/replica")]
