@@ -8,7 +8,8 @@ from rendering import one, render
 PROGRAMS = {
     "pgvigilctl": 'case $* in --version) echo "pgvigilctl $RELEASE" ;;'
                   ' *upgrade*) echo "$ANSWER"; [ -z "$ANSWER" ] ;; esac',
-    "pgvigil-upgrade": 'echo "pgvigil-upgrade $RELEASE $*"',
+    "pgvigil-upgrade": 'echo "pgvigil-upgrade $RELEASE $* with $HOOK_PGBACKREST"',
+    "pgbackrest": 'echo "pgBackRest $*"',
     "psql": 'echo "$SERVER"',
     "pg_isready": "",
     "pg_controldata": "",
@@ -20,6 +21,7 @@ PROGRAMS = {
 
 @pytest.mark.parametrize(("image", "state", "status", "said"), [
     (":0.2.1", {"RELEASE": "0.6.0"}, 0, "0.6.0 check --to=18"),
+    (":mine", {"RELEASE": "1.1.0"}, 0, "with pgBackRest version"),
     (":0.5.0", {"SERVER": "180006", "ANSWER": "not newer"}, 0, "already runs PostgreSQL 18"),
     (":0.5.0", {}, 0, "0.5.0 check --to=18"),
     ("@sha256:" + "5" * 64, {"ANSWER": "the cluster is paused"}, 1, "Obstacle: the cluster is paused"),
@@ -30,6 +32,7 @@ PROGRAMS = {
 def test_the_hook_goes_by_the_version_of_the_programs(release, tmp_path, image, state, status, said):
     objects = render(release, {"sidecar": {"image": f"registry.test/sidecar{image}"},
                                "postgres": {"image": "postgres:18.6-trixie"},
+                               "backup": {"enabled": True, "volume": {"size": "1Gi"}},
                                "upgrade": {"from": "postgres:17.10-trixie"}})
     pod = one(objects, "Job", "shop-upgrade-check")["spec"]["template"]["spec"]
     state = {"RELEASE": "0.5.0", "SERVER": "170010", "SYSTEM": "debian 13", "PGPASSWORD": "secret",
@@ -42,7 +45,7 @@ def test_the_hook_goes_by_the_version_of_the_programs(release, tmp_path, image, 
 
     def run(container):
         shell, flags, script, *arguments = container["command"]
-        for path in ("/previous", "/usr/pgsql-previous", "/run/pgvigil"):
+        for path in ("/previous", "/usr/pgsql-previous", "/run/pgvigil", "/opt/pgbackrest/bin"):
             script = script.replace(path, str(tmp_path))
         variables = {entry["name"]: entry.get("value", "") for entry in container["env"]}
         return subprocess.run([shell, flags, script.replace("$$", "$"), *arguments], env=variables | state,
