@@ -55,7 +55,7 @@ def read_uri(context):
 
 @case("read-uri-major-upgrade", own=True, **{"postgres.image": OLD})
 def major_upgrade(context):
-    """The old version's standby serves reads in the pause, and the new primary during the clone."""
+    """Reads stop for the pause, in which the standby does not stream. The new primary serves them during the clone."""
     provide_images()
     release, _ = context.up()
     context.installed = None
@@ -64,4 +64,4 @@ def major_upgrade(context):
         release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s",
                      f"--set=postgres.image={NEW},upgrade.from={OLD}", timeout=660)
         wait_event(release, "UpgradeCompleted", "17 to 18")
-        return readers.end("major upgrade")
+        return f"pause {readers.skip_pause():.1f} s; {readers.end('clone')}"

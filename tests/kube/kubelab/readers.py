@@ -69,6 +69,13 @@ class Readers:
             self.wait_for(f"A {route} standby", self.since)
         self.since = time.time()
 
+    def skip_pause(self):
+        """Leaves a time without any server out of this step, and returns its length."""
+        pauses = [max(pairwise(self.times(driver, "A READ ", self.since)), key=lambda pair: pair[1] - pair[0])
+                  for driver in self.containers]
+        self.since = min(until for _, until in pauses)
+        return max(until - began for began, until in pauses)
+
     def end(self, step):
         """Checks that the primary has served reads in this step, and refused an insert like the standby."""
         since = self.since
