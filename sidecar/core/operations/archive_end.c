@@ -101,6 +101,8 @@ static enum archive_verdict end_histories(struct archive_end *search)
     static const struct timeline without_rivals = { .n = 0 };
     rivals_init(&search->rivals, search->remote_confirmed ? &without_rivals : &search->timeline,
                 &search->branches, search->segment_size, (struct wall){ 0 });
+    if (search->surveyed != NULL)
+        rivals_recall_successors(&search->rivals, search->surveyed);
     return begin_rivals(search);
 }
 

@@ -42,6 +42,7 @@ struct archive_end {
      * file. */
     bool streams;
     struct branch_marks branches;
+    const struct rivals *surveyed; /* what was read before the promotion, or NULL */
 
     enum archive_stage stage;
     uint64_t missing;     /* the first segment that the archive lacks */
@@ -53,7 +54,7 @@ struct archive_end {
     struct rivals rivals; /* from STAGE_RIVALS on */
 };
 
-/* Returns the file to fetch next. To begin a search, set the first six fields of
+/* Returns the file to fetch next. To begin a search, set the first seven fields of
  * `search` and zero the others. */
 struct fetch_request archive_end_next_file(const struct archive_end *search);
 /* Advances the search by one result of restore_command. ARCHIVE_UNCHECKED: fetch another file. */

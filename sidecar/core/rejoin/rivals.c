@@ -45,6 +45,18 @@ void rivals_init(struct rivals *rivals, const struct timeline *own,
     rivals->at = rivals->n;
 }
 
+void rivals_recall_successors(struct rivals *rivals, const struct rivals *earlier)
+{
+    if (!timeline_equal(&rivals->own, &earlier->own))
+        return;
+    for (struct rival *rival = rivals->all; rival < rivals->all + rivals->n; rival++)
+        for (const struct rival *known = earlier->all; known < earlier->all + earlier->n; known++)
+            if (known->tli == rival->tli) {
+                rival->successor_read = known->successor_read;
+                rival->promoted_ms = known->promoted_ms;
+            }
+}
+
 bool rivals_are_current(const struct rivals *rivals, const struct timeline *own,
                         const struct branch_marks *marks)
 {

@@ -51,6 +51,8 @@ struct rivals {
 
 void rivals_init(struct rivals *rivals, const struct timeline *own,
                  const struct branch_marks *marks, uint64_t segment_size, struct wall now);
+/* Takes over how the successors began, because their first segments may have been cleaned up since. */
+void rivals_recall_successors(struct rivals *rivals, const struct rivals *earlier);
 /* Were they initialized with these? */
 bool rivals_are_current(const struct rivals *rivals, const struct timeline *own,
                         const struct branch_marks *marks);

@@ -100,6 +100,26 @@ START_TEST(one_commit_after_the_promotion_is_unexplained)
 }
 END_TEST
 
+enum recall { OF_FAILOVER, OF_COPY, OF_OTHER_TIMELINE, RECALLS };
+
+START_TEST(a_successor_is_recalled_after_a_cleanup)
+{
+    static struct rivals earlier;
+    archive_commits(1, 3, _i == OF_COPY ? LATER : EARLIER);
+    pass(false);
+    earlier = rivals;
+    earlier.own.tli += _i == OF_OTHER_TIMELINE;
+    archive[3].segments = 0;
+    oldest = FIRST + 1;
+    position = FORK + SEGMENT;
+    ck_assert_uint_eq(unexplained(), 1);
+    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    rivals_recall_successors(&rivals, &earlier);
+    pass(true);
+    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, _i == OF_FAILOVER ? 0 : 1);
+}
+END_TEST
+
 START_TEST(a_restore_explains_nothing_unless_it_was_in_place)
 {
     archive_commits(1, 10000, EARLIER);
@@ -228,6 +248,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, a_failover_explains_the_commits_before_it);
     tcase_add_test(tests, one_commit_after_the_promotion_is_unexplained);
+    tcase_add_loop_test(tests, a_successor_is_recalled_after_a_cleanup, 0, RECALLS);
     tcase_add_test(tests, a_restore_explains_nothing_unless_it_was_in_place);
     tcase_add_test(tests, a_missing_successor_explains_nothing_until_it_arrives);
     tcase_add_test(tests, a_sibling_is_read_from_where_the_histories_part);
