@@ -44,15 +44,12 @@ class Template:
         docker("run", "--rm", "--network", "none", "--entrypoint", "sh", "-v", f"{self.volume}:/var/lib/pgvigil",
                *options, IMAGE, "-ec", script, timeout=900)
 
-    def make(self):
+    def copy_to(self, volume, path):
+        """`path` is the data directory within the volume."""
         if not self.made:
             self.remove()
             self.shell(TEMPLATE.format(bin=BIN, fill=self.fill, **PASSWORDS), "--user", "postgres")
             self.made = True
-
-    def copy_to(self, volume, path):
-        """`path` is the data directory within the volume."""
-        self.make()
         self.shell(f'mkdir -p "$(dirname /to/{path})"; cp -a /var/lib/pgvigil/data /to/{path}; '
                    "chown -R postgres: /to; sync -f /to", "--user", "root", "-v", f"{volume}:/to")
 

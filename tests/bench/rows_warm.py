@@ -12,17 +12,17 @@ from typing import Any
 import rows_gap
 from clusters import PatroniCluster, now, start_from_copies, synchronous_on, wait_ready
 from load import Template, any_primary, pgbench
-from samples import Row, median, quantile
+from samples import Row, at_most, median, quantile
 from writers import Writers
 
 from lab.cluster import IMAGE, Cluster, wait_for
-from lab.cold_disk import evict_cache, limited_reads, load_cache
+from lab.cold_disk import evict_cache, load_cache, start_with_limited_reads
 
 RUNS = 3
 SCALE, SIZE = 100, "2GB"
 READS_PER_S, READ_MB_PER_S = 300, 125
 MIX = ("-b", "select-only@9", "-b", "simple-update@1")
-UPDATE_TPS = 500    # during the update; a cold standby could not replay the full rate
+UPDATE_TPS, FAULT_TPS = 500, 3000  # the second has as many writes as the disk has reads
 READY_S = 10        # the controller's wait between a ready standby and the switchover
 MEASURED_S = 10
 KINDS = {"warm-control": "a successor that kept its cache", "warm-off": "without warming", "warm-on": "with warming",
@@ -45,7 +45,8 @@ def rows(samples: Any) -> list[Row]:
     for kind in ("warm-off", "warm-on"):
         found.append(Row(f"{kind}-commit", f"restarted standby, {KINDS[kind]}: p99 of commits", "ms", RUNS,
                          goals.get(f"{kind}-commit", ())))
-        found += [Row(f"{kind}-{fault}", f"restarted standby, {KINDS[kind]}: write gap, {fault}", "s", RUNS)
+        found += [Row(f"{kind}-{fault}", f"restarted standby, {KINDS[kind]}: write gap, {fault}", "s", RUNS,
+                      at_most("s", worst=1) if kind == "warm-on" else ())
                   for fault in FAULTS]
     return [*found, Row("warm-listing", f"the primary lists {LARGE_BUFFERS_GB} GB of buffers", "s", RUNS)]
 
@@ -62,21 +63,18 @@ def with_buffers(size: str, config: dict[str, Any]) -> dict[str, Any]:
     return config
 
 
-class LimitedPatroni(PatroniCluster):
+class SmallBuffersPatroni(PatroniCluster):
     def config_of(self, node: Any) -> dict[str, Any]:
         return with_buffers("128MB", super().config_of(node))
 
 
 def start(bench: Any, patroni: bool, template: Template) -> None:
-    """Both members begin with a copy of the template, because a clone would be slow on these disks."""
+    """Both members begin with a copy of the template, which is quicker than a clone."""
     if bench.cluster is not None:
         return
-    bench.say(f"starting a cluster: {'Patroni' if patroni else 'pgvigil'}, limited reads")
-    cluster = bench.cluster = (LimitedPatroni(bench.name, bench.lane, IMAGE) if patroni else
+    bench.say(f"starting a cluster: {'Patroni' if patroni else 'pgvigil'}, scale {SCALE}")
+    cluster = bench.cluster = (SmallBuffersPatroni(bench.name, bench.lane, IMAGE) if patroni else
                                Cluster(bench.name, bench.lane, edit=lambda _, config: with_buffers("128MB", config)))
-    template.make()
-    for node in cluster.data:
-        node.docker_options = limited_reads(template.volume, READS_PER_S, READ_MB_PER_S)
     cluster.make()
     for node in cluster.data:
         template.copy_to(node.volume, data_path(node))
@@ -103,8 +101,8 @@ def throughput(cluster: Any, seconds: int) -> float:
 
 
 @contextmanager
-def restarted_standby(cluster: Any, kind: str) -> Iterator[tuple[Any, Any]]:
-    """Restarts the standby under load. Yields the primary and the standby, once that is ready and synchronous."""
+def restarted_standby(cluster: Any, kind: str, tps: int) -> Iterator[tuple[Any, Any]]:
+    """Restarts the standby under load, with limited reads. Yields both members once it is ready and synchronous."""
     primary = wait_ready(cluster)
     standby = next(node for node in cluster.data if node is not primary)
     if not isinstance(cluster, PatroniCluster):
@@ -112,11 +110,11 @@ def restarted_standby(cluster: Any, kind: str) -> Iterator[tuple[Any, Any]]:
     for node in cluster.data:
         load_cache(node.volume, f"{data_path(node)}/base")
     throughput(cluster, 3)  # fills the primary's buffers
-    load = pgbench(any_primary(cluster), *MIX, "-R", str(UPDATE_TPS), "-T", "600")
+    load = pgbench(any_primary(cluster), *MIX, "-R", str(tps), "-T", "600")
     try:
         standby.stop()
         (load_cache if kind == "warm-control" else evict_cache)(standby.volume, data_path(standby))
-        standby.start()
+        start_with_limited_reads(standby, READS_PER_S, READ_MB_PER_S)
         wait_for(f"{standby} is ready and synchronous", lambda: standby.rest("/readiness")[0] == 200 and primary.sql(
             "select from pg_stat_replication where sync_state = 'sync'") and synchronous_on([standby]), 180, 0.2)
         yield primary, standby
@@ -130,7 +128,7 @@ def restarted_standby(cluster: Any, kind: str) -> Iterator[tuple[Any, Any]]:
 def rolling_update(bench: Any, kind: str, _number: int) -> Sample:
     """The controller's steps. Commits are timed during the round or, without one, during the controller's wait."""
     cluster = bench.cluster
-    with restarted_standby(cluster, kind) as (primary, standby):
+    with restarted_standby(cluster, kind, UPDATE_TPS) as (primary, standby):
         ready = now()
         assert is_warming(primary) == (kind == "warm-on"), "the standby's report does not match the setting"
         with Writers(cluster, nodes=[primary]) as writers:
@@ -154,7 +152,7 @@ def rolling_update(bench: Any, kind: str, _number: int) -> Sample:
 
 def gap(bench: Any, kind: str, fault: str, _number: int) -> Sample:
     cluster = bench.cluster
-    with restarted_standby(cluster, kind) as (primary, standby), Writers(cluster) as writers:
+    with restarted_standby(cluster, kind, FAULT_TPS) as (primary, standby), Writers(cluster) as writers:
         writers.wait("writes", lambda: len(writers.acks) > 200, 60)
         hurt = FAULTS[fault](cluster, primary)
         assert is_warming(primary) == (kind == "warm-on"), "the standby's report does not match the setting"

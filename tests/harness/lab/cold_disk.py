@@ -1,8 +1,9 @@
 """A volume with limited reads, and its files in the page cache. Nothing here affects another cluster's files."""
-import os
+from pathlib import Path
 
-from .cluster import IMAGE
-from .docker import docker
+from . import engine_api
+from .cluster import IMAGE, Node
+from .docker import docker, pid_of
 
 
 def on_volume(volume: str, script: str) -> str:
@@ -11,13 +12,26 @@ def on_volume(volume: str, script: str) -> str:
                       "-v", f"{volume}:/volume", IMAGE, "-ec", script, timeout=300))
 
 
-def limited_reads(volume: str, reads_per_s: int, mb_per_s: int) -> list[str]:
-    """Docker's options for the disk that has this volume. A limit cannot be set on a partition."""
-    disk = os.path.realpath("/sys/dev/block/" + on_volume(volume, "stat -c %Hd:%Ld /volume").strip())
-    if os.path.exists(f"{disk}/partition"):
-        disk = os.path.dirname(disk)
-    device = f"/dev/{os.path.basename(disk)}"
-    return ["--device-read-iops", f"{device}:{reads_per_s}", "--device-read-bps", f"{device}:{mb_per_s}mb"]
+def can_limit_reads() -> bool:
+    return ":blkio:" in Path("/proc/self/cgroup").read_text(encoding="ascii")
+
+
+def start_with_limited_reads(node: Node, reads_per_s: int, mb_per_s: int) -> None:
+    """The limits last until the container stops. They are set in its cgroup, because the docker command of Debian 13
+    silently ignores --device-read-iops."""
+    disk = Path("/sys/dev/block", on_volume(node.volume, "stat -c %Hd:%Ld /volume")).resolve()
+    device = ((disk.parent if (disk / "partition").exists() else disk) / "dev").read_text(encoding="ascii").strip()
+    node.start()
+    engine_api.request("POST", f"/containers/{node.container}/pause")
+    try:
+        groups = Path(f"/proc/{pid_of(node.container)}/cgroup").read_text(encoding="ascii")
+        group = groups.split(":blkio:")[1].splitlines()[0]
+        docker("run", "--rm", "--user", "root", "--network", "none", "--entrypoint", "sh",
+               "--mount", f"type=bind,src=/sys/fs/cgroup/blkio{group},dst=/blkio", IMAGE, "-ec",
+               f"echo {device} {reads_per_s} >/blkio/blkio.throttle.read_iops_device;"
+               f"echo {device} {mb_per_s << 20} >/blkio/blkio.throttle.read_bps_device")
+    finally:
+        engine_api.request("POST", f"/containers/{node.container}/unpause")
 
 
 def load_cache(volume: str, path: str) -> None:

@@ -3,7 +3,7 @@ import collections
 
 from .journal import FAILED, NOT_RUN, OUTCOMES, PASSED, SKIPPED, Result
 
-NO_FREEZER = "needs the cgroup v1 freezer"  # a skip that nothing can remedy on a machine with cgroup v2
+NO_CGROUP_V1 = "needs the cgroup v1"  # a skip that nothing can remedy on a machine with cgroup v2
 
 
 def summarize(required: dict[str, list[str]], recorded: dict[str, dict[str, Result]], *,
@@ -22,7 +22,7 @@ def summarize(required: dict[str, list[str]], recorded: dict[str, dict[str, Resu
                 text = f"on {result.revision}  {text}"
             lines.append(f"{result.outcome:10} {suite:22} {case:44} {text}".rstrip())
             optional = case not in required.get(suite, []) and result.outcome in (SKIPPED, NOT_RUN)
-            optional |= (result.outcome, result.text) == (SKIPPED, NO_FREEZER)
+            optional |= result.outcome == SKIPPED and result.text.startswith(NO_CGROUP_V1)
             complete &= result.outcome == PASSED or optional
         counts = collections.Counter(result.outcome for result in results.values())
         table.append(f"{suite:22} " + ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES))
