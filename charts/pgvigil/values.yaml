@@ -50,7 +50,7 @@ settings:
   # Seconds within which a synchronous standby replaces a primary whose disk hangs. The default is three times
   # ttl; 0 only raises the alarm.
   # primary_stall_timeout: 30
-  # How much of the data that the primary uses each standby keeps cached; half of the pod's memory is a good value.
+  # How much of the data that the primary uses each standby keeps cached; half of the memory request is a good value.
   # A rollout then takes up to two minutes longer. The default is 0, which turns it off.
   # standby_warm_size: 2GB
   # Replication slots that survive a failover. Logical ones need postgresql.parameters.wal_level: logical.

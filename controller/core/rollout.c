@@ -120,10 +120,19 @@ static const struct pod *next_standby_to_delete(const struct rollout_view *view)
     return best;
 }
 
+/* Higher is better. */
+static int successor_rank(const struct member *member)
+{
+    if (member->lacks_slot[0] != '\0' || member->damaged)
+        return 1;
+    return member->warming ? 2 : 3;
+}
+
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)
 {
     const struct sync_state *sync = &view->cluster->sync;
-    const struct pod *second_choice = NULL;
+    const struct pod *best = NULL;
+    int best_rank = 0;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
@@ -137,12 +146,12 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
             continue;
         if (sync_mode_is_active(sync) && !names_has(&sync->standbys, pod->name))
             continue;
-        if (member->lacks_slot[0] == '\0' && !member->damaged)
-            return pod;
-        if (second_choice == NULL)
-            second_choice = pod;
+        if (successor_rank(member) > best_rank) {
+            best = pod;
+            best_rank = successor_rank(member);
+        }
     }
-    return second_choice;
+    return best;
 }
 
 static bool any_pod_outdated(const struct rollout_view *view)

@@ -170,5 +170,5 @@ const struct pod *rollout_next_pod_to_recreate(const struct rollout_view *view);
 
 /* Returns the switchover target, or NULL: a ready standby of the newest revision, which in
  * synchronous mode must be named in /sync. With `avoid_cordoned`, pods on cordoned nodes are
- * skipped. One that has the copies of the logical slots is preferred. */
+ * skipped. One that has the copies of the logical slots is preferred, and then one that is not warming. */
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned);

@@ -390,7 +390,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     pg.recovery_failed = postmaster_start_history(postgres->postmaster)->recovery_failed;
     pg.no_space = mono_before(view->now, postgres->activity.no_space_until);
     view->pg = pg;
-    warm_reader_update(postgres->warm_reader, view);
+    warm_reader_update(postgres->warm_reader, view, checkup_lacks_connections(postgres->checkup));
     conf_fill_view(postgres->conf, view);
     unmanaged_update(postgres->unmanaged, view);
     wal_end_watch_update(postgres->wal_end, view);

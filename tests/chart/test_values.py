@@ -407,3 +407,6 @@ def test_standby_warm_size(release):
         assert pods(objects)["data"] == pods(render(release, {}))["data"]
     for size in ("2Gi", "2gb", 2048, -1, True, "512kB"):
         refused(release, with_size(size), "standby_warm_size")
+    limited = {"postgres": {"resources": {"limits": {"memory": "2Gi"}}}}
+    render(release, with_size("1GB") | limited)
+    refused(release, with_size("2GB") | limited, "limits.memory")

@@ -1,6 +1,6 @@
 {{/* Parts of the pods that wait for a rollout. */}}
 
-{{/* settings.standby_warm_size as text, or nothing if it is off. A value that the members would reject fails. */}}
+{{/* settings.standby_warm_size as text, or nothing if it is off. A value that cannot work fails. */}}
 {{- define "pgvigil.warmSize" -}}
 {{- $value := (.Values.settings).standby_warm_size | default 0 -}}
 {{- $text := kindIs "float64" $value | ternary (toJson $value) (toString $value) -}}
@@ -9,7 +9,10 @@
 {{- if regexMatch "^[0-9]+([.][0-9]+)? *(B|kB|MB|GB|TB)?$" $text -}}
 {{- $bytes = mulf (regexFind "^[0-9.]+" $text) (get $units (regexFind "[A-Za-z]*$" $text)) -}}
 {{- end -}}
-{{- if and (ge $bytes 1048576.0) (lt $bytes 9e15) }}{{ $text }}
+{{- $limit := ((.Values.postgres.resources).limits).memory -}}
+{{- if and $limit (ge $bytes (include "pgvigil.bytes" (toString ($limit | default 0)) | float64)) (gt $bytes 0.0) }}
+{{- fail (printf "settings.standby_warm_size=%s does not fit into postgres.resources.limits.memory=%v, so every round would read it from the disk; use half of the memory" $text $limit) }}
+{{- else if and (ge $bytes 1048576.0) (lt $bytes 9e15) }}{{ $text }}
 {{- else if ne $bytes 0.0 }}
 {{- fail (printf "settings.standby_warm_size=%s: expected 0, or at least 1MB in PostgreSQL's units, such as 512MB or 2GB" $text) }}
 {{- end -}}

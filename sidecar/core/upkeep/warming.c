@@ -65,10 +65,15 @@ struct mono warming_due_after_interruption(const struct warming *warming, bool l
     return mono_add(now, WARMING_RETRY_MS + REST_FACTOR * wasted_ms);
 }
 
+bool warming_is_overdue(const struct warming *warming, struct mono now)
+{
+    return !warming->completed && mono_true_for(warming->since, now, WARMING_AWAITED_MS);
+}
+
 bool warming_is_awaited(const struct warming *warming, enum task_role role, struct mono now)
 {
     return role == TASK_ROLE_FOLLOW && !warming->completed && !warming->has_failed &&
-           !mono_true_for(warming->since, now, WARMING_AWAITED_MS);
+           !warming_is_overdue(warming, now);
 }
 
 static bool parse_number(const char **at, char end, uint32_t *ret_number)

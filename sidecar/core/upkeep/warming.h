@@ -36,6 +36,8 @@ struct mono warming_end_round(struct warming *warming, bool succeeded, struct mo
 /* The same for a round that gave way to something else, while `listing` the buffers or later. */
 struct mono warming_due_after_interruption(const struct warming *warming, bool listing,
                                            struct mono now);
+/* True if no round has been completed in the time that a rollout waits for. */
+bool warming_is_overdue(const struct warming *warming, struct mono now);
 /* True while a rollout should postpone its switchover to this standby. */
 bool warming_is_awaited(const struct warming *warming, enum task_role role, struct mono now);
 

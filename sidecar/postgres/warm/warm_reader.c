@@ -13,12 +13,16 @@
 
 enum { LIST_MS = 30000, READ_MS = 30000, YIELD_POLL_MS = 20, SQL_MAX = 1 << 14 };
 
+/* An administrator or a cascading standby may need the session's place. */
+static const char crowded_failure[] = "nearly all connections are in use; raise max_connections";
+
 enum phase { PHASE_IDLE, PHASE_LISTING, PHASE_READING };
 
 struct warm_reader {
     struct upkeep upkeep;
     struct warming warming;
     size_t limit; /* of the chunks, by the setting */
+    bool crowded;
     char failure[LIMIT_LOG_LINE];
 
     struct round {
@@ -65,7 +69,7 @@ static void end_round(struct warm_reader *reader, const char *failure)
     text_make_printable(reader->failure);
     if (failure == NULL && (!before.completed || before.failed))
         log_info("warming: read %.0f MB that the primary uses in %.1f s",
-                 (double)reader->round.bytes / WARMING_CHUNK_BYTES,
+                 (double)reader->round.bytes / (1 << 20),
                  (double)mono_diff(now, before.began) / 1000);
     if (reader->warming.failed && !before.failed)
         log_warn("warming: %s; the cache may be cold after a promotion; will retry",
@@ -100,8 +104,8 @@ static void on_chunk_read(void *arg, const struct session_answer *answer)
         return;
     }
     round->bytes += strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
-    if (session_is_walsender(reader->upkeep.session)) { /* a standby may need that place */
-        end_round(reader, "all connections are in use; raise max_connections");
+    if (reader->crowded || session_is_walsender(reader->upkeep.session)) {
+        end_round(reader, crowded_failure);
     } else if (++round->done == round->n) {
         end_round(reader, NULL);
     } else if (round->done % WARMING_BATCH_CHUNKS == 0) {
@@ -150,8 +154,13 @@ static void begin_round(struct warm_reader *reader, const struct view *view)
     struct conf_target target = pg_server_file_reader_target(server, "pgvigil_upstream");
     char host[LIMIT_URL];
     reader->warming.began = view->now;
-    if (!conf_parse_url(view_peer(view, view->dcs.leader)->member.conn_url, host, &target.port)) {
-        end_round(reader, "the leader's member key has no valid conn_url");
+    const char *obstacle = target.superuser ? WARM_NEEDS_ROLE : NULL;
+    if (obstacle == NULL && reader->crowded)
+        obstacle = crowded_failure;
+    if (!conf_parse_url(view_peer(view, view->dcs.leader)->member.conn_url, host, &target.port))
+        obstacle = "the leader's member key has no valid conn_url";
+    if (obstacle != NULL) {
+        end_round(reader, obstacle);
         return;
     }
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX), sql = text_new(SQL_MAX);
@@ -177,10 +186,13 @@ static void on_timer(void *arg)
     struct warm_reader *reader = arg;
     if (reader->round.phase == PHASE_READING)
         read_next_chunk(reader);
-    else if (tool_call_delays_others(reader->round.psql))
-        abandon_round(reader);
-    else
+    else if (!tool_call_delays_others(reader->round.psql))
         source_arm_in(reader->timer, YIELD_POLL_MS);
+    else if (warming_is_overdue(&reader->warming, reader_now(reader)))
+        end_round(reader, "more urgent programs keep interrupting the list of buffers; see this "
+                          "member's alarms");
+    else
+        abandon_round(reader);
 }
 
 /* ---- the task ---- */
@@ -191,16 +203,15 @@ void warm_reader_reload(struct warm_reader *reader)
         upkeep_schedule_in(&reader->upkeep, 0);
 }
 
-void warm_reader_update(struct warm_reader *reader, const struct view *view)
+void warm_reader_update(struct warm_reader *reader, const struct view *view, bool crowded)
 {
     struct upkeep *upkeep = &reader->upkeep;
     int64_t size = upkeep->server->settings->standby_warm_size;
     bool resized = warming_chunk_limit(size) != reader->limit;
     reader->limit = warming_chunk_limit(size);
-    if (upkeep_set_role(upkeep, warming_task_role(view, size)) || resized) {
+    reader->crowded = crowded;
+    if (upkeep_set_role(upkeep, warming_task_role(view, size)) || resized)
         abandon_round(reader);
-        warm_reader_reload(reader);
-    }
     if (resized)
         reader->warming = (struct warming){ .completed = false };
     if (warming_track(&reader->warming, view, upkeep->role) || resized)

@@ -11,8 +11,9 @@ struct warm_reader;
 
 struct warm_reader *warm_reader_new(const struct pg_server *server);
 struct warm_reader *warm_reader_free(struct warm_reader *reader);
-/* Call in every cycle, before the decision: it ends a round that a plan must not wait for. */
-void warm_reader_update(struct warm_reader *reader, const struct view *view);
+/* Call in every cycle, before the decision: it ends a round that a plan must not wait for. There
+ * are no rounds while the server is `crowded` (routine.h). */
+void warm_reader_update(struct warm_reader *reader, const struct view *view, bool crowded);
 /* Repeats a failed round at once. */
 void warm_reader_reload(struct warm_reader *reader);
 /* Sets `warming`, `warming_progress` and, after failures, `warming_error`. */

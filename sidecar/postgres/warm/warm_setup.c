@@ -31,7 +31,8 @@ static void on_inspected(void *arg, const struct session_answer *answer)
 {
     struct warm_setup *setup = arg;
     struct upkeep *upkeep = &setup->upkeep;
-    if (upkeep->role != TASK_ROLE_LEAD || session_busy(upkeep->session))
+    const char *reader = upkeep->server->config->postgresql.rewind.username;
+    if (upkeep->role != TASK_ROLE_LEAD || session_busy(upkeep->session) || reader == NULL)
         return;
     const char *cause =
         answer->code == ERR_OK ? PQgetvalue(answer->result, 0, 0) : answer->err->text;
@@ -40,7 +41,7 @@ static void on_inspected(void *arg, const struct session_answer *answer)
         return;
     }
     auto_text struct text sql = text_new(SQL_MAX);
-    warm_sql_set_up(&sql, upkeep->server->config->postgresql.rewind.username);
+    warm_sql_set_up(&sql, reader);
     session_run(upkeep->session, text_str(&sql), QUERY_MS, on_set_up, setup);
 }
 
@@ -56,9 +57,14 @@ void warm_setup_update(struct warm_setup *setup, const struct view *view)
     if (upkeep->role != TASK_ROLE_LEAD || !upkeep_is_due(upkeep, view->now) ||
         !routine_is_free(server) || server->database.unavailable)
         return;
-    auto_text struct text sql = text_new(SQL_MAX);
-    warm_sql_inspect(&sql, server->config->postgresql.rewind.username);
+    const char *reader = server->config->postgresql.rewind.username;
     upkeep_schedule_in(upkeep, INTERVAL_MS);
+    if (reader == NULL) {
+        set_failure(setup, WARM_NEEDS_ROLE);
+        return;
+    }
+    auto_text struct text sql = text_new(SQL_MAX);
+    warm_sql_inspect(&sql, reader);
     routine_run(server, text_str(&sql), on_inspected, setup);
 }
 

@@ -28,7 +28,7 @@
 /* A parameter carries the name, which therefore needs no quoting inside a DO block. */
 static void set_reader(struct text *sql, const char *reader)
 {
-    auto_free char *literal = session_quote_literal(reader != NULL ? reader : "");
+    auto_free char *literal = session_quote_literal(reader);
     text_addf(sql, "SET LOCAL pgvigil.reader = %s;", literal);
 }
 

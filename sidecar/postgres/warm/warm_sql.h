@@ -6,8 +6,10 @@
 
 #define WARM_SCHEMA "pgvigil_warm"
 #define WARM_NOT_SET_UP "not set up"
+/* The superuser's password is not sent to an address whose identity has not been checked. */
+#define WARM_NEEDS_ROLE "it needs a rewind role; configure postgresql.authentication.rewind"
 
-/* In these two, `reader` is the rewind role, or NULL if the standbys log in as the superuser.
+/* In these two, `reader` is the rewind role.
  * The query returns one row: what an administrator must correct or "", and whether a setup is due. */
 void warm_sql_inspect(struct text *sql, const char *reader);
 void warm_sql_set_up(struct text *sql, const char *reader);

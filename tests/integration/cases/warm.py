@@ -7,9 +7,9 @@ from lab import cold_disk, majors, released, upgrade
 from lab.cluster import DATA, IMAGE, PASSWORDS, wait_for
 from lab.source import Source, importing
 from scenarios import evidence
-from scenarios.members import psql, reason, roles, switch, wait_no_alarms
+from scenarios.members import psql, reason, roles, streaming, switch, wait_no_alarms
 
-from . import case
+from . import Skip, case
 
 NEEDS = "upgrade-postgres"
 ON = {"standby_warm_size": "1GB"}
@@ -49,10 +49,13 @@ def wait_replayed(primary, standby):
     wait_for(f"replay on {standby}", lambda: standby.sql("select pg_last_wal_replay_lsn() >= %s", lsn)[0][0], 60, 0.1)
 
 
-def restart_cold(node):
-    node.stop()
-    cold_disk.evict_cache(node.volume, "pg/data/base")
-    node.start()
+def stop_cold(primary, standby):
+    """Without the restartpoint, the next start would replay the tables into the cache."""
+    primary.sql("checkpoint", timeout=60)
+    wait_replayed(primary, standby)
+    standby.sql("checkpoint", timeout=60)
+    standby.stop()
+    cold_disk.evict_cache(standby.volume, "pg/data/base")
 
 
 def needs_disk(node, path):
@@ -79,10 +82,8 @@ def warm_standby(context):
     assert wait_round(standby) == 4 and primary.sql(HOME) == [("pgvigil_warm",)]
     set_size(primary, "1GB")
     assert wait_round(standby, 1) > 16
-    primary.sql("checkpoint", timeout=60)
-    wait_replayed(primary, standby)
-    standby.sql("checkpoint", timeout=60)  # or the next start would replay the tables into the cache
-    restart_cold(standby)
+    stop_cold(primary, standby)
+    standby.start()
     wait_round(standby, 2)
     assert [needs_disk(standby, path) for path in paths] == [False, True]
     wait_for("the end of the wait", lambda: not is_warming(standby), 10)
@@ -99,14 +100,10 @@ def disturbed(context):
     def edit(_, config):
         config.get("postgresql", {}).get("parameters", {}).update(
             shared_buffers="256MB", max_standby_streaming_delay=-1, hot_standby_feedback="on")
-    cluster = context.make(edit=edit, dcs=ON)
-    for node in cluster.data:
-        node.docker_options = cold_disk.limited_reads(node.volume, 1000, 4)
-        node.remove(volume=False)
-        node.create()
-    cluster.start()
-    primary = cluster.wait_healthy()
-    standby = roles(cluster)[1]
+    if not cold_disk.can_limit_reads():
+        raise Skip("needs the cgroup v1 controller blkio")
+    cluster = context.up(edit=edit, dcs=ON)
+    primary, standby = roles(cluster)
     context.load()
 
     def progress():
@@ -114,10 +111,8 @@ def disturbed(context):
         return found and int(found.group(1))
 
     def begin_round():
-        primary.sql("checkpoint", timeout=60)
-        wait_replayed(primary, standby)
-        standby.sql("checkpoint", timeout=60)
-        restart_cold(standby)
+        stop_cold(primary, standby)
+        cold_disk.start_with_limited_reads(standby, 1000, 4)
         wait_for("a round", lambda: progress() and is_warming(standby) and standby.rest("/sync")[0] == 200, 120, 0.1)
         assert standby.rest("/readiness")[0] == 200
 
@@ -208,12 +203,32 @@ def privileges(context):
 
 @case("warm-without-rewind-role")
 def without_rewind_role(context):
-    """The standby asks as the superuser."""
+    """The standby does not log in as the superuser, the primary creates nothing, and both say why."""
     def edit(_, config):
         config.get("postgresql", {}).get("authentication", {}).pop("rewind", None)
     primary, standby = roles(context.up(edit=edit, dcs=ON))
     context.load()
-    assert wait_round(standby) > 0 and not findings(primary)
+    wait_for("the findings", lambda: sum("rewind role" in found for found in findings(primary)) == 2, 60, 0.5)
+    wait_for("the end of the wait", lambda: not is_warming(standby), 10)
+    assert not primary.sql(HOME) and not rounds(standby)
+    context.settle()
+
+
+@case("warm-cascade")
+def cascade(context):
+    """A cascading standby asks the leader. One that is never promoted reads nothing."""
+    def edit(node, config):
+        config["tags"] = {"n3": {"replicatefrom": "n4"}, "n4": {"nofailover": True}}.get(node.name, {})
+    cluster = context.make(data=4, edit=edit)
+    cluster.start(cluster.voters)
+    primary = cluster.wait_healthy()
+    context.load()
+    source, cascading = cluster.node("n4"), cluster.node("n3")
+    cluster.start([source, cascading])
+    wait_for("the cascade", lambda: streaming(source) == [cascading.name], 120, 0.5)
+    set_size(primary, "1GB")
+    assert wait_round(cascading) > 0 and not findings(primary)
+    assert not rounds(source) and not is_warming(source)
     context.settle()
 
 

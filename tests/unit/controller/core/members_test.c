@@ -396,11 +396,15 @@ START_TEST(nothing_else_waits_for_a_warming_standby)
 }
 END_TEST
 
-START_TEST(a_rollout_prefers_a_standby_with_the_slots)
+START_TEST(a_rollout_prefers_a_standby_with_the_slots_and_then_a_warm_one)
 {
     install(3);
     names_add(&cluster.sync.standbys, db[2].name);
     ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[1]);
+    cluster.members[1].warming = true;
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
+    cluster.members[1].warming = false;
+    cluster.members[2].warming = true;
     (void)text_copy(cluster.members[1].lacks_slot, LIMIT_NAME, "cdc");
     ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
 }
@@ -625,7 +629,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_rollout_waits_for_a_warming_standby_only_beside_a_sound_primary, 0,
                         4);
     tcase_add_test(tcase, nothing_else_waits_for_a_warming_standby);
-    tcase_add_test(tcase, a_rollout_prefers_a_standby_with_the_slots);
+    tcase_add_test(tcase, a_rollout_prefers_a_standby_with_the_slots_and_then_a_warm_one);
     tcase_add_loop_test(tcase, a_rollout_waits_after_an_outage_of_etcd_but_not_after_a_late_reply,
                         0, 2);
     tcase_add_loop_test(tcase, a_single_terminating_member_is_not_delayed, 0, 4);
