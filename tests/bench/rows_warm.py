@@ -160,9 +160,10 @@ def gap(bench: Any, kind: str, fault: str, _number: int) -> Sample:
         mend = hurt()
         writers.wait("commits after it", lambda: rows_gap.taken_over(writers, primary, began), 120)
         time.sleep(rows_gap.LATER)
-        writers.check(standby)
+        leader = cluster.wait_leader()  # the former primary, if the standby could not keep its lease
+        writers.check(leader)
         mend()
-        return writers.gap(began), {}
+        return writers.gap(began), {"promoted": leader is standby}
 
 
 def start_large(bench: Any) -> None:
