@@ -154,7 +154,8 @@ static void begin_round(struct warm_reader *reader, const struct view *view)
     struct conf_target target = pg_server_file_reader_target(server, "pgvigil_upstream");
     char host[LIMIT_URL];
     reader->warming.began = view->now;
-    const char *obstacle = target.superuser ? WARM_NEEDS_ROLE : NULL;
+    const char *obstacle =
+        warm_sql_reader(&server->config->postgresql) == NULL ? WARM_NEEDS_ROLE : NULL;
     if (obstacle == NULL && reader->crowded)
         obstacle = crowded_failure;
     if (!conf_parse_url(view_peer(view, view->dcs.leader)->member.conn_url, host, &target.port))

@@ -31,7 +31,7 @@ static void on_inspected(void *arg, const struct session_answer *answer)
 {
     struct warm_setup *setup = arg;
     struct upkeep *upkeep = &setup->upkeep;
-    const char *reader = upkeep->server->config->postgresql.rewind.username;
+    const char *reader = warm_sql_reader(&upkeep->server->config->postgresql);
     if (upkeep->role != TASK_ROLE_LEAD || session_busy(upkeep->session) || reader == NULL)
         return;
     const char *cause =
@@ -57,7 +57,7 @@ void warm_setup_update(struct warm_setup *setup, const struct view *view)
     if (upkeep->role != TASK_ROLE_LEAD || !upkeep_is_due(upkeep, view->now) ||
         !routine_is_free(server) || server->database.unavailable)
         return;
-    const char *reader = server->config->postgresql.rewind.username;
+    const char *reader = warm_sql_reader(&server->config->postgresql);
     upkeep_schedule_in(upkeep, INTERVAL_MS);
     if (reader == NULL) {
         set_failure(setup, WARM_NEEDS_ROLE);

@@ -25,6 +25,11 @@
     TRUSTED ", pg_roles r WHERE r.rolname = current_setting('pgvigil.reader')"                     \
             " AND NOT " MAY_READ("r.oid")
 
+const char *warm_sql_reader(const struct config_postgresql *pg)
+{
+    return text_equal(pg->rewind.username, pg->superuser.username) ? NULL : pg->rewind.username;
+}
+
 /* A parameter carries the name, which therefore needs no quoting inside a DO block. */
 static void set_reader(struct text *sql, const char *reader)
 {

@@ -2,12 +2,16 @@
 /* The statements of standby_warm_size. They find pg_buffercache in whichever schema it is, and use
  * it only if superusers own both: another owner could run code as the role that reads the list. */
 #include "base/text.h"
+#include "settings/config.h"
 #include "sidecar/core/upkeep/warming.h"
 
 #define WARM_SCHEMA "pgvigil_warm"
 #define WARM_NOT_SET_UP "not set up"
 /* The superuser's password is not sent to an address whose identity has not been checked. */
 #define WARM_NEEDS_ROLE "it needs a rewind role; configure postgresql.authentication.rewind"
+
+/* Returns the rewind role's name, or NULL if it is the superuser, as it is by default. */
+const char *warm_sql_reader(const struct config_postgresql *pg);
 
 /* In these two, `reader` is the rewind role.
  * The query returns one row: what an administrator must correct or "", and whether a setup is due. */
