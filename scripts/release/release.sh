@@ -86,14 +86,22 @@ build_images() {
 			say "continuing with the local copy, whose packages are upgraded"
 	fi
 	for part in $parts; do
-		if [ "$part" = "$newer" ]; then
-			REFRESH=$refresh PGBACKREST=$suite scripts/setup/images.sh sidecar ||
-				fail "cannot build the sidecar with the pgBackRest of Debian's $suite. NEWER_PGBACKREST=none leaves that tag out."
-		else
+		if [ "$part" != "$newer" ]; then
 			REFRESH=$refresh scripts/setup/images.sh "$part"
+		elif ! REFRESH=$refresh PGBACKREST=$suite scripts/setup/images.sh sidecar; then
+			omission="cannot build the sidecar with the pgBackRest of Debian's $suite"
+			[ -z "${NEWER_PGBACKREST:-}" ] || fail "$omission. NEWER_PGBACKREST=none leaves that tag out."
+			suite=none parts=$defaults
+			continue
 		fi
 		step "release-label-$part" "labelling $part" label_image "$part"
 	done
+}
+
+# A mirror need not have Debian testing, so only a suite that was asked for is required.
+report_omission() {
+	[ -z "${omission:-}" ] ||
+		say "left out $(image_name "$newer"), which backups of PostgreSQL 19 need: $omission"
 }
 
 write_files() {
@@ -165,6 +173,7 @@ check_input
 if [ "$target" = push ]; then
 	build_images
 	push_images
+	report_omission
 	exit
 fi
 find_tools
@@ -175,5 +184,6 @@ push_chart
 sums=$(cd "$out" && sha256sum -- *)
 printf '%s\n' "$sums" >"$out/SHA256SUMS"
 if [ -n "${COSIGN_KEY:-}" ]; then sign; else say "not signed, because COSIGN_KEY is not set"; fi
+report_omission
 say "the release's files are in $out. To install it, run:"
 say "    helm install db oci://$registry/pgvigil --version $VERSION${plain:+ $plain}"
