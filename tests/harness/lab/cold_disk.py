@@ -2,7 +2,7 @@
 from pathlib import Path
 
 from . import engine_api
-from .cluster import IMAGE, Node
+from .cluster import IMAGE, Node, wait_for
 from .docker import docker, pid_of
 
 
@@ -22,7 +22,12 @@ def start_with_limited_reads(node: Node, reads_per_s: int, mb_per_s: int) -> Non
     disk = Path("/sys/dev/block", on_volume(node.volume, "stat -c %Hd:%Ld /volume")).resolve()
     device = ((disk.parent if (disk / "partition").exists() else disk) / "dev").read_text(encoding="ascii").strip()
     node.start()
-    engine_api.request("POST", f"/containers/{node.container}/pause")
+
+    def paused() -> bool:
+        """The freezer gives up on a process that waits for the disk."""
+        engine_api.request("POST", f"/containers/{node.container}/pause")
+        return True
+    wait_for(f"a pause of {node}", paused, 20)
     try:
         groups = Path(f"/proc/{pid_of(node.container)}/cgroup").read_text(encoding="ascii")
         group = groups.split(":blkio:")[1].splitlines()[0]
