@@ -216,7 +216,10 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     if (!view_standby_is_running(view) || facts->segment_size == 0)
         return (struct branch_mark){ .tli = 0 };
     if (!survey->has_rivals || !rivals_are_current(&survey->rivals, own, marks)) {
+        const struct rivals earlier = survey->rivals;
         rivals_init(&survey->rivals, own, marks, facts->segment_size, facts->now);
+        if (survey->has_rivals)
+            rivals_recall_successors(&survey->rivals, &earlier);
         survey->has_rivals = true;
         survey->in_round &= survey->next_history != 0; /* a fetch under way is of a former one */
     }

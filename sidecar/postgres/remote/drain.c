@@ -182,7 +182,7 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
                 drain->seen.remote == REMOTE_IS_STANDBY || drain->seen.remote == REMOTE_IS_PRIMARY,
             .streams = view->pg.standby.streaming,
             .branches = view->dcs.branches,
-            .surveyed = &drain->survey->rivals,
+            .surveyed = drain->survey->has_rivals ? &drain->survey->rivals : NULL,
         };
     drain->searching = true;
     drain->fetch_deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts);
