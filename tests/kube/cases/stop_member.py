@@ -13,8 +13,8 @@ def stop_member(context):
     began = writer.now()
 
     def is_stopped():
-        status = release.rest(old, "/patroni")[1]
-        return status["state"] == "stopped" and "pgvigilctl start" in status["pgvigil"]["reason"]
+        status = release.rest(old, "/patroni")[1]  # the API server's error is a string
+        return isinstance(status, dict) and status["state"] == "stopped" and "pgvigilctl start" in str(status)
 
     assert "is stopped" in output(release, "stop", old, "--force")
     new = release.wait_primary(other_than=old)
