@@ -101,7 +101,7 @@ build_images() {
 # A mirror need not have Debian testing, so only a suite that was asked for is required.
 report_omission() {
 	[ -z "${omission:-}" ] ||
-		say "left out $(image_name "$newer"), which backups of PostgreSQL 19 need: $omission"
+		say "left out $(image_name "$newer"), which backups of PostgreSQL 19 need: $omission. Any such tag of an earlier run stays as it is."
 }
 
 write_files() {

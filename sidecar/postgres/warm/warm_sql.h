@@ -7,7 +7,7 @@
 
 #define WARM_SCHEMA "pgvigil_warm"
 #define WARM_NOT_SET_UP "not set up"
-/* The superuser's password is not sent to an address whose identity has not been checked. */
+/* Warming does not check the primary's identity, so it must not send the superuser's password. */
 #define WARM_NEEDS_ROLE "it needs a rewind role; configure postgresql.authentication.rewind"
 
 /* Returns the rewind role's name, or NULL if it is the superuser, as it is by default. */
