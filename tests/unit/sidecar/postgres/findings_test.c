@@ -14,6 +14,11 @@ enum { FEW = 3, MANY = 30, TOO_MANY = LOST_FILES_MAX + 1 };
 static const int sizes[] = { FEW, MANY, LOST_FILES_MAX, TOO_MANY };
 static struct damage source, copy;
 
+static void setup(void)
+{
+    source = copy = (struct damage){ .n_lost = 0 };
+}
+
 static void lose(struct damage *damage, int files)
 {
     for (int i = 0; i < files; i++)
@@ -80,6 +85,7 @@ int main(void)
     enum { SIZES = sizeof(sizes) / sizeof(sizes[0]) };
     Suite *suite = suite_create("postgres/findings");
     TCase *tests = tcase_create("findings");
+    tcase_add_checked_fixture(tests, setup, NULL);
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, one_more_file_is_other_damage, 0, SIZES);
     tcase_add_loop_test(tests, a_clone_is_never_sound, 0, SIZES);
