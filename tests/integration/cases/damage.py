@@ -296,6 +296,16 @@ def created_again(context):
     replace_damaged(context, primary, standby, "app")
 
 
+def clone_with_files_recreated(primary, standby, paths):
+    """The lost files exist again, without their rows, and the standby cannot go on."""
+    standby.stop()
+    primary.stop()
+    primary.on_volume(f"touch {' '.join(paths)}")
+    primary.start()
+    standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
+    standby.start()
+
+
 @case("damaged-clone-inherits")
 def clone_inherits(context):
     """A standby that cannot go on moves its data aside, and clones a leader whose lost file exists again."""
@@ -303,12 +313,7 @@ def clone_inherits(context):
     path = table_file(primary, standby, "app")
     primary.exec("rm", path)
     wait_alarm(primary, DAMAGED)
-    standby.stop()
-    primary.stop()
-    primary.on_volume(f"touch {path}")
-    primary.start()
-    standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
-    standby.start()
+    clone_with_files_recreated(primary, standby, [path])
     wait_alarm(standby, DAMAGED, "same damage")
     assert old_directories(standby)
     context.cluster.wait_sync(120, standby=standby)
@@ -328,12 +333,7 @@ def clone_inherits_many(context):
     paths = [f"{PGDATA}/{path}" for (path,) in primary.sql(f"select pg_relation_filepath(oid) {many}")]
     primary.exec("rm", *paths)
     wait_for("all findings", lambda: primary.exec("cat", FINDING).count("filenode") == len(paths), 60, 0.3)
-    standby.stop()
-    primary.stop()
-    primary.on_volume(f"touch {' '.join(paths)}")
-    primary.start()
-    standby.on_volume(f"touch {DATA}/pg/pgvigil/rewinding")
-    standby.start()
+    clone_with_files_recreated(primary, standby, paths)
     wait_alarm(standby, DAMAGED, "Repair the leader")
     assert old_directories(standby)
     wait_for("the stream", lambda: primary.sql("select 1 from pg_stat_replication"), 60, 0.3)
