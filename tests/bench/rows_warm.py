@@ -157,12 +157,12 @@ def gap(bench: Any, kind: str, fault: str, _number: int) -> Sample:
         hurt = FAULTS[fault](cluster, primary)
         assert is_warming(primary) == (kind == "warm-on"), "the standby's report does not match the setting"
         began = now()
-        mend = hurt()
+        repair = hurt()
         writers.wait("commits after it", lambda: rows_gap.taken_over(writers, primary, began), 120)
         time.sleep(rows_gap.LATER)
         leader = cluster.wait_leader()  # the former primary, if the standby could not keep its lease
         writers.check(leader)
-        mend()
+        repair()
         return writers.gap(began), {"promoted": leader is standby}
 
 

@@ -207,7 +207,7 @@ bool promotion_decide_enable_archive(const struct view *view, struct decision *d
 /* --- both kinds of cluster --- */
 
 /* PostgreSQL would name the timeline that it aims at as the new one's parent. One restart without that
- * history ends the aim; more could hold up the promotion for good. A request works in a pause too. */
+ * history resets the target; more could block the promotion permanently. A request works in a pause too. */
 static bool restarts_first(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
