@@ -221,11 +221,17 @@ void replay_adjust_published_lsns(const struct view *view, struct member *member
     }
 }
 
+#define NO_WAL_DELIVERED \
+    "replay has stopped at %s because %s delivers no WAL; see the server log for the cause"
+
+/* A clone is not suggested at first: a WAL receiver needs 20 s for each host that is down. */
 static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, const char *at)
 {
     const struct pg_view *pg = &view->pg;
     const char *upstream =
         is_remote_primary_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
+    bool restores = view->tags.nostream || pg->standby.replay_wait == REPLAY_RESTORING;
+    const char *source = restores ? "restore_command" : "streaming";
     if (pg->standby.upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
@@ -242,15 +248,12 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "missing, damaged or differs from the upstream's (see the server log). Run "
                     "\"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
+    else if (mono_diff(view->now, view->memory.replay.since) < LONG_STALL_MS)
+        alarm_raise(alarms, ALARM_REPLAY_STALLED, NO_WAL_DELIVERED, at, source);
     else
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
-                    "replay has stopped at %s because %s delivers no WAL; see the server log for "
-                    "the cause. If the WAL is lost, run \"pgvigilctl reinit %s\"",
-                    at,
-                    view->tags.nostream || pg->standby.replay_wait == REPLAY_RESTORING
-                        ? "restore_command"
-                        : "streaming",
-                    view->self);
+                    NO_WAL_DELIVERED ". If the WAL is lost, run \"pgvigilctl reinit %s\"", at,
+                    source, view->self);
 }
 
 static void raise_stall_alarm(struct alarms *alarms, const struct view *view,

@@ -160,6 +160,14 @@ void conf_use_remote_login(const struct config_postgresql *pg, const char *peer,
     target->primary |= strchr(target->host, ',') != NULL;
 }
 
+int64_t conf_host_list_delay_ms(const char *hosts)
+{
+    int64_t delay_ms = 0;
+    for (const char *at = hosts; (at = strchr(at, ',')) != NULL; at++)
+        delay_ms += (int64_t)CONNECT_TIMEOUT_S * 1000;
+    return delay_ms;
+}
+
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port)
 {
     struct url parts;

@@ -113,5 +113,8 @@ void conf_conninfo(const struct pg_paths *paths, const struct conf_target *targe
 void conf_use_remote_login(const struct config_postgresql *pg, const char *peer,
                            struct conf_target *target, struct config_login *ret_login);
 
+/* The time that libpq can spend on the other entries of a list of hosts before it tries the last. */
+int64_t conf_host_list_delay_ms(const char *hosts);
+
 /* Extracts the host and port from "postgres://host:port/database". False if the URL is invalid. */
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port);

@@ -95,6 +95,11 @@ static void on_wal_checked(void *arg, const struct tool_result *result)
         upstream->checked_at = (struct mono){ 0 };
 }
 
+static int64_t query_timeout_ms(const struct upstream *upstream)
+{
+    return CHECK_TIMEOUT_MS + conf_host_list_delay_ms(conf_role(upstream->conf)->upstream_host);
+}
+
 static void query_upstream(struct upstream *upstream, struct conf_target target, const char *sql,
                            tool_done_fn *done)
 {
@@ -109,7 +114,7 @@ static void query_upstream(struct upstream *upstream, struct conf_target target,
     target.application_name = "pgvigil_upstream";
     target.version = pg_server_version(upstream->server);
     pg_server_conninfo(upstream->server, role->upstream, &target, &conninfo);
-    upstream->tool = pg_server_psql(upstream->server, text_str(&conninfo), sql, CHECK_TIMEOUT_MS,
+    upstream->tool = pg_server_psql(upstream->server, text_str(&conninfo), sql, query_timeout_ms(upstream),
                                     done, upstream);
 }
 
@@ -146,7 +151,7 @@ static void on_identified(void *arg, const struct tool_result *result)
     if (result->code == ERR_TIMEOUT)
         err_set(&err, ERR_TIMEOUT, "%s port %d does not respond within %d s",
                 conf_role(upstream->conf)->upstream_host, conf_role(upstream->conf)->upstream_port,
-                CHECK_TIMEOUT_MS / 1000);
+                (int)(query_timeout_ms(upstream) / 1000));
     upstream->tool = tool_call_free(upstream->tool);
     if (behind)
         set_check_result(upstream, UPSTREAM_BEHIND, "");

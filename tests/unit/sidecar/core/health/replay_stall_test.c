@@ -130,6 +130,9 @@ START_TEST(a_member_of_sync_stays_a_candidate_without_wal)
     ck_assert(fit());
     view.pg.standby.replay_wait = REPLAY_RESTORING;
     ALARM_SAYS("restore_command delivers no WAL");
+    ck_assert_ptr_null(strstr(alarm_text(), "reinit"));
+    pass(41, true);
+    ALARM_SAYS("If the WAL is lost, run \"pgvigilctl reinit");
 }
 END_TEST
 
