@@ -459,6 +459,13 @@ static bool standby_delays_commits(const struct view *view, const struct peer *p
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
 }
 
+/* While a standby is being added, a commit that it has flushed also waits until it is woken. */
+static bool is_excluded_for_replay(const struct view *view, const struct peer *peer)
+{
+    const struct walsender *sender = view_walsender(view, peer->member.name);
+    return peer->replay_owed && (sender == NULL || !sender->sync);
+}
+
 const struct peer *sync_find_stalled_standby(const struct view *view)
 {
     int stuck = 0;
@@ -467,7 +474,7 @@ const struct peer *sync_find_stalled_standby(const struct view *view)
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         bool blocks = stuck > view->dcs.sync.quorum && standby_delays_commits(view, peer);
-        if (names_has(&view->dcs.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
+        if (names_has(&view->dcs.sync.standbys, peer->member.name) ? blocks : is_excluded_for_replay(view, peer))
             return peer;
     }
     return NULL;

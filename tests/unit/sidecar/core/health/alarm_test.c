@@ -67,8 +67,13 @@ START_TEST(stalled_standby)
     ck_assert(!raised(ALARM_SYNC_STALLED));
     DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     standby->replay_owed = true;
+    view_edit_walsender(&view, "b")->sync = true; /* it is being added */
+    ck_assert(!raised(ALARM_SYNC_STALLED));
+    view_edit_walsender(&view, "b")->sync = false;
     ck_assert(raised(ALARM_SYNC_STALLED));
     DECIDES(&view, "idle", ACT_WAIT);
+    view.pg.n_walsenders = 0;
+    ck_assert(raised(ALARM_SYNC_STALLED));
 }
 END_TEST
 
