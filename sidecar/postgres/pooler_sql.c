@@ -1,6 +1,7 @@
 #include "sidecar/postgres/pooler_sql.h"
 
 #include "cluster/pooler.h"
+#include "sidecar/postgres/probe/session.h"
 
 #define LOOKUP POOLER_LOOKUP "(text)"
 #define FUNCTION_OID "to_regprocedure('" LOOKUP "')"
@@ -33,6 +34,8 @@
 
 #define END_SESSIONS                                                                               \
     " PERFORM pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '" POOLER_ROLE "';"
+
+#define CREATE_SCHEMA " CREATE SCHEMA " POOLER_ROLE ";" SESSION_REVOKE_DEFAULTS(POOLER_ROLE)
 
 const char pooler_inspect_sql[] =
     "SELECT current_setting('max_connections')::int - sum(setting::int),"
@@ -68,8 +71,10 @@ const char pooler_setup_sql[] =
     " IF (SELECT pg_get_function_arguments(f) || ' ' || pg_get_function_result(f)"
     " FROM " FUNCTION_OID " f)"
     " <> 'login text TABLE(username text, verifier text)' THEN DROP FUNCTION " LOOKUP "; END IF;"
+    /* This fails on another user's schema, which could be renamed with our function in it. */
+    " IF NOT EXISTS (SELECT FROM pg_namespace n JOIN pg_authid o ON o.oid = n.nspowner"
+    " WHERE n.nspname = '" POOLER_ROLE "' AND o.rolsuper) THEN" CREATE_SCHEMA " END IF;"
     " END $$;"
-    "CREATE SCHEMA IF NOT EXISTS " POOLER_ROLE ";"
     "CREATE OR REPLACE FUNCTION " POOLER_LOOKUP "(login text)"
     " RETURNS TABLE (username text, verifier text)"
     " LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$"

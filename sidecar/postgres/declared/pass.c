@@ -119,7 +119,8 @@ static void finish_task(struct pass *pass)
         text_make_printable(description.data);
         log_info("roles: reconciled %s", text_str(&description));
     }
-    pass->spec.states[pass->task_index] = TASK_SETTLED;
+    /* Every pass checks who owns the records, because their database may have been replaced. */
+    pass->spec.states[pass->task_index] = task->kind == TASK_RECORD_TABLES ? TASK_RECHECKED : TASK_SETTLED;
     next_task(pass);
 }
 

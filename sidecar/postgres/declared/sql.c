@@ -116,7 +116,7 @@ static enum err_code create_tracking_tables(const json_t *state, struct text *sq
                        "applied; rename the schema");
     if (!json_true_at(state, "present"))
         add_sql(sql,
-                "CREATE SCHEMA pgvigil; REVOKE ALL ON SCHEMA pgvigil FROM PUBLIC;"
+                "CREATE SCHEMA pgvigil; DO $$ BEGIN" SESSION_REVOKE_DEFAULTS("pgvigil") " END $$;"
                 " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
     if (!json_true_at(state, "complete"))
         add_sql(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"

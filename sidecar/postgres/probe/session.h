@@ -20,6 +20,13 @@
 #define SESSION_SPARE_DATABASE "template1"
 /* Begins a routine query of an audited session. */
 #define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none'; SET LOCAL pgaudit.role = '';"
+/* Begins a query for the names of databases, which a login must give as they are stored. */
+#define SESSION_UNCONVERTED "SET LOCAL client_encoding = 'SQL_ASCII';"
+/* In PL/pgSQL: removes what the superuser's default privileges have granted on a new schema. */
+#define SESSION_REVOKE_DEFAULTS(schema) \
+    " EXECUTE 'REVOKE ALL ON SCHEMA " schema " FROM PUBLIC' || (SELECT coalesce(" \
+    "string_agg(', ' || grantee::regrole, ''), '') FROM pg_namespace, aclexplode(nspacl)" \
+    " WHERE nspname = '" schema "' AND grantee NOT IN (0, nspowner));"
 /* For a session that sends verifiers, which pg_stat_activity would show to pg_monitor. */
 #define SESSION_SECRET " -c track_activities=off"
 

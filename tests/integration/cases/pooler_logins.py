@@ -214,6 +214,8 @@ def role_refused(context):
     run_remedy(primary, "role")
     healed()
 
+    primary.sql("alter default privileges grant usage on schemas to mallory;"
+                " alter default privileges grant execute on functions to mallory")
     primary.sql(f"drop schema pgvigil_pooler cascade; set role mallory; create schema pgvigil_pooler; {imitation};"
                 " grant usage on schema pgvigil_pooler to public")
     assert not identity(pooler, APP, "m")

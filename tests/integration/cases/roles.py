@@ -142,6 +142,29 @@ def retry_only_failed(context):
     assert "citext" in extensions(primary, "wrong")
 
 
+@case("declared-records-guarded")
+def records_guarded(context):
+    """Default privileges do not open pgvigil's schema, and a retry does not use one that has replaced it."""
+    cluster = context.make(edit=use_file)
+    cluster.start()
+    primary = cluster.wait_healthy()
+    context.load()
+    primary.sql("create role mallory; grant create on database postgres to mallory;"
+                " alter default privileges grant all on schemas to mallory")
+    write(cluster, FILE, json.dumps({"roles": [{"name": "shop", "in_roles": ["absent"]}]}))
+    wait_for("the alarm", lambda: "absent" in alarm(primary) and is_idle(primary), 60, 0.2)
+    assert primary.sql("select has_schema_privilege('mallory', 'pgvigil', 'usage, create')") == [(False,)]
+    primary.sql("drop schema pgvigil cascade; set role mallory; create schema pgvigil;"
+                " create function pgvigil.trap() returns name language sql"
+                " as $$ alter role mallory superuser; select 'absent'::name $$;"
+                " create view pgvigil.memberships as select 'shop'::name member, role from pgvigil.trap() role")
+    wait_for("the refusal", lambda: "its owner is not a superuser" in alarm(primary), 60, 0.2)
+    assert primary.sql("select rolsuper from pg_roles where rolname = 'mallory'") == [(False,)]
+    primary.sql("alter schema pgvigil rename to refused; create role absent")
+    primary.ctl("reload", "--force")
+    wait_for("the membership", lambda: "absent" in groups(primary, "shop") and not alarm(primary), 60, 0.2)
+
+
 @case("declared-password-kept")
 def declared_password_kept(context):
     """keep_existing leaves a password that was set by hand until the declared one changes."""
