@@ -80,7 +80,7 @@ struct damage_check {
         struct mono began_at;
         int64_t done_oid, oid;
         unsigned attempts, closed, failed;
-        char name[4 * LIMIT_NAME]; /* in UTF-8 */
+        char name[LIMIT_NAME];
         char suspicion[LIMIT_REASON];
     } search;
 };
@@ -360,7 +360,7 @@ static void find_next_database(struct damage_check *check)
                                                : INT64_MAX;
     auto_text struct text sql =
         text_newf(LIMIT_FILE,
-                  "SELECT oid, datname, datname = current_database() FROM pg_database"
+                  SESSION_UNCONVERTED "SELECT oid, datname, datname = current_database() FROM pg_database"
                   " WHERE oid::int8 > %" PRId64 " AND datconnlimit <> -2"
                   " AND (NOT datistemplate AND oid::int8 >= %" PRId64 " OR oid = ANY ('{0",
                   check->search.done_oid, from);
@@ -464,6 +464,11 @@ static void begin_demanded_search(struct damage_check *check)
 static void track_demands(struct damage_check *check, const struct view *view)
 {
     int64_t revision = damage_last_copy_revision(view);
+    /* The revisions begin lower after etcd was restored or replaced. */
+    if (revision < check->answered.copy_revision)
+        check->answered.copy_revision = 0;
+    if (revision < check->current.copy_revision)
+        check->current.copy_revision = 0;
     if (view_other_leads(view)) {
         check->latest.copy_revision = revision;
         check->current = check->latest;
@@ -506,6 +511,8 @@ void damage_check_update(struct damage_check *check, struct view *view)
         synchronize_file(check);
     }
     check->loaded &= pg->state != PG_DOWN;
+    if (pg->state == PG_DOWN) /* the next server can have other files */
+        check->unsearched = (struct unsearched){ .from = 0 };
     for (size_t i = 0; i < damage->n_lost; i++)
         damage->lost[i].restorable &= pg->state == PG_UP;
     track_demands(check, view);

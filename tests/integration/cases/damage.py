@@ -435,6 +435,22 @@ def search_is_stuck(context):
     assert context.settle() is new
 
 
+@case("damage-search-other-encoding")
+def search_other_encoding(context):
+    """A login needs the bytes of a database's name as they are stored, here in LATIN1."""
+    def edit(node, config):
+        if not node.witness:
+            config["bootstrap"]["initdb"] = [{"encoding": "LATIN1"}, {"locale": "C"}]
+    old, new = up(context, ttl=5, edit=edit)
+    old.sql('create database "büro"')
+    assert old.sql("select octet_length(datname) from pg_database where datname ~ '^b'") == [(4,)]
+    catch_up(old, new)
+    diverge(context, old, new)
+    old.start()
+    context.cluster.wait_sync(60, standby=old)
+    assert evidence.planned(old, "pg_rewind") and context.settle() is new
+
+
 @case("damage-search-behind-commit")
 def search_behind_commit(context):
     """In strict mode, a commit keeps a catalog locked and waits for the member. The runbook's query ends both waits."""
