@@ -9,7 +9,6 @@
 #include "json/json.h"
 
 enum { CALL_MS = 30000, NOT_READY_MS = 30000, RETRY_MS = 500, DEFAULT_WAIT_S = 7 * 86400 };
-enum { SURVEY_CALL_MS = 270000 }; /* the members read the repository, or each database */
 
 /* The ID in the body makes a repetition harmless. */
 struct ctl_answer ctl_upgrade_ask(struct ctl *ctl, const char *api_url, const char *path,
@@ -18,7 +17,7 @@ struct ctl_answer ctl_upgrade_ask(struct ctl *ctl, const char *api_url, const ch
     struct mono deadline = mono_add(clock_mono(), NOT_READY_MS);
     for (bool first = true;; first = false) {
         struct ctl_answer answer =
-            ctl_rest_request(ctl, "POST", api_url, path, body, SURVEY_CALL_MS);
+            ctl_rest_request(ctl, "POST", api_url, path, body, REST_SURVEY_MS);
         if ((answer.code == ERR_OK && answer.status != 503) || !mono_before(clock_mono(), deadline))
             return answer;
         if (first)

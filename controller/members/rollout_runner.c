@@ -231,6 +231,19 @@ static void remove_member(struct rollout_runner *runner, const struct cluster_vi
     runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
 }
 
+static const char upgrade_action[] = "upgrade request";
+
+/* The members' checks can take minutes. The leader drops a request whose client has gone. */
+static void withdraw_upgrade_request(struct rollout_runner *runner)
+{
+    if (runner->call == NULL || runner->action != upgrade_action)
+        return;
+    log_info("fleet: no longer waiting for the response to the upgrade request");
+    runner->call = http_call_free(runner->call);
+    runner->action = NULL;
+    source_arm_in(runner->pause, EFFECT_MS);
+}
+
 /* A refusal has changed nothing, so the request stands until the values withdraw it. */
 static void on_upgrade_response(void *arg, const struct http_result *result)
 {
@@ -262,13 +275,14 @@ static void request_upgrade(struct rollout_runner *runner)
     json_object_set_new(body, "id",
                         json_sprintf(MAJOR_UPGRADE_ID "%d", major, runner->view.upgrade.attempt));
     json_object_del(body, "attempt");
-    log_with(LOG_LEVEL_INFO, begin_action(runner, "upgrade request"),
+    log_with(LOG_LEVEL_INFO, begin_action(runner, upgrade_action),
              "fleet: requesting the upgrade to PostgreSQL %d", major);
     const struct rest_request request = { .api_url = leader_url(runner->view.cluster),
                                           .member = runner->view.cluster->leader,
                                           .method = "POST",
                                           .path = REST_UPGRADE,
-                                          .body = body };
+                                          .body = body,
+                                          .timeout_ms = REST_SURVEY_MS };
     runner->call = rest_send(runner->spec.rest, &request, on_upgrade_response, runner);
 }
 
@@ -423,6 +437,8 @@ static bool is_busy(const struct rollout_runner *runner)
 static void step_members(struct rollout_runner *runner, const struct members_plan *plan,
                          const struct tls_gate *tls)
 {
+    if (plan->step.action != ROLLOUT_UPGRADE)
+        withdraw_upgrade_request(runner);
     if (plan->blocked != NULL)
         warnings_report(
             &runner->warnings, "WitnessBlocking",

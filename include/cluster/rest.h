@@ -37,6 +37,10 @@
 #define REST_VIEWS REST_PGVIGIL "/views"
 #define REST_WAL REST_PGVIGIL "/wal"
 
+/* A client's time for a request that begins a major upgrade or a restore. The members first read the
+ * repository, or each database. */
+enum { REST_SURVEY_MS = 270000 };
+
 /* Query arguments of PATCH /config: the mod revisions that pgvigil/values and /config must have. */
 #define ARG_VALUES_REVISION "values_revision"
 #define ARG_CONFIG_REVISION "config_revision"

@@ -81,6 +81,8 @@ struct api_control_request {
  * disconnected; the reply is then discarded. */
 struct api_pending;
 
+bool api_pending_is_abandoned(const struct api_pending *pending);
+
 /* Sends the reply; call it exactly once. `body` is copied. It is sent as JSON if it begins with '{'
  * or '[', and otherwise as text. */
 void api_pending_reply(struct api_pending *pending, int status, const char *body);

@@ -140,6 +140,11 @@ static bool on_writable(struct connection *connection)
 
 /* ---- deferred replies to control requests ---- */
 
+bool api_pending_is_abandoned(const struct api_pending *pending)
+{
+    return pending->exchange == NULL || connection_is_abandoned(pending->exchange->wsi);
+}
+
 void api_pending_reply_header(struct api_pending *pending, int status, const char *body,
                               const char *header, const char *value)
 {

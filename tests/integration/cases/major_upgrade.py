@@ -151,6 +151,11 @@ def obstacles(context):
     for slot in ("idle", "used"):
         primary.sql("select pg_create_logical_replication_slot(%s, 'test_decoding')", slot, timeout=60)
     refused('"slots"')
+    with contextlib.closing(primary.connect(timeout=10)) as blocker:  # the client gives up during the checks
+        blocker.cursor().execute("begin; lock table pg_ts_dict")
+        with contextlib.suppress(TimeoutError):
+            primary.rest("/pgvigil/upgrade", "POST", {"to": 18, "accept": ["slots"]}, timeout=2)
+        wait_for("the request's end", lambda: "the connection was closed" in primary.logs(), 30)
     assert primary.postmaster() == postmaster and cluster.key("pgvigil/upgrade") is None
 
     consumer = subprocess.Popen(
