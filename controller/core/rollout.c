@@ -123,9 +123,11 @@ static const struct pod *next_standby_to_delete(const struct rollout_view *view)
 /* Higher is better. */
 static int successor_rank(const struct member *member)
 {
-    if (member->lacks_slot[0] != '\0' || member->damaged)
+    if (member->damaged)
         return 1;
-    return member->warming ? 2 : 3;
+    if (member->lacks_slot[0] != '\0')
+        return 2;
+    return member->warming ? 3 : 4;
 }
 
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)

@@ -407,6 +407,9 @@ START_TEST(a_rollout_prefers_a_standby_with_the_slots_and_then_a_warm_one)
     cluster.members[2].warming = true;
     (void)text_copy(cluster.members[1].lacks_slot, LIMIT_NAME, "cdc");
     ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
+    cluster.members[1].damaged = true;
+    (void)text_copy(cluster.members[2].lacks_slot, LIMIT_NAME, "cdc");
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
 }
 END_TEST
 
