@@ -47,6 +47,8 @@ void other_timelines_remember(struct view *view)
         memory->later_members.n = 0;
         memory->later_timeline = 0;
     }
+    if (!view->policy.standby_cluster && (!view->lease.owns_key || view_is_primary(view)))
+        memory->member_timeline = 0;
     bool leads = view->lease.owns_key && view->policy.standby_cluster;
     for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;
@@ -54,6 +56,8 @@ void other_timelines_remember(struct view *view)
         if (!view->dcs.peers[i].has_key || tli == 0)
             continue;
         bool differs = tli > own || has_diverged(view, member);
+        if (leads && tli > memory->member_timeline)
+            memory->member_timeline = tli;
         if (differs && leads)
             remember(memory, member->name, tli > own ? tli : own + 1);
         else if (!differs && tli == own && (member->streaming || member->tags.nostream))

@@ -234,6 +234,7 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
     used = later(used, later(view->archive.newest, view->memory.promotion.given_up));
+    used = later(used, view->memory.promotion.member_timeline);
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
     bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);

@@ -127,6 +127,20 @@ static bool is_misled(const struct view *view, const struct timeline *local)
     return !leader_has_later && view->remote.timeline.tli <= own && is_dismissed(view, local);
 }
 
+/* A history that returns after the restart comes from a host, so the restart is not repeated. */
+static bool restart_may_help(struct archive_survey *survey, const struct view *view,
+                             const struct timeline *local)
+{
+    if (view->pg.state != PG_UP)
+        survey->restarted_for = survey->misled_by;
+    else if (local->tli > view->pg.timeline.tli && !is_dismissed(view, local))
+        survey->restarted_for = survey->misled_by = 0;
+    if (!is_misled(view, local) || local->tli == survey->restarted_for)
+        return false;
+    survey->misled_by = local->tli;
+    return true;
+}
+
 /* A timeline that begins right at this member's position is a correct parent for the next. */
 uint32_t archive_survey_aim(const struct view *view, const struct timeline *local)
 {
@@ -270,7 +284,7 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
     bool awaits = awaits_fork_segment(survey, facts->aim, view);
     view->archive.finding =
         find_growth(survey, facts, view, awaits ? facts->aim : &view->pg.timeline);
-    view->archive.misled = view->policy.remote_archive && is_misled(view, facts->local);
+    view->archive.misled = view->policy.remote_archive && restart_may_help(survey, view, facts->local);
     struct hidden_files hidden = { .history = choose_hidden(survey, view) };
     if (awaits)
         hide_fork_segment(survey, facts, view, &hidden);

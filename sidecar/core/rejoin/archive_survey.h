@@ -31,6 +31,9 @@ struct archive_survey {
     bool has_rivals;          /* they are initialized */
     struct branch_mark found; /* by a promotion's search; tli 0: none */
 
+    /* The dismissed timeline that this server's recovery may aim at, and that of an earlier server. */
+    uint32_t misled_by, restarted_for;
+
     /* The branch that this member has diverged from, and the growth of its own timeline since. */
     struct branch_mark fork;
     struct mono fork_since;

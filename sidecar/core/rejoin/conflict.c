@@ -6,10 +6,13 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rules/rules.h"
 
+/* A promotion ends the repairs, and waits for no primary on a lower timeline. So only its own query
+ * counts, once that has been answered. */
 static bool remote_primary_decides(const struct view *view)
 {
-    return view->drain.remote == REMOTE_IS_PRIMARY ||
-           (view->remote.system_id != 0 && view->remote.system_id == view->pg.system_id);
+    if (view->drain.remote != REMOTE_UNASKED)
+        return view->drain.remote == REMOTE_IS_PRIMARY;
+    return view->remote.system_id != 0 && view->remote.system_id == view->pg.system_id;
 }
 
 /* Returns the mark of a timeline that goes on, and that this member has left or has passed over. */

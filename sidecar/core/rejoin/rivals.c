@@ -47,7 +47,7 @@ void rivals_init(struct rivals *rivals, const struct timeline *own,
 
 void rivals_recall_successors(struct rivals *rivals, const struct rivals *earlier)
 {
-    if (!timeline_equal(&rivals->own, &earlier->own))
+    if (!timeline_contains(&rivals->own, &earlier->own, 0))
         return;
     for (struct rival *rival = rivals->all; rival < rivals->all + rivals->n; rival++)
         for (const struct rival *known = earlier->all; known < earlier->all + earlier->n; known++)

@@ -4,6 +4,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "tests/unit/support/view_stub.h"
@@ -190,6 +191,13 @@ START_TEST(a_later_timeline_outlasts_its_members_restart)
     ck_assert(is_blocked());
     names_add(&view.dcs.dismissed, "b");
     ck_assert(promotion_update_memory(&view));
+    view.policy.standby_cluster = view.policy.promoting = false;
+    (void)promotion_update_memory(&view);
+    const struct plan_memory plan = { .flush = LSN_NONE };
+    ck_assert_uint_eq(gate_used_timeline(&view, &plan), view.pg.timeline.tli + 1);
+    view.pg.in_recovery = false;
+    (void)promotion_update_memory(&view);
+    ck_assert_uint_eq(view.memory.promotion.member_timeline, 0);
 }
 END_TEST
 

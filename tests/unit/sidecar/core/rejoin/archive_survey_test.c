@@ -155,6 +155,27 @@ START_TEST(a_server_that_has_read_a_dismissed_history_is_restarted)
 }
 END_TEST
 
+START_TEST(a_history_that_a_host_sends_again_causes_no_second_restart)
+{
+    archive.forks[2] = PASSED;
+    local = (struct timeline){ 2, 1, { { 1, PASSED } } };
+    run_for(1);
+    dismiss(2);
+    run_for(1);
+    ck_assert(view.archive.misled);
+    view.pg.state = PG_DOWN;
+    run_for(1);
+    view.pg.state = PG_UP;
+    run_for(1);
+    ck_assert(!view.archive.misled);
+    view.dcs.branches.n = 0;
+    run_for(1);
+    dismiss(2);
+    run_for(1);
+    ck_assert(view.archive.misled);
+}
+END_TEST
+
 START_TEST(the_source_can_use_a_dismissed_number_again)
 {
     archive.forks[2] = archive.forks[3] = PASSED;
@@ -524,6 +545,7 @@ int main(void)
     tcase_add_test(tests, an_ordinary_archive_is_asked_for_few_files);
     tcase_add_test(tests, a_history_outlasts_the_archives_failure);
     tcase_add_test(tests, a_dismissed_history_is_hidden_until_a_later_one_needs_it);
+    tcase_add_test(tests, a_history_that_a_host_sends_again_causes_no_second_restart);
     tcase_add_test(tests, the_source_can_use_a_dismissed_number_again);
     tcase_add_test(tests, only_lasting_growth_with_a_new_commit_dismisses_a_timeline);
     tcase_add_test(tests, a_timeline_that_was_left_is_reported_if_it_goes_on);

@@ -75,6 +75,21 @@ START_TEST(a_remote_primary_or_its_stream_overrules_the_archive)
 }
 END_TEST
 
+START_TEST(a_primary_on_a_lower_timeline_does_not_release_a_promotion)
+{
+    begin_promotion();
+    view.policy.remote_streams = true;
+    view.remote = (struct remote_view){ view.pg.system_id, view.pg.timeline };
+    ck_assert(!promotion_update_memory(&view));
+    ck_assert(!alarm_says("timeline"));
+    view.drain.remote = REMOTE_UNREACHABLE;
+    ck_assert(!promotion_update_memory(&view));
+    ck_assert(alarm_says("timeline"));
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
 START_TEST(the_promotion_waits_and_then_skips_the_number)
 {
     struct alarms alarms = { 0 };
@@ -266,6 +281,7 @@ int main(void)
     tcase_add_test(tests, a_fork_that_was_passed_has_two_explanations);
     tcase_add_test(tests, an_ordinary_failover_of_the_source_is_no_conflict);
     tcase_add_test(tests, a_remote_primary_or_its_stream_overrules_the_archive);
+    tcase_add_test(tests, a_primary_on_a_lower_timeline_does_not_release_a_promotion);
     tcase_add_test(tests, the_promotion_waits_and_then_skips_the_number);
     tcase_add_test(tests, a_partial_record_past_the_fork_does_not_hide_the_successor);
     tcase_add_test(tests, the_repair_keeps_the_old_data_and_works_during_a_promotion);

@@ -100,7 +100,7 @@ START_TEST(one_commit_after_the_promotion_is_unexplained)
 }
 END_TEST
 
-enum recall { OF_FAILOVER, OF_COPY, OF_OTHER_TIMELINE, RECALLS };
+enum recall { OF_FAILOVER, OF_EARLIER_FAILOVER, OF_COPY, OF_OTHER_TIMELINE, RECALLS };
 
 START_TEST(a_successor_is_recalled_after_a_cleanup)
 {
@@ -109,6 +109,8 @@ START_TEST(a_successor_is_recalled_after_a_cleanup)
     pass(false);
     earlier = rivals;
     earlier.own.tli += _i == OF_OTHER_TIMELINE;
+    if (_i == OF_EARLIER_FAILOVER)
+        own = (struct timeline){ 4, 2, { { 1, FORK }, { 3, FORK + SEGMENT } } };
     archive[3].segments = 0;
     oldest = FIRST + 1;
     position = FORK + SEGMENT;
@@ -116,7 +118,7 @@ START_TEST(a_successor_is_recalled_after_a_cleanup)
     rivals_init(&rivals, &own, &marks, SEGMENT, since);
     rivals_recall_successors(&rivals, &earlier);
     pass(true);
-    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, _i == OF_FAILOVER ? 0 : 1);
+    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, _i <= OF_EARLIER_FAILOVER ? 0 : 1);
 }
 END_TEST
 
