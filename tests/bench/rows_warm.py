@@ -6,7 +6,8 @@ import re
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
 from typing import Any
 
 import rows_gap
@@ -17,6 +18,7 @@ from writers import Writers
 
 from lab.cluster import IMAGE, Cluster, wait_for
 from lab.cold_disk import evict_cache, load_cache, start_with_limited_reads
+from lab.docker import docker, is_running
 
 RUNS = 3
 SCALE, SIZE = 100, "2GB"
@@ -101,6 +103,20 @@ def throughput(cluster: Any, seconds: int) -> float:
 
 
 @contextmanager
+def cache_kept(node: Any) -> Iterator[None]:
+    name = f"{node.container}-cache"
+    script = Path(__file__).with_name("keep_cached.py").read_text(encoding="ascii")
+    docker("run", "-d", "--name", name, "--network", "none", "--user", "root", "--cap-add", "IPC_LOCK",
+           "-v", f"{node.volume}:/volume", "--entrypoint", "python3", IMAGE, "-c", script, f"/volume/{data_path(node)}")
+    try:
+        wait_for("the programs are locked in memory", lambda: "ready" in docker("logs", name), 60)
+        yield
+        assert is_running(name), "the cache was not kept"
+    finally:
+        docker("rm", "-f", name)
+
+
+@contextmanager
 def restarted_standby(cluster: Any, kind: str, tps: int) -> Iterator[tuple[Any, Any]]:
     """Restarts the standby under load, with limited reads. Yields both members once it is ready and synchronous."""
     primary = wait_ready(cluster)
@@ -111,16 +127,19 @@ def restarted_standby(cluster: Any, kind: str, tps: int) -> Iterator[tuple[Any, 
         load_cache(node.volume, f"{data_path(node)}/base")
     throughput(cluster, 3)  # fills the primary's buffers
     load = pgbench(any_primary(cluster), *MIX, "-R", str(tps), "-T", "600")
-    try:
+    with ExitStack() as stack:
+        stack.callback(load.communicate)
+        stack.callback(load.kill)
         standby.stop()
-        (load_cache if kind == "warm-control" else evict_cache)(standby.volume, data_path(standby))
+        evict_cache(standby.volume, data_path(standby))
+        stack.enter_context(cache_kept(standby))
+        if kind == "warm-control":
+            for _ in range(2):  # pages can be evicted before they are locked
+                load_cache(standby.volume, data_path(standby))
         start_with_limited_reads(standby, READS_PER_S, READ_MB_PER_S)
         wait_for(f"{standby} is ready and synchronous", lambda: standby.rest("/readiness")[0] == 200 and primary.sql(
             "select from pg_stat_replication where sync_state = 'sync'") and synchronous_on([standby]), 180, 0.2)
         yield primary, standby
-    finally:
-        load.kill()
-        load.communicate()
 
 
 # --- samples ---
