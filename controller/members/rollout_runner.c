@@ -571,6 +571,7 @@ void rollout_runner_stand_by(struct rollout_runner *runner, const struct cluster
 {
     runner->last_written[0] = '\0'; /* the other controller writes these keys meanwhile */
     stops_key_reset(&runner->stops);
+    withdraw_upgrade_request(runner);
     update_view(runner, cluster);
     members_stand_by(&runner->view);
 }

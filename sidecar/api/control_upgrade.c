@@ -201,7 +201,8 @@ static void judge_request(void *arg)
     if (api_pending_is_abandoned(op->pending)) /* its client has reported a failure */
         dcs_op_end(op, 503, "not carried out, because the connection was closed during the checks");
     else if (verdict == UPGRADE_UNANSWERED &&
-        mono_before(clock_mono(), mono_add(op->until, reads ? RESTORE_SURVEY_MS - SURVEY_MS : 0)))
+             mono_before(clock_mono(),
+                         mono_add(op->until, reads ? RESTORE_SURVEY_MS - SURVEY_MS : 0)))
         source_arm_in(op->timer, POLL_MS);
     else if (restores && answered && view->upgrade.finding == UPGRADE_FOUND_NO_RESTORE)
         refuse_restore(op, view->upgrade.answer);

@@ -221,7 +221,7 @@ void replay_adjust_published_lsns(const struct view *view, struct member *member
     }
 }
 
-#define NO_WAL_DELIVERED \
+#define NO_WAL_DELIVERED                                                                           \
     "replay has stopped at %s because %s delivers no WAL; see the server log for the cause"
 
 /* A clone is not suggested at first: a WAL receiver needs 20 s for each host that is down. */
@@ -232,6 +232,7 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
         is_remote_primary_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
     bool restores = view->tags.nostream || pg->standby.replay_wait == REPLAY_RESTORING;
     const char *source = restores ? "restore_command" : "streaming";
+    bool lasts = mono_diff(view->now, view->memory.replay.since) >= LONG_STALL_MS;
     if (pg->standby.upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
@@ -242,13 +243,13 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
     else if (pg->standby.upstream_check == UPSTREAM_SERVES &&
-             (view->memory.replay.left_behind || is_running_standby_leader(view)))
+             (view->memory.replay.left_behind || (is_running_standby_leader(view) && lasts)))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "replay has stopped at %s although %s accepts this standby: the WAL there is "
                     "missing, damaged or differs from the upstream's (see the server log). Run "
                     "\"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
-    else if (mono_diff(view->now, view->memory.replay.since) < LONG_STALL_MS)
+    else if (!lasts)
         alarm_raise(alarms, ALARM_REPLAY_STALLED, NO_WAL_DELIVERED, at, source);
     else
         alarm_raise(alarms, ALARM_REPLAY_STALLED,

@@ -131,7 +131,7 @@ static bool is_misled(const struct view *view, const struct timeline *local)
 static bool restart_may_help(struct archive_survey *survey, const struct view *view,
                              const struct timeline *local)
 {
-    if (view->pg.state != PG_UP)
+    if (view->pg.state == PG_DOWN)
         survey->restarted_for = survey->misled_by;
     else if (local->tli > view->pg.timeline.tli && !is_dismissed(view, local))
         survey->restarted_for = survey->misled_by = 0;
@@ -284,7 +284,8 @@ struct hidden_files archive_survey_update(struct archive_survey *survey,
     bool awaits = awaits_fork_segment(survey, facts->aim, view);
     view->archive.finding =
         find_growth(survey, facts, view, awaits ? facts->aim : &view->pg.timeline);
-    view->archive.misled = view->policy.remote_archive && restart_may_help(survey, view, facts->local);
+    view->archive.misled =
+        view->policy.remote_archive && restart_may_help(survey, view, facts->local);
     struct hidden_files hidden = { .history = choose_hidden(survey, view) };
     if (awaits)
         hide_fork_segment(survey, facts, view, &hidden);

@@ -474,7 +474,9 @@ const struct peer *sync_find_stalled_standby(const struct view *view)
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         bool blocks = stuck > view->dcs.sync.quorum && standby_delays_commits(view, peer);
-        if (names_has(&view->dcs.sync.standbys, peer->member.name) ? blocks : is_excluded_for_replay(view, peer))
+        if (names_has(&view->dcs.sync.standbys, peer->member.name)
+                ? blocks
+                : is_excluded_for_replay(view, peer))
             return peer;
     }
     return NULL;

@@ -120,7 +120,8 @@ static void finish_task(struct pass *pass)
         log_info("roles: reconciled %s", text_str(&description));
     }
     /* Every pass checks who owns the records, because their database may have been replaced. */
-    pass->spec.states[pass->task_index] = task->kind == TASK_RECORD_TABLES ? TASK_RECHECKED : TASK_SETTLED;
+    pass->spec.states[pass->task_index] =
+        task->kind == TASK_RECORD_TABLES ? TASK_RECHECKED : TASK_SETTLED;
     next_task(pass);
 }
 

@@ -113,16 +113,25 @@ static enum err_code create_tracking_tables(const json_t *state, struct text *sq
     if (json_true_at(state, "present") && !json_true_at(state, "trusted"))
         return err_set(err, ERR_INVALID,
                        "its owner is not a superuser, so passwords and memberships are not "
-                       "applied; rename the schema");
+                       "applied; rename the schema, and run \"pgvigilctl reload\"");
     if (!json_true_at(state, "present"))
-        add_sql(sql,
-                "CREATE SCHEMA pgvigil; DO $$ BEGIN" SESSION_REVOKE_DEFAULTS("pgvigil") " END $$;"
-                " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
+        add_sql(
+            sql,
+            "CREATE SCHEMA pgvigil; DO $$ BEGIN" SESSION_REVOKE_DEFAULTS(
+                "pgvigil") " END $$;"
+                           " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
     if (!json_true_at(state, "complete"))
-        add_sql(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
-                     " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
-                     " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
-                     " (member name, role name, PRIMARY KEY (member, role));");
+        add_sql(
+            sql,
+            "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
+            " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
+            " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
+            " (member name, role name, PRIMARY KEY (member, role));"
+            /* pg_stats shows a table's values without the right to use its schema. */
+            " DO $$ BEGIN EXECUTE 'REVOKE ALL ON pgvigil.passwords, pgvigil.memberships"
+            " FROM PUBLIC' || (SELECT coalesce(string_agg(DISTINCT ', ' || grantee::regrole, ''), '')"
+            " FROM pg_class, aclexplode(relacl) WHERE relnamespace = 'pgvigil'::regnamespace"
+            " AND grantee NOT IN (0, relowner)); END $$;");
     return ERR_OK;
 }
 

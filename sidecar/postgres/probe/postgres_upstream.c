@@ -114,8 +114,8 @@ static void query_upstream(struct upstream *upstream, struct conf_target target,
     target.application_name = "pgvigil_upstream";
     target.version = pg_server_version(upstream->server);
     pg_server_conninfo(upstream->server, role->upstream, &target, &conninfo);
-    upstream->tool = pg_server_psql(upstream->server, text_str(&conninfo), sql, query_timeout_ms(upstream),
-                                    done, upstream);
+    upstream->tool = pg_server_psql(upstream->server, text_str(&conninfo), sql,
+                                    query_timeout_ms(upstream), done, upstream);
 }
 
 static void check_upstream_wal(struct upstream *upstream)

@@ -23,9 +23,9 @@
 /* Begins a query for the names of databases, which a login must give as they are stored. */
 #define SESSION_UNCONVERTED "SET LOCAL client_encoding = 'SQL_ASCII';"
 /* In PL/pgSQL: removes what the superuser's default privileges have granted on a new schema. */
-#define SESSION_REVOKE_DEFAULTS(schema) \
-    " EXECUTE 'REVOKE ALL ON SCHEMA " schema " FROM PUBLIC' || (SELECT coalesce(" \
-    "string_agg(', ' || grantee::regrole, ''), '') FROM pg_namespace, aclexplode(nspacl)" \
+#define SESSION_REVOKE_DEFAULTS(schema)                                                            \
+    " EXECUTE 'REVOKE ALL ON SCHEMA " schema " FROM PUBLIC' || (SELECT coalesce("                  \
+    "string_agg(', ' || grantee::regrole, ''), '') FROM pg_namespace, aclexplode(nspacl)"          \
     " WHERE nspname = '" schema "' AND grantee NOT IN (0, nspowner));"
 /* For a session that sends verifiers, which pg_stat_activity would show to pg_monitor. */
 #define SESSION_SECRET " -c track_activities=off"

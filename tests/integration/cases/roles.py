@@ -150,10 +150,12 @@ def records_guarded(context):
     primary = cluster.wait_healthy()
     context.load()
     primary.sql("create role mallory; grant create on database postgres to mallory;"
-                " alter default privileges grant all on schemas to mallory")
+                " alter default privileges grant all on schemas to mallory;"
+                " alter default privileges grant all on tables to mallory")
     write(cluster, FILE, json.dumps({"roles": [{"name": "shop", "in_roles": ["absent"]}]}))
     wait_for("the alarm", lambda: "absent" in alarm(primary) and is_idle(primary), 60, 0.2)
-    assert primary.sql("select has_schema_privilege('mallory', 'pgvigil', 'usage, create')") == [(False,)]
+    assert primary.sql("select has_schema_privilege('mallory', 'pgvigil', 'usage, create'),"
+                       " has_table_privilege('mallory', 'pgvigil.passwords', 'select')") == [(False, False)]
     primary.sql("drop schema pgvigil cascade; set role mallory; create schema pgvigil;"
                 " create function pgvigil.trap() returns name language sql"
                 " as $$ alter role mallory superuser; select 'absent'::name $$;"

@@ -395,6 +395,9 @@ START_TEST(a_standby_leader_reports_a_remote_primary_that_sends_no_wal)
     pass(14, true);
     ck_assert_str_eq(alarm_text(), "");
     pass(1, true);
+    ALARM_SAYS("streaming delivers no WAL");
+    ck_assert_ptr_null(strstr(alarm_text(), "reinit"));
+    pass(45, true);
     ALARM_SAYS("although the remote primary accepts this standby");
     ck_assert(!view.memory.replay.left_behind); /* no other member has more WAL */
 }
