@@ -448,6 +448,7 @@ def search_other_encoding(context):
     diverge(context, old, new)
     old.start()
     context.cluster.wait_sync(60, standby=old)
+    new.sql('drop database "büro"', timeout=60)  # the final comparison logs in with UTF-8
     assert evidence.planned(old, "pg_rewind") and context.settle() is new
 
 
