@@ -1,4 +1,4 @@
-"""Locks a volume's pages in memory once they are cached, and the image's programs at once. It reads no data itself.
+"""keep_cached.py DATA ROOT: locks the pages of DATA in memory once they are cached, and the programs below ROOT at once.
 
 Some virtual machines evict file pages although memory is free. That would empty the cache that the benchmark compares,
 and a member's programs would then be read through its limited disk. rows_warm.py runs this in a container."""
@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
-PROGRAMS = ("/usr/bin", "/usr/local/bin", "/usr/lib/postgresql", "/usr/lib/x86_64-linux-gnu", "/opt")
+PROGRAMS = ("/usr/bin", "/usr/local/bin", "/usr/lib/postgresql", "/usr/lib/x86_64-linux-gnu")
 SMALLEST_BYTES, INTERVAL_S = 64 << 10, 0.2
 MLOCK_ONFAULT, MADV_POPULATE_READ = 1, 22
 
@@ -51,7 +51,7 @@ def large_files(top: str) -> Iterator[tuple[str, os.stat_result]]:
 
 def main() -> None:
     for top in PROGRAMS:
-        for path, status in large_files(top):
+        for path, status in large_files(sys.argv[2] + top):
             Mapping(path, status.st_size).call("madvise", 0, status.st_size, MADV_POPULATE_READ)
     print("ready", flush=True)
     mappings: dict[int, Mapping] = {}

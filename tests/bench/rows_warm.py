@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import rows_gap
-from clusters import PatroniCluster, now, start_from_copies, synchronous_on, wait_ready
+from clusters import PATRONI_IMAGE, PatroniCluster, now, start_from_copies, synchronous_on, wait_ready
 from load import Template, any_primary, pgbench
 from samples import Row, at_most, median, quantile
 from writers import Writers
@@ -104,16 +104,20 @@ def throughput(cluster: Any, seconds: int) -> float:
 
 @contextmanager
 def cache_kept(node: Any) -> Iterator[None]:
-    name = f"{node.container}-cache"
+    """Only Patroni's image has Python, so an idle container provides the member's programs."""
+    keeper, programs = f"{node.container}-cache", f"{node.container}-programs"
     script = Path(__file__).with_name("keep_cached.py").read_text(encoding="ascii")
-    docker("run", "-d", "--name", name, "--network", "none", "--user", "root", "--cap-add", "IPC_LOCK",
-           "-v", f"{node.volume}:/volume", "--entrypoint", "python3", IMAGE, "-c", script, f"/volume/{data_path(node)}")
+    detached = ("run", "-d", "--network=none", "--user=root")
     try:
-        wait_for("the programs are locked in memory", lambda: "ready" in docker("logs", name), 60)
+        docker(*detached, f"--name={programs}", "--entrypoint=sleep", node.cluster.image, "1h")
+        docker(*detached, f"--name={keeper}", f"--pid=container:{programs}", "--cap-add=IPC_LOCK",
+               f"--volume={node.volume}:/volume", "--entrypoint=python3", PATRONI_IMAGE,
+               "-c", script, f"/volume/{data_path(node)}", "/proc/1/root")
+        wait_for("the programs are locked in memory", lambda: "ready" in docker("logs", keeper), 60)
         yield
-        assert is_running(name), "the cache was not kept"
+        assert is_running(keeper), "the cache was not kept"
     finally:
-        docker("rm", "-f", name)
+        docker("rm", "-f", keeper, programs, check=False)
 
 
 @contextmanager
