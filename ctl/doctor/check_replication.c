@@ -3,6 +3,7 @@
 
 #include "base/clean.h"
 #include "cluster/roster_json.h"
+#include "ctl/alarms.h"
 #include "ctl/doctor/check.h"
 
 /* One WAL segment of the default size. A busy standby is often a few megabytes behind. */
@@ -107,6 +108,11 @@ static void report_not_streaming(struct check *check, const json_t *standby)
     const char *state = json_text_at_path(standby, "status.state");
     if (json_at_path(standby, "status") == NULL)
         text_add(&remedy, "Start the member or repair its network.");
+    else if (json_true_at(json_at_path(check->survey, "etcd.stopped"), name_of(standby)))
+        text_addf(&remedy, "Run \"pgvigilctl start %s\" when it may run again.", name_of(standby));
+    else if (ctl_alarm_message(json_object_get(check->primary, "status"), "postgres-stalled") !=
+             NULL)
+        text_add(&remedy, "Resolve the primary's alarm postgres-stalled, which may be the cause.");
     else if (json_true_at_path(standby, "status.pause") &&
              (text_equal(state, "stopped") || text_equal(state, "crashed")))
         text_addf(&remedy, "In a pause, start it with \"pgvigilctl restart %s\".",

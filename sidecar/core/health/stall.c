@@ -262,19 +262,20 @@ static bool has_followed_clients(const struct view *view)
            mono_diff(stall.since, view->memory.former_stall_at) < FOLLOWS_MS;
 }
 
-/* Returns the reason why a stalled leader is not replaced, or NULL if it can be. */
+/* Returns the reason why a stalled leader is not replaced, or NULL if it can be. A possible loss
+ * comes first, because the other reasons suggest a failover without a warning. */
 static const char *replacement_obstacle(const struct view *view)
 {
-    if (view->policy.pause)
-        return "the cluster is paused; to replace it, run \"pgvigilctl failover\"";
-    if (view->policy.stall_timeout_ms == 0)
-        return "primary_stall_timeout is 0; to replace it, run \"pgvigilctl failover\"";
     if (!stall_standbys_have_all_commits(view))
         return "the standbys may lack acknowledged commits; to accept that, run \"pgvigilctl "
                "failover\"";
     if (sync_mode_is_active(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
+    if (view->policy.pause)
+        return "the cluster is paused; to replace it, run \"pgvigilctl failover\"";
+    if (view->policy.stall_timeout_ms == 0)
+        return "primary_stall_timeout is 0; to replace it, run \"pgvigilctl failover\"";
     if (has_followed_clients(view))
         return "the previous leader stalled too, so the cause may follow the clients; to "
                "replace it anyway, run \"pgvigilctl failover\"";

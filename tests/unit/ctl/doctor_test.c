@@ -283,6 +283,22 @@ START_TEST(advice_does_not_fail)
 }
 END_TEST
 
+static const char *const other_causes[] = {
+    "etcd: {stopped: {b: true}}\n" DETAILS("a", "replication: []"),
+    STATUS("a",
+           "details: {replication: []}, pgvigil: {alarms: [{code: postgres-stalled, message: m}]}"),
+};
+
+START_TEST(no_clone_is_suggested_for_a_standby_that_is_not_at_fault)
+{
+    auto_json json_t *report = report_after(other_causes[_i]);
+    auto_text struct text text = text_new(LIMIT_FILE);
+    doctor_write(&text, report, CTL_YAML);
+    ck_assert_ptr_nonnull(strstr(text_str(&text), "not-streaming"));
+    ck_assert_ptr_null(strstr(text_str(&text), "reinit"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("doctor");
@@ -291,6 +307,7 @@ int main(void)
     tcase_add_loop_test(tcase, nothing_is_ok_without_answers, 0, 2);
     tcase_add_loop_test(tcase, every_format_keeps_control_characters_out, 0, CTL_YAML + 1);
     tcase_add_loop_test(tcase, advice_does_not_fail, 0, CTL_YAML + 1);
+    tcase_add_loop_test(tcase, no_clone_is_suggested_for_a_standby_that_is_not_at_fault, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

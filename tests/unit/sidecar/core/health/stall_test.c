@@ -131,6 +131,8 @@ START_TEST(it_stays_without_a_proven_successor)
     stalled_leader(9 * TTL);
     view.dcs.sync.standbys.n = 0;
     stays("no synchronous standby");
+    view.policy.stall_timeout_ms = 0;
+    stays("no synchronous standby");
     stalled_leader(9 * TTL);
     view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     stays("may lack");
