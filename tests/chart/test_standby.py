@@ -41,19 +41,25 @@ def test_standby_settings(release):
 def test_standby_secrets_reach_their_readers(release):
     objects = render(release, standby())
     spec, logins = pods(objects)["data"]["spec"], local_file(objects)["postgresql"]["authentication"]
-    volumes = {volume["name"]: volume.get("secret", {}) for volume in spec["volumes"]}
+    secrets = {
+        volume["name"]: [source.get("secret", {}) for source in volume.get("projected", {}).get("sources", [volume])]
+        for volume in spec["volumes"]
+    }
 
     def files(name):
         (container,) = (c for c in spec["initContainers"] + spec["containers"] if c["name"] == name)
         return {
-            f"{mount['mountPath']}/{item['path']}": (volumes[mount["name"]]["secretName"], item["key"])
+            f"{mount['mountPath']}/{item['path']}": (secret.get("name") or secret["secretName"], item["key"])
             for mount in container["volumeMounts"]
-            for item in volumes.get(mount["name"], {}).get("items", [])
+            for secret in secrets.get(mount["name"], [])
+            for item in secret.get("items", [])
         }
 
     assert files("sidecar")[logins["remote"]["password_file"]] == ("source", "password")
     assert files("sidecar")[logins["remote_rewind"]["password_file"]] == ("source", "rewind-password")
-    assert files("postgres")[logins["remote"]["sslrootcert"]] == ("source-ca", "ca.crt")
+    for container in ("postgres", "sidecar"):
+        assert files(container)[logins["remote"]["sslrootcert"]] == ("source-ca", "ca.crt")
+    assert logins["remote"]["password_file"] not in files("postgres")
 
 
 def test_standby_role_changes_no_pod(release):

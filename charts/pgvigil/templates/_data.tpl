@@ -162,7 +162,7 @@ spec:
         {{- include "pgvigil.tlsMount" . | nindent 8 }}
         {{- include "pgvigil.externalMount" . | nindent 8 }}
         {{- include "pgvigil.passwordMount" . | nindent 8 }}
-        {{- with include "pgvigil.standbyPasswordMount" . }}
+        {{- with include "pgvigil.standbyLoginMount" . }}
         {{- trim . | nindent 8 }}
         {{- end }}
         {{- if include "pgvigil.pooler" . }}

@@ -49,10 +49,10 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- end }}
 {{- end }}
 
-{{/* The sidecar reads the passwords, and PostgreSQL's programs the CA. */}}
-{{- define "pgvigil.standbyPasswordMount" -}}
-{{- if ((.Values.standbyCluster).auth).secret -}}
-- {name: pgvigil-remote-passwords, mountPath: /etc/pgvigil-remote, readOnly: true}
+{{/* Only the sidecar reads the passwords. PostgreSQL's programs need the CA, and so does pgvigilctl demote-cluster. */}}
+{{- define "pgvigil.standbyLoginMount" -}}
+{{- if or ((.Values.standbyCluster).auth).secret ((.Values.standbyCluster).tls).caSecret -}}
+- {name: pgvigil-remote-login, mountPath: /etc/pgvigil-remote, readOnly: true}
 {{- end }}
 {{- end }}
 
@@ -65,15 +65,24 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- define "pgvigil.standbyVolumes" -}}
 {{- $auth := (.Values.standbyCluster).auth | default dict }}
 {{- $tls := (.Values.standbyCluster).tls | default dict }}
-{{- if $auth.secret }}
-- name: pgvigil-remote-passwords
-  secret:
-    secretName: {{ quote $auth.secret }}
+{{- if or $auth.secret $tls.caSecret }}
+- name: pgvigil-remote-login
+  projected:
     defaultMode: 0444
-    items:
-      - {key: {{ $auth.passwordKey | default "replication-password" | quote }}, path: replication-password}
-      {{- if $auth.rewindUsername }}
-      - {key: {{ $auth.rewindPasswordKey | default "rewind-password" | quote }}, path: rewind-password}
+    sources:
+      {{- if $auth.secret }}
+      - secret:
+          name: {{ quote $auth.secret }}
+          items:
+            - {key: {{ $auth.passwordKey | default "replication-password" | quote }}, path: replication-password}
+            {{- if $auth.rewindUsername }}
+            - {key: {{ $auth.rewindPasswordKey | default "rewind-password" | quote }}, path: rewind-password}
+            {{- end }}
+      {{- end }}
+      {{- if $tls.caSecret }}
+      - secret:
+          name: {{ quote $tls.caSecret }}
+          items: [{key: {{ $tls.caKey | default "ca.crt" | quote }}, path: ca.crt}]
       {{- end }}
 {{- end }}
 {{- if $tls.caSecret }}

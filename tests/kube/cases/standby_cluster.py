@@ -62,6 +62,10 @@ def follow_the_events_advice(stray, leading):
     leading.upgrade(**{ENABLED: False})
     leading.wait_healthy(180)
     primary = stray.wait_healthy()
+    with pytest.raises(CommandFailed) as unconfirmed:  # this site verifies the other's certificate
+        leading.kubectl("exec", f"{leading.name}-0", "-c", "sidecar", "--", "pgvigilctl", "demote-cluster",
+                        "--host", f"{stray.name}-primary", "--port", "5432")
+    assert "Aborted" in unconfirmed.value.said and "could not compare" not in unconfirmed.value.said
     stray.sql("create table discarded as select 1", primary)
     writer = Writer(leading).start()
     stray.kubectl("exec", primary, "-c", "sidecar", "--", "pgvigilctl", "demote-cluster", "--force",
