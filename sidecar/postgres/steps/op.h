@@ -42,9 +42,10 @@ struct pg_op {
     bool source_recovers;  /* the source may be in recovery, and need not be a primary */
     lsn_t source_position; /* the WAL position that member step.name publishes */
     bool nostream;         /* this member's nostream tag */
-    uint64_t system_id;    /* the cluster's system identifier; 0: not known */
-    lsn_t confirmed;       /* the LSN that a new leader's WAL must reach (S7) */
-    lsn_t position;        /* of this member's WAL */
+    bool was_streaming;
+    uint64_t system_id;               /* the cluster's system identifier; 0: not known */
+    lsn_t confirmed;                  /* the LSN that a new leader's WAL must reach (S7) */
+    lsn_t position;                   /* of this member's WAL */
     uint32_t timeline, used_timeline; /* this member's, and the last that may be in use (V3) */
     bool repository;                  /* WAL is archived to the built-in backup repository */
     bool reinit;                      /* an administrator has requested a reinit */

@@ -329,6 +329,9 @@ static void after_reload_verified(struct pg_op *op)
     watch_on_reload(op->conf, op->step.kind == STEP_RELOAD);
     if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
+    else if ((op->step.kind == STEP_FOLLOW || op->step.kind == STEP_CATCH_UP) &&
+             op->server->state == PG_UP)
+        pg_end_former_receiver(op);
     else
         op_done(op);
 }

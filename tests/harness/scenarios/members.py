@@ -111,9 +111,9 @@ def thaw_supervisor(node: Node) -> None:
         os.kill(pid, signal.SIGCONT)
 
 
-def up_three(context: Context, ttl: int = 3) -> tuple[Cluster, Node, Node, Node]:
+def up_three(context: Context, ttl: int = 3, **options: Any) -> tuple[Cluster, Node, Node, Node]:
     """Primary, sync standby and a third one that streams and is not in /sync."""
-    cluster = context.up(data=3, ttl=ttl)
+    cluster = context.up(data=3, ttl=ttl, **options)
     primary = cluster.leader()
     wait_for("two standbys stream", lambda: len(streaming(primary)) == 2, 60, 0.2)
     sync = cluster.node(cluster.sync_standbys()[0])

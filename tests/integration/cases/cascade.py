@@ -3,7 +3,7 @@ import json
 
 from lab.cluster import wait_for
 from scenarios import evidence
-from scenarios.archive import ARCHIVE, slots, write_segments
+from scenarios.archive import ARCHIVE, slots, wait_archived, write_segments
 from scenarios.members import streaming, up_three
 from scenarios.standbys import set_tags, wait_source
 
@@ -71,6 +71,32 @@ def cascade_switchover(context):
     wait_source(primary, leaf)
     assert context.settle(sync=False) is leaf
     wait_rows(writer, relay)
+
+
+@case("upstream-changes-between-timelines")
+def upstream_changes_between_timelines(context):
+    """The WAL receiver waits at a timeline's end while recovery reads the archive. It must not keep its connection."""
+    hold = "case %f in *.history) ;; *) while [ -e /tmp/hold ]; do touch /tmp/held; sleep 0.1; done; esac"
+    parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "restore_command": f"{hold}; cp /shared/%f %p"}
+    cluster, primary, leaf, relay = up_three(context, shared=True, dcs={"postgresql": {"parameters": parameters}})
+    writer = context.load()
+    set_tags(cluster, leaf, replicatefrom=relay.name)
+    wait_source(leaf, relay)
+    cluster.wait_sync(30, standby=relay)
+    postmaster = leaf.postmaster()
+    leaf.exec("touch", "/tmp/hold")
+    assert primary.rest("/switchover", "POST", {"leader": primary.name, "candidate": relay.name}, timeout=40)[0] == 200
+    wait_for("the waiting receiver", lambda: leaf.exec("find", "/tmp", "-name", "held")
+             and leaf.sql("select status from pg_stat_wal_receiver") == [("waiting",)], 30, 0.1)
+    wait_source(primary, relay)
+    wait_archived(cluster, write_segments(relay, 1))
+    set_tags(cluster, leaf, replicatefrom=primary.name)
+    wait_for("the new setting", lambda: f"'{primary.ip}'" in leaf.sql("show primary_conninfo")[0][0], 30, 0.1)
+    leaf.exec("rm", "/tmp/hold")
+    wait_for("the new upstream", lambda: streaming(primary) == [leaf.name], 30, 0.2)
+    context.settle()
+    wait_rows(writer, leaf)
+    assert leaf.postmaster() == postmaster
 
 
 @case("nostream")
