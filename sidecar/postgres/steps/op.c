@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/datadir.h"
@@ -316,6 +317,7 @@ static struct op_ticket *new_ticket(struct pg_op *op, op_after_fn *after)
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after)
 {
+    op->signaled_at = clock_mono();
     guard_signal(op->server->guard, signum, on_guard, new_ticket(op, after));
 }
 

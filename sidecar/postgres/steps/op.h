@@ -29,7 +29,7 @@ struct pg_op {
 
     struct step step;
     struct plan_memory *memory;
-    struct mono began, deadline;
+    struct mono began, deadline, signaled_at;
     bool writes;    /* it modifies PGDATA or the staging directory, so it needs the lock (G3) */
     op_fn *cleanup; /* called when the operation is freed; may be NULL */
 

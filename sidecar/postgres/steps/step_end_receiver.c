@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "sidecar/postgres/steps/step_list.h"
 
@@ -37,6 +38,6 @@ void pg_end_former_receiver(struct pg_op *op)
         "SELECT coalesce(max(pid), 0) FROM pg_stat_get_wal_receiver() r"
         " JOIN pg_stat_get_activity(NULL) USING (pid) WHERE (r.status <> 'streaming' OR %s)"
         " AND r.status <> 'stopping' AND backend_start < now() - interval '%" PRId64 " ms'",
-        op->was_streaming ? "false" : "true", (int64_t)op_elapsed_ms(op));
+        op->was_streaming ? "false" : "true", mono_diff(clock_mono(), op->signaled_at));
     op_query(op, text_str(&sql), 1, after_lookup);
 }
