@@ -101,7 +101,8 @@ def refused(context):
     assert "strict" in rehearsal(release), rehearsal(release)
 
 
-@case("major-upgrade-19", own=True, **{"postgres.image": NEW, "backup.enabled": True, "backup.volume.size": "1Gi"})
+@case("major-upgrade-19", own=True, **{"postgres.image": NEW, "backup.enabled": True, "backup.volume.size": "1Gi",
+                                       "backup.verify.schedule": "@yearly", "backup.verify.scratch.emptyDir": True})
 def to_19(context):
     """The hook refuses the default pgBackRest. One command then changes both, and the new version is backed up."""
     provide_19()
