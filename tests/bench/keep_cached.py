@@ -1,4 +1,4 @@
-"""keep_cached.py DATA ROOT: locks the pages of DATA in memory once they are cached, and the programs below ROOT at once.
+"""keep_cached.py DATA ROOT: locks the pages of DATA once they are cached, and the programs below ROOT at once.
 
 Some virtual machines evict file pages although memory is free. That would empty the cache that the benchmark compares,
 and a member's programs would then be read through its limited disk. rows_warm.py runs this in a container."""

@@ -38,6 +38,18 @@ static void remember_disputed_leader(struct view *view)
         names_remove(&view->memory.promotion.later_members, view->dcs.leader);
 }
 
+/* Lasts until the promotion has chosen its number. */
+static void remember_member_timeline(struct view *view)
+{
+    uint32_t *highest = &view->memory.promotion.member_timeline;
+    if (!view->policy.standby_cluster && (!view->lease.owns_key || view_is_primary(view)))
+        *highest = 0;
+    bool leads = view->lease.owns_key && view->policy.standby_cluster;
+    for (size_t i = 0; leads && i < view->dcs.n_peers; i++)
+        if (timeline_of_data(&view->dcs.peers[i].member) > *highest)
+            *highest = timeline_of_data(&view->dcs.peers[i].member);
+}
+
 /* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
 void other_timelines_remember(struct view *view)
 {
@@ -47,8 +59,7 @@ void other_timelines_remember(struct view *view)
         memory->later_members.n = 0;
         memory->later_timeline = 0;
     }
-    if (!view->policy.standby_cluster && (!view->lease.owns_key || view_is_primary(view)))
-        memory->member_timeline = 0;
+    remember_member_timeline(view);
     bool leads = view->lease.owns_key && view->policy.standby_cluster;
     for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;
@@ -56,8 +67,6 @@ void other_timelines_remember(struct view *view)
         if (!view->dcs.peers[i].has_key || tli == 0)
             continue;
         bool differs = tli > own || has_diverged(view, member);
-        if (leads && tli > memory->member_timeline)
-            memory->member_timeline = tli;
         if (differs && leads)
             remember(memory, member->name, tli > own ? tli : own + 1);
         else if (!differs && tli == own && (member->streaming || member->tags.nostream))
