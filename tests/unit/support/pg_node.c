@@ -216,7 +216,7 @@ void pg_node_look(struct pg_node *node, struct pg_node *const *peers)
         snprintf(peer->member.conn_url, sizeof(peer->member.conn_url), "postgres://%s:%d/postgres",
                  (*peers)->host != NULL ? (*peers)->host : "127.0.0.1", (*peers)->port);
     }
-    view->lease = (struct lease){ .id = 77, .owns_key = true, .create_revision = 5 };
+    view->lease = (struct lease){ .id = 77, .owns_key = !node->without_key, .create_revision = 5 };
     postgres_fill_view(node->postgres, view);
 }
 

@@ -30,6 +30,7 @@ struct pg_node {
     struct view view;
     struct plan_memory memory;
     struct step_op *op;
+    bool without_key; /* otherwise its view holds the leader key, which most steps need */
     bool step_ended;
     enum err_code code;
     struct err err;

@@ -200,7 +200,9 @@ static void clone(void)
     do_named(&b, STEP_START_STANDBY, "a");
     await(&b, pg_node_is_streaming, NULL, "streaming");
     ck_assert_str_eq(b.view.pg.standby.upstream, "a");
+    b.without_key = true; /* a member that takes over runs no routine checks */
     await(&b, reports_collations, NULL, "the collation mismatch");
+    b.without_key = false;
     await(&a, sees_walsender, (void *)(uintptr_t)"b", "the standby's walsender, with its slot");
 }
 
