@@ -107,6 +107,13 @@ void declared_sql_query_state(const struct task *task, struct text *sql)
 
 /* ---- roles ---- */
 
+#define CLOSE_SCHEMA SESSION_REVOKE_DEFAULTS("pgvigil")
+/* pg_stats shows a table's values without the right to use its schema. */
+#define CLOSE_TABLES                                                                               \
+    SESSION_REVOKE(                                                                                \
+        "pgvigil.passwords, pgvigil.memberships",                                                  \
+        "SELECT relowner, relacl FROM pg_class WHERE relnamespace = 'pgvigil'::regnamespace")
+
 static enum err_code create_tracking_tables(const json_t *state, struct text *sql, struct err *err)
 {
     /* Refuse a schema that a non-superuser owns: its triggers would run as superuser. */
@@ -115,23 +122,15 @@ static enum err_code create_tracking_tables(const json_t *state, struct text *sq
                        "its owner is not a superuser, so passwords and memberships are not "
                        "applied; rename the schema, and run \"pgvigilctl reload\"");
     if (!json_true_at(state, "present"))
-        add_sql(
-            sql,
-            "CREATE SCHEMA pgvigil; DO $$ BEGIN" SESSION_REVOKE_DEFAULTS(
-                "pgvigil") " END $$;"
-                           " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
+        add_sql(sql,
+                "CREATE SCHEMA pgvigil; DO $$ BEGIN" CLOSE_SCHEMA " END $$;"
+                " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
     if (!json_true_at(state, "complete"))
-        add_sql(
-            sql,
-            "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
-            " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
-            " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
-            " (member name, role name, PRIMARY KEY (member, role));"
-            /* pg_stats shows a table's values without the right to use its schema. */
-            " DO $$ BEGIN EXECUTE 'REVOKE ALL ON pgvigil.passwords, pgvigil.memberships"
-            " FROM PUBLIC' || (SELECT coalesce(string_agg(DISTINCT ', ' || grantee::regrole, ''), '')"
-            " FROM pg_class, aclexplode(relacl) WHERE relnamespace = 'pgvigil'::regnamespace"
-            " AND grantee NOT IN (0, relowner)); END $$;");
+        add_sql(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
+                     " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
+                     " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
+                     " (member name, role name, PRIMARY KEY (member, role));"
+                     " DO $$ BEGIN" CLOSE_TABLES " END $$;");
     return ERR_OK;
 }
 

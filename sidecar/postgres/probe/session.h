@@ -22,11 +22,15 @@
 #define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none'; SET LOCAL pgaudit.role = '';"
 /* Begins a query for the names of databases, which a login must give as they are stored. */
 #define SESSION_UNCONVERTED "SET LOCAL client_encoding = 'SQL_ASCII';"
-/* In PL/pgSQL: removes what the superuser's default privileges have granted on a new schema. */
+/* In PL/pgSQL: removes what the superuser's default privileges have granted on new objects. `acls`
+ * is a query for their owners and ACLs. */
+#define SESSION_REVOKE(objects, acls)                                                              \
+    " EXECUTE 'REVOKE ALL ON " objects " FROM PUBLIC' || (SELECT coalesce("                        \
+    "string_agg(DISTINCT ', ' || grantee::regrole, ''), '') FROM (" acls ") o (holder, acl),"      \
+    " aclexplode(acl) WHERE grantee NOT IN (0, holder));"
 #define SESSION_REVOKE_DEFAULTS(schema)                                                            \
-    " EXECUTE 'REVOKE ALL ON SCHEMA " schema " FROM PUBLIC' || (SELECT coalesce("                  \
-    "string_agg(', ' || grantee::regrole, ''), '') FROM pg_namespace, aclexplode(nspacl)"          \
-    " WHERE nspname = '" schema "' AND grantee NOT IN (0, nspowner));"
+    SESSION_REVOKE("SCHEMA " schema,                                                               \
+                   "SELECT nspowner, nspacl FROM pg_namespace WHERE nspname = '" schema "'")
 /* For a session that sends verifiers, which pg_stat_activity would show to pg_monitor. */
 #define SESSION_SECRET " -c track_activities=off"
 
