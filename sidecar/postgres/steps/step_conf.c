@@ -248,9 +248,7 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
     bool in_effect = is_reload_in_effect(op, answer->result);
     const char *upstream = reload_verification(op)->upstream;
     reload_verification(op)->upstream_changed =
-        op->step.kind == STEP_FOLLOW || op->step.kind == STEP_CATCH_UP ||
-        (upstream[0] != '\0' &&
-         !text_equal(upstream, PQgetvalue(answer->result, 0, SHOWN_UPSTREAM)));
+        upstream[0] != '\0' && !text_equal(upstream, PQgetvalue(answer->result, 0, SHOWN_UPSTREAM));
     if (in_effect && must_confirm_commit_wait(op) && !watch_commits_wait(op->conf))
         op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, after_checkpoint);
     else if (in_effect)
@@ -339,9 +337,10 @@ static void after_reload_verified(struct pg_op *op)
 {
     probe_refresh_settings(op->server->probe);
     watch_on_reload(op->conf, op->step.kind == STEP_RELOAD);
+    bool follows = op->step.kind == STEP_FOLLOW || op->step.kind == STEP_CATCH_UP;
     if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
-    else if (reload_verification(op)->upstream_changed)
+    else if (follows ? op->server->state == PG_UP : reload_verification(op)->upstream_changed)
         pg_end_former_receiver(op);
     else
         op_done(op);
