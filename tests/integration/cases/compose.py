@@ -61,7 +61,8 @@ def check_rows(compose, acknowledged):
     def direct_route_writes():
         with connect(compose, compose.direct_port) as session:
             return session.query("select pg_is_in_recovery()") == [(False,)]
-    wait_for("the direct route", direct_route_writes, 30)
+    # Until three checks have failed, HAProxy alternates between the former primary and the new one.
+    wait_for("the direct route", lambda: all(direct_route_writes() for _ in range(4)), 30)
 
 
 def follow_the_manual(context, image):
