@@ -39,7 +39,7 @@ static bool may_still_replay(const struct view *view)
     return !view_standby_is_running(view) && !only_source;
 }
 
-static void end_bypass_if_due(struct archive_use *use, struct view *view, bool healthy,
+static void end_bypass_if_due(struct archive_use *use, struct view *view, bool settled,
                               struct archive_effects *effects)
 {
     bool fatal = use->exits >= FATAL_EXITS;
@@ -48,7 +48,7 @@ static void end_bypass_if_due(struct archive_use *use, struct view *view, bool h
     bool needed = !fatal && (view->pg.standby.wal_missing || view_needs_archive(view));
     /* A promotion that may skip a fatal command must not meet it again. */
     bool due = !mono_before(view->now, use->bypass_ends_at) && !(fatal && use->promoting);
-    if (!healthy && !needed && !due) {
+    if (!settled && !needed && !due) {
         view->pg.standby.wal_missing = false; /* the archive may have it (I2) */
         return;
     }
@@ -56,7 +56,7 @@ static void end_bypass_if_due(struct archive_use *use, struct view *view, bool h
     use->returning = true;
     effects->enabled = true;
     use->access.bypassed = false;
-    use->needed = !healthy;
+    use->needed = !settled;
     view->pg.standby.wal_missing = false; /* the archive may have the missing WAL */
     effects->reload = true;
 }
@@ -72,8 +72,9 @@ static void update_repository_use(struct archive_use *use, const struct archive_
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
     bool behind = may_promote && view_needs_archive(view) &&
                   view_own_position_in_history(view) < view->dcs.optime;
-    bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored || behind;
-    bool wanted = (use->access.from_repository || lacks) && !healthy;
+    bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored;
+    /* The standby that a candidate streams from may be behind too. */
+    bool wanted = behind || ((use->access.from_repository || lacks) && !healthy);
     if (!facts->has_repository || wanted == use->access.from_repository)
         return;
     use->access.from_repository = wanted;
@@ -102,9 +103,9 @@ static void update_newest_timeline(struct archive_use *use, const struct archive
 /* Tries the next start without restore_command if the standby keeps exiting with it. If that start
  * fails too, the command was not the cause, or recovery cannot begin without it. */
 static void bypass_if_fatal(struct archive_use *use, const struct archive_facts *facts,
-                            const struct view *view, bool healthy, struct archive_effects *effects)
+                            const struct view *view, bool settled, struct archive_effects *effects)
 {
-    if (healthy ||
+    if (settled ||
         (!use->access.bypassed && mono_diff(view->now, use->exited_at) > FORGET_EXITS_MS))
         use->exits = 0;
     if (facts->exits == use->exits_seen)
@@ -149,21 +150,23 @@ struct archive_effects archive_use_update(struct archive_use *use,
 {
     struct pg_view *pg = &view->pg;
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || facts->streams);
-    bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
+    /* A candidate can stream from another standby, but its promotion will run restore_command. */
+    bool settled = healthy && (!view_needs_promotion(view) || view_leader_is_primary(view));
+    bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !settled;
     struct archive_effects effects = { .restart_timing =
                                            !recovers || facts->replayed != use->replayed };
-    if (effects.restart_timing)
+    if (effects.restart_timing && !healthy)
         use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
     use->replayed = facts->replayed;
     use->promoting = view->lease.owns_key && cluster_kind(view)->leader_is_primary;
-    use->needed &= !healthy;
+    use->needed &= !settled;
     use->returning &= facts->writing_conf || pg->pending_reload;
     update_newest_timeline(use, facts->ledger, &effects);
     update_divergence(use, view, healthy, &effects);
-    bypass_if_fatal(use, facts, view, healthy, &effects);
+    bypass_if_fatal(use, facts, view, settled, &effects);
     update_repository_use(use, facts, view, healthy, &effects);
     if (use->access.bypassed)
-        end_bypass_if_due(use, view, healthy, &effects);
+        end_bypass_if_due(use, view, settled, &effects);
     pg->standby.archive_skipped = use->access.bypassed || use->returning || pg->standby.archive_due;
     pg->standby.archive_fatal =
         use->exits >= FATAL_EXITS &&

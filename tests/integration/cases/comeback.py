@@ -213,6 +213,19 @@ def restore_command_fatal(context):
     context.settle()
 
 
+@case("restore-command-fatal-while-streaming")
+def restore_command_fatal_while_streaming(context):
+    """Only history files fail, so the former primary starts as a standby, and the restarted successor streams from it.
+    That does not bring back the command that ended its promotion."""
+    command = "if [ -e /shared/down ]; then case %f in *.history) sleep 1; exit 255;; esac; fi; exit 1"
+    primary, standby = up(context, shared=True, dcs={"postgresql": {"recovery_conf": {"restore_command": command}}})
+    primary.exec("touch", "/shared/down")
+    kill_postmaster(primary)
+    wait_for("a new timeline", lambda: context.writer.acks[-1].timeline != context.writer.acks[0].timeline, 60)
+    standby.exec("rm", "/shared/down")
+    context.settle()
+
+
 @case("restore-command-fatal-asynchronous")
 def restore_command_fatal_asynchronous(context):
     """An asynchronous standby gives up the archive only on request. A former primary does not need it."""
@@ -436,7 +449,8 @@ def skipped_second_archive(context):
     client = f"-d 'host={first.ip} user=replicator password=demo-replication'"
     keeper = context.cluster.witness
     patch(context.cluster, {"slots": {"barman": {"type": "physical"}}})
-    wait_for("the slot", lambda: first.sql("select 1 from pg_replication_slots where slot_name = 'barman'"), 30)
+    slot = "select 1 from pg_replication_slots where slot_name = 'barman'"
+    wait_for("the slot and its copy", lambda: first.sql(slot) and second.sql(slot), 30)
     keeper.exec("sh", "-ec", f"mkdir /tmp/wal; pg_basebackup {client} -D /tmp/base -c fast -X none")
     other_leads_and_is_lost(context, first, second)
     assert timeline(context.cluster.wait_leader()) == 3

@@ -70,6 +70,47 @@ START_TEST(a_fatal_command_is_bypassed_and_tried_again)
 }
 END_TEST
 
+START_TEST(a_stream_ends_a_bypass_only_under_a_primary)
+{
+    view.dcs.leader_exists = _i == 1;
+    view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_REPLICA;
+    facts.streams = true;
+    ck_assert(!exit_is_fatal());
+    ck_assert(exit_is_fatal());
+    after(1000);
+    ck_assert(use.access.bypassed && view.pg.standby.archive_fatal);
+    view.dcs.leader_exists = true;
+    view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_PRIMARY;
+    ck_assert(after(1).enabled);
+    ck_assert(!view.pg.standby.archive_fatal);
+}
+END_TEST
+
+START_TEST(a_candidate_that_streams_tries_a_fatal_command_again)
+{
+    view.dcs.leader_exists = false;
+    facts.streams = true;
+    exit_is_fatal();
+    exit_is_fatal();
+    facts.replayed++;
+    ck_assert(!after(29000).enabled);
+    ck_assert(after(1000).enabled);
+}
+END_TEST
+
+START_TEST(a_candidate_that_streams_reads_the_repository_while_it_is_behind)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    facts.streams = facts.has_repository = true;
+    view.dcs.optime = view.pg.position + 1;
+    ck_assert(after(1).fetching);
+    ck_assert(!after(1).reload && use.access.from_repository);
+    view.pg.position++;
+    ck_assert(after(1).reload && !use.access.from_repository);
+}
+END_TEST
+
 START_TEST(an_exit_without_the_command_clears_it)
 {
     exit_is_fatal();
@@ -99,6 +140,9 @@ int main(void)
     tcase_add_loop_test(tests, wal_is_missing_only_after_the_archive_was_tried, 0, 2);
     tcase_add_test(tests, a_bypass_that_did_not_help_is_not_repeated);
     tcase_add_test(tests, a_fatal_command_is_bypassed_and_tried_again);
+    tcase_add_loop_test(tests, a_stream_ends_a_bypass_only_under_a_primary, 0, 2);
+    tcase_add_test(tests, a_candidate_that_streams_tries_a_fatal_command_again);
+    tcase_add_test(tests, a_candidate_that_streams_reads_the_repository_while_it_is_behind);
     tcase_add_test(tests, an_exit_without_the_command_clears_it);
     tcase_add_test(tests, recovery_learns_only_of_timelines_that_this_cluster_archived);
     suite_add_tcase(suite, tests);
