@@ -18,6 +18,7 @@ from .kinds import CLUSTER, kind
 from .remedies import LIMIT_S, Progress, command_in, note_command
 from .session import LOCAL, Session, query
 
+UNUSED_FILE = re.compile(r"(?:unexpected pageaddr|invalid magic number 0000) .*, offset 0$", re.MULTILINE)
 BOUND_S = 60
 PATIENCE_S = 5  # for which an alarm must stand before the operator acts on it
 MAXIMUM_REMEDIES = 4
@@ -119,14 +120,22 @@ class Following:
         except (OSError, KeyError, TypeError):
             return {}
 
+    def _got_unused_file(self, node: Node) -> bool:
+        """docs/replication/standby-clusters.md, "A member stops at the source's failover"."""
+        return (self.site.configuration.site_source == "archive" and node.rest("/standby-leader")[0] != 200
+                and len(UNUSED_FILE.findall(node.logs()[-5000:])) > 2)
+
     def _act(self, commands: dict[tuple[Node, str], list[str]], alarms: dict[tuple[Node, str], str]) -> bool:
         now = time.monotonic()
         self.alarms_since = {key: self.alarms_since.get(key, now) for key in commands}
-        for (node, code), argv in commands.items():
+        for (node, code), advised in commands.items():
             if now - self.alarms_since[node, code] < PATIENCE_S or len(self.remedies) >= MAXIMUM_REMEDIES:
                 continue
             self.site.log(f"alarm {code} on {node}: {alarms[node, code]}")
             self.alarms_since[node, code] = now
+            restart = ["restart", node.name, "--force"]
+            tries_restart = code == "replay-stalled" and " ".join(restart) not in self.remedies
+            argv = restart if tries_restart and self._got_unused_file(node) else advised
             try:
                 node.exec("pgvigilctl", "-c", node.config_path, *argv, stdin="")
             except CommandFailed as error:

@@ -1,4 +1,5 @@
 """A standby cluster whose only source is an archive, which a failover or a promoted copy gives another timeline."""
+import contextlib
 import signal
 
 from lab.cluster import BIN, DATA, PASSWORDS, wait_for
@@ -455,3 +456,29 @@ def diverged_host(context):
     other.stop()
     leader.ctl("reinit", leader.name, "--force", "--wait", timeout=180)
     wait_same_rows(context, new, leader)
+
+
+@case("archive-site-recycled-segment")
+def recycled_segment(context):
+    """PostgreSQL sends an unused file in place of the fork's segment. The manual's restart repairs that member."""
+    old, new, member, leader = sites(context)
+    for _ in range(4):
+        commit_and_archive(old)
+    old.sql("checkpoint", timeout=60)
+    commit_and_archive(old)
+    wait_same_rows(context, old, member, leader)
+    leader.sql("checkpoint", timeout=60)
+    member.ctl("switchover", "--force", "--candidate", leader.name)
+    assert wait_site([member, leader], "in archive recovery") == (leader, member)
+    # The lock holds the leader's replay between the segment's start and the fork.
+    with contextlib.closing(leader.connect()) as reader:
+        reader.cursor().execute("table t")
+        old.sql("insert into t select generate_series(1, 1000); truncate t", timeout=60)
+        fail_over(old, new)
+        wait_for("the unused file", lambda: member.logs().count("000000, offset 0") > 5, 60, 0.3)
+    wait_same_rows(context, new, leader)
+    wait_alarm(member, "replay-stalled", "missing, damaged or differs")
+    member.ctl("restart", member.name, "--force")
+    wait_same_rows(context, new, member)
+    assert not old_directories(member)
+    wait_for("the end of the alarm", lambda: "replay-stalled" not in member.alarms(), 30, 0.3)
