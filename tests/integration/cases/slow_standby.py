@@ -104,7 +104,9 @@ def clients_stuck_failover(context):
     os.kill(primary.postmaster(), signal.SIGKILL)
     took = first_commit(context, standby, now())
     bystander.cursor().execute("select 1")
-    assert int(PG) >= 19 or standby.sql(stuck) == [(2,)], "a client was ended without need"
+    # PostgreSQL itself ends a base backup that notices the promotion.
+    dump = f"{stuck} and backend_type = 'client backend'"
+    assert int(PG) >= 19 or standby.sql(dump) == [(1,)], "a client was ended without need"
     assert context.settle() is standby
     return f"takeover {took:.1f} s"
 
