@@ -62,6 +62,7 @@ struct session {
     bool busy;
     bool sent;
     bool timed_out;
+    bool interrupted;           /* the server has canceled a statement; see resume_interrupts */
     struct session_query query; /* while `busy`; its `sql` is the copy below */
     char *sql;
     char *prepared; /* the SQL of this connection's prepared statement; NULL: none */
@@ -127,6 +128,7 @@ static void reset_query(struct session *session)
     session->busy = false;
     session->sent = false;
     session->timed_out = false;
+    session->interrupted = false;
     source_disarm(session->deadline);
     free(session->sql);
     session->sql = NULL;
@@ -342,6 +344,28 @@ static enum want query_start(struct session *session)
     return send_step(session);
 }
 
+/* A backend that has canceled a statement leaves its other interrupts unhandled until the next one
+ * arrives. DROP DATABASE and its replay would wait for it indefinitely, at their ProcSignalBarrier.
+ * The second statement starts a timer, which is such an interrupt. Closing the connection would work
+ * too, but the lock that caused a timeout may block every login. */
+static enum want resume_interrupts(struct session *session)
+{
+    session->interrupted = false;
+    if (PQsendQuery(session->conn, "SET LOCAL client_connection_check_interval = 1;"
+                                   "SET LOCAL client_connection_check_interval = 0") == 0)
+        return FAILED;
+    session->state = SESSION_SENDING;
+    return send_step(session);
+}
+
+/* True for a cancel request, a statement or lock timeout, and a recovery conflict. */
+static bool is_cancellation(const PGresult *result)
+{
+    const char *sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    return sqlstate != NULL && (text_equal(sqlstate, "57014") || text_equal(sqlstate, "55P03") ||
+                                text_starts_with(sqlstate, "40"));
+}
+
 static bool is_error(const PGresult *result)
 {
     ExecStatusType status = PQresultStatus(result);
@@ -355,6 +379,7 @@ static void keep_result(struct session *session, PGresult *result)
         free(session->prepared);
         session->prepared = mem_strdup(session->sql);
     }
+    session->interrupted |= is_cancellation(result);
     if (session->result != NULL && is_error(session->result)) {
         PQclear(result);
         return;
@@ -391,6 +416,8 @@ static enum want read_step(struct session *session)
         return FAILED;
     while (PQisBusy(session->conn) == 0) {
         PGresult *result = PQgetResult(session->conn);
+        if (result == NULL && session->interrupted)
+            return resume_interrupts(session);
         if (result == NULL) {
             session->state = SESSION_IDLE;
             return WANT_NOTHING;
