@@ -32,6 +32,9 @@ struct parameter_floors {
     int64_t max_locks_per_transaction; /* each field is 0 if unknown */
 };
 
+/* Returns the field for the parameter `name`, or 0 if it is none of the five. */
+int64_t parameters_floor(const struct parameter_floors *floors, const char *name);
+
 struct parameter_node {
     bool primary; /* false: a standby, whose values are raised to `floors` */
     /* PostgreSQL's version, such as 170004; 0 means 17. Parameters that it lacks are omitted. */

@@ -193,12 +193,8 @@ const json_t *parameters_find(const json_t *parameters, const char *name)
     return NULL;
 }
 
-/* On a standby, raises `value` to the primary's; with less it would not start or would pause
- * replay. */
-static int64_t raise_to_standby_minimum(const struct builder *builder, const char *name,
-                                        int64_t value)
+int64_t parameters_floor(const struct parameter_floors *floors, const char *name)
 {
-    const struct parameter_floors *floors = &builder->node->floors;
     const struct {
         const char *name;
         int64_t floor;
@@ -210,9 +206,18 @@ static int64_t raise_to_standby_minimum(const struct builder *builder, const cha
         { "max_locks_per_transaction", floors->max_locks_per_transaction },
     };
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-        if (!builder->node->primary && strcmp(known[i].name, name) == 0 && known[i].floor > value)
+        if (strcmp(known[i].name, name) == 0)
             return known[i].floor;
-    return value;
+    return 0;
+}
+
+/* On a standby, raises `value` to the primary's; with less it would not start or would pause
+ * replay. */
+static int64_t raise_to_standby_minimum(const struct builder *builder, const char *name,
+                                        int64_t value)
+{
+    int64_t floor = parameters_floor(&builder->node->floors, name);
+    return !builder->node->primary && floor > value ? floor : value;
 }
 
 /* Warns about an invalid value and returns its replacement: the last valid value if known, because

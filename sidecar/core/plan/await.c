@@ -186,7 +186,8 @@ static enum await check_server_is_primary(const struct view *view)
 {
     /* The rules can repair a primary that refuses the sidecar, but only after this plan. */
     bool refuses = view->pg.no_session == NO_SESSION_FAILING && !view->pg.in_recovery;
-    if (!view->guard.tree_alive || view_restore_stalled(view) || refuses)
+    if (!view->guard.tree_alive || view_restore_stalled(view) || refuses ||
+        view->pg.standby.needs_higher_limits)
         return AWAIT_FAILED;
     return done_if(view->pg.state == PG_UP && !view->pg.in_recovery);
 }

@@ -11,6 +11,9 @@
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
+static const char limits_too_low[] =
+    "recovery is paused because parameter settings are lower than on the primary";
+
 static bool standby_up(const struct view *view)
 {
     return view->pg.state == PG_UP && view->pg.in_recovery;
@@ -24,6 +27,9 @@ bool rule_promote(const struct view *view, struct decision *decision)
     if (!view_standby_is_running(view) || !view_needs_promotion(view) || !view_self_leads(view) ||
         !candidate_is_eligible(view, why))
         return false;
+    /* The promotion of a lagging or paused standby can be what replays the higher settings. */
+    if (view->pg.standby.needs_higher_limits)
+        return set_decision(decision, ACT_RESTART, "%s", limits_too_low);
     return set_decision(decision, ACT_PROMOTE,
                         "this member holds the leader key and is still a standby");
 }
@@ -149,7 +155,7 @@ static const char *reason_to_restart(const struct view *view)
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
     if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)
-        return "recovery is paused because parameter settings are lower than on the primary";
+        return limits_too_low;
     return NULL;
 }
 

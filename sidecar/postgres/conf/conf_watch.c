@@ -176,8 +176,9 @@ static void on_tick(void *arg)
     conf_compare_user_files(conf);
     if (!probe->queryable || conf->writing)
         return;
-    /* Only the control file shows that the primary has lowered its value too. */
-    if (!conf->found->control_known ||
+    /* Only the control file shows that the primary has lowered its value too, or that a pause at the
+     * same position has a new cause. */
+    if (!conf->found->control_known || probe->facts.paused ||
         (probe->view.in_recovery && conf_follows_primary_minimum(conf)))
         datadir_refresh(conf->scan);
     if (probe->view.primary.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {

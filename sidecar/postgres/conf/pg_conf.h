@@ -31,6 +31,8 @@ bool conf_writes_restore_command(const struct pg_conf *conf);
 /* The value in the files as last read or written, including the user's; NULL: not set. Valid until
  * control returns to the loop. */
 const char *conf_configured_value(const struct pg_conf *conf, const char *name);
+/* The primary's values at the replay position, as the last scan found them in the control file. */
+struct parameter_floors conf_floors(const struct pg_conf *conf);
 /* Updates the role settings after a promotion that no session has shown. */
 void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery);
 const char *conf_local_host(const struct pg_conf *conf); /* for local connections */

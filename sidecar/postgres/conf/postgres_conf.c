@@ -38,12 +38,26 @@ static void log_warnings_once(struct text *warned, const char *warnings)
     }
 }
 
-void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters *ret_parameters)
+struct parameter_floors conf_floors(const struct pg_conf *conf)
 {
     const struct controldata *control = &conf->found->control;
+    if (!conf->found->control_known)
+        return (struct parameter_floors){ .max_connections = 0 };
+    return (struct parameter_floors){
+        .max_connections = control->max_connections,
+        .max_worker_processes = control->max_worker_processes,
+        .max_wal_senders = control->max_wal_senders,
+        .max_prepared_transactions = control->max_prepared_transactions,
+        .max_locks_per_transaction = control->max_locks_per_transaction,
+    };
+}
+
+void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters *ret_parameters)
+{
     struct text warnings = text_new(LIMIT_FILE);
     struct parameter_node node = {
         .primary = primary,
+        .floors = conf_floors(conf),
         .needs_archive = conf->archive.from_repository,
         .newest_timeline = conf->archive.newest_timeline,
         .server_version = pg_server_version(conf->server),
@@ -51,14 +65,6 @@ void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters
             !primary && is_remote_primary_name(conf->role.upstream) ? conf->remote_recovery : NULL,
         .last_valid = reject_last_valid_values(conf),
     };
-    if (conf->found->control_known)
-        node.floors = (struct parameter_floors){
-            .max_connections = control->max_connections,
-            .max_worker_processes = control->max_worker_processes,
-            .max_wal_senders = control->max_wal_senders,
-            .max_prepared_transactions = control->max_prepared_transactions,
-            .max_locks_per_transaction = control->max_locks_per_transaction,
-        };
     parameters_build(conf->server->settings, conf->server->config, &node, ret_parameters,
                      &warnings);
     fallback_apply(conf, &node, ret_parameters);

@@ -122,27 +122,19 @@ static void find_pending_restart(struct postgres *postgres, const struct probe_s
     parameters_done(&parameters);
 }
 
-/* True if the restart would raise a parameter that a standby needs at least as high as the
- * primary's. With a lower value, PostgreSQL pauses replay and does not promote. */
-static bool is_raised_standby_minimum(const struct pg_pending *pending)
-{
-    static const char *const names[] = { "max_connections", "max_worker_processes",
-                                         "max_wal_senders", "max_prepared_transactions",
-                                         "max_locks_per_transaction" };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (strcmp(pending->name, names[i]) == 0)
-            return strtoll(pending->new_value, NULL, 10) > strtoll(pending->old_value, NULL, 10);
-    return false;
-}
-
+/* True if a parameter is lower than it was on the primary at the replay position. PostgreSQL then
+ * pauses replay and does not promote. Any other pause is a user's, which a restart would end. */
 bool postgres_replay_paused_for_restart(const struct postgres *postgres)
 {
     const struct pg_facts *facts = &postgres->facts;
     if (postgres->server.state != PG_UP || !facts->in_recovery || !facts->paused)
         return false;
-    for (size_t i = 0; i < facts->n_pending; i++)
-        if (is_raised_standby_minimum(&facts->pending[i]))
+    const struct parameter_floors floors = conf_floors(postgres->conf);
+    for (size_t i = 0; i < facts->n_pending; i++) {
+        int64_t floor = parameters_floor(&floors, facts->pending[i].name);
+        if (floor > 0 && floor > strtoll(facts->pending[i].old_value, NULL, 10))
             return true;
+    }
     return false;
 }
 

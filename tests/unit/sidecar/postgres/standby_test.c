@@ -110,6 +110,30 @@ START_TEST(test_held_replay)
 }
 END_TEST
 
+static bool has_pending_restart(struct pg_node *node, void *arg)
+{
+    (void)arg;
+    return postgres_facts(node->postgres)->n_pending > 0;
+}
+
+/* A restart would end the user's pause, and the primary does not have the higher value yet. */
+START_TEST(test_pause_with_pending_restart)
+{
+    char value[64];
+    clone();
+    pg_node_leave(&b);
+    pg_node_open(&b, loop, raised);
+    await(&b, has_pending_restart, "a pending restart");
+    pg_node_sql(&b, "SELECT pg_wal_replay_pause()", value, sizeof(value));
+    await(&b, says, "replay is paused");
+    ck_assert_ptr_nonnull(strstr(postgres_facts(b.postgres)->last_error, "by request"));
+    ck_assert(!is_held(&b, NULL));
+    restart_primary(raised);
+    pg_node_sql(&b, "SELECT pg_wal_replay_resume()", value, sizeof(value));
+    await(&b, is_held, "held");
+}
+END_TEST
+
 static bool has_no_stream(struct pg_node *node, void *arg)
 {
     (void)arg;
@@ -201,6 +225,7 @@ int main(void)
     TCase *tcase = suite_add_slow(suite, "real servers", 110);
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, test_held_replay);
+    tcase_add_test(tcase, test_pause_with_pending_restart);
     tcase_add_test(tcase, test_stream_that_ends);
     tcase_add_test(tcase, test_failover_slot_of_a_former_primary);
     return suite_run(suite);

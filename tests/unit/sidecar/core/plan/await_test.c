@@ -204,6 +204,9 @@ START_TEST(primary)
     ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_YES);
     view.pg.in_recovery = true;
     ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_NOT_YET);
+    view.pg.standby.needs_higher_limits = true;
+    ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_FAILED);
+    view.pg.standby.needs_higher_limits = false;
     view.pg.in_recovery = false;
     view.pg.state = PG_STARTING;
     ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_NOT_YET);

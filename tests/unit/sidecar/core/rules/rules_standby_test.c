@@ -24,6 +24,10 @@ START_TEST(goes_on_promoting)
     struct view view;
     half_promoted(&view);
     DECIDES(&view, "promote", ACT_PROMOTE);
+    view.pg.standby.needs_higher_limits = true;
+    struct decision decision = DECIDES(&view, "promote", ACT_RESTART);
+    ck_assert_str_eq(decision.peer, "");
+    view.pg.standby.needs_higher_limits = false;
     view.pg.state = PG_STARTING;
     DECIDES(&view, "starting", ACT_WAIT);
 }
