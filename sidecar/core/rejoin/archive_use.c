@@ -155,6 +155,7 @@ struct archive_effects archive_use_update(struct archive_use *use,
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !settled;
     struct archive_effects effects = { .restart_timing =
                                            !recovers || facts->replayed != use->replayed };
+    /* Not `settled`: replay from a stream would put off a candidate's use of the archive forever. */
     if (effects.restart_timing && !healthy)
         use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
     use->replayed = facts->replayed;

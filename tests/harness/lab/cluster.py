@@ -469,11 +469,18 @@ class Cluster:
                 return False
         return [n.name for n in self.voters if votes(n)]
 
+    def wait_three_voters(self, timeout=120):
+        wait_for("three etcd voters", lambda: len(self.voters_started()) == 3, timeout, pause=0.3)
+
+    def wait_published(self, position):
+        """Until the leader has published this WAL position, in bytes, or a later one."""
+        wait_for("the published position", lambda: json.loads(self.key("status"))["optime"] >= position, 30, 0.3)
+
     def wait_healthy(self, timeout=120):
         """A primary, its sync standbys, three voters."""
         leader = self.wait_leader(timeout)
         self.wait_sync(timeout)
-        wait_for("three etcd voters", lambda: len(self.voters_started()) == 3, timeout, pause=0.3)
+        self.wait_three_voters(timeout)
         return leader
 
     def raft_leader(self):

@@ -38,7 +38,7 @@ def follow_remote(context: Context, **section: Any) -> tuple[Node, Node, Node]:
     context.writer = RemoteWriter(SimpleNamespace(data=[remote], wait_leader=lambda: remote, leader=lambda: remote))
     context.writer.start().wait_writes(30)
     leader, other = wait_site(cluster.data)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     if section:
         assert leader.rest("/config", "PATCH", {"standby_cluster": {"host": None, **section}})[0] == 200
         wait_site(cluster.data, "in archive recovery")

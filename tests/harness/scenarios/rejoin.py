@@ -16,12 +16,18 @@ ASYNC = {"synchronous_mode": False}
 
 def up(context: Context, **options: Any) -> tuple[Node, Node]:
     """A cluster under load in which every standby streams. Returns the primary and a standby."""
-    cluster = context.make(**options)
+    context.make(**options)
+    return start(context)
+
+
+def start(context: Context) -> tuple[Node, Node]:
+    """Like up, for a cluster that the case has made and adjusted."""
+    cluster = context.cluster
     cluster.start()
     primary = cluster.wait_leader(120)
     wait_for("the standbys stream",
              lambda: all(node.name in streaming(primary) for node in cluster.data if node is not primary), 120, 0.3)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     if cluster.dcs.get("synchronous_mode", True):
         cluster.wait_sync()
     context.load(pause=0.02)

@@ -25,7 +25,7 @@ def up(context: Context, **options: Any) -> tuple[Node, Node]:
     primary = cluster.wait_leader(120)
     if options.get("dcs", {}).get("synchronous_mode", True):
         cluster.wait_healthy()
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     for node in cluster.data:
         wait_for(f"{node} is ready", lambda n=node: n.rest("/readiness")[0] == 200, 120, 0.3)
     context.load(pause=0.02)

@@ -6,7 +6,7 @@ from lab.cluster import wait_for
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, slots, wait_archived, write_segments
 from scenarios.members import streaming, up_three
-from scenarios.rejoin import ASYNC
+from scenarios.rejoin import ASYNC, start
 from scenarios.restore import SOURCE, archive_all
 from scenarios.standbys import set_tags, wait_source
 
@@ -36,7 +36,7 @@ def cascade_failover(context):
     relay.start()
     wait_source(leaf, relay)
     cluster.wait_sync(30, standby=relay)
-    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 60, 0.3)
+    cluster.wait_three_voters(60)
 
     primary.kill()
     assert cluster.wait_leader(30, other_than=primary) is relay
@@ -140,23 +140,19 @@ def behind_the_repository(context):
     """The asynchronous successor streams from a relay that is behind, and takes the rest from the backup repository."""
     cluster = context.make(data=3, ttl=10, shared=True, dcs={**ASYNC, "maximum_lag_on_failover": 1 << 30})
     backup.enable(cluster, SOURCE)
-    cluster.start()
-    primary = cluster.wait_leader(120)
-    wait_for("the standbys stream", lambda: len(streaming(primary)) == 2, 120, 0.3)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    primary, _ = start(context)
     backup.start(*cluster.data)
     backup.wait_backups(primary, ["full"])
     leaf, relay = (node for node in cluster.data if node is not primary)
     set_tags(cluster, relay, nofailover=True)
     set_tags(cluster, leaf, replicatefrom=relay.name)
     wait_source(leaf, relay)
-    writer = context.load(pause=0.02)
     relay.cut_wal(primary)
     primary.sql("create table archived as select generate_series(1, 500)")
     end, = primary.sql("select (pg_current_wal_lsn() - '0/0')::bigint")[0]
     archive_all(primary)
-    wait_for("the leader's position", lambda: json.loads(cluster.key("status"))["optime"] >= end, 30, 0.2)
+    cluster.wait_published(end)
     primary.kill()
     assert cluster.wait_leader(90, other_than=primary) is leaf
     assert leaf.sql("select count(*) from archived") == [(500,)]
-    writer.wait_writes()
+    context.writer.wait_writes()

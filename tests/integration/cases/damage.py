@@ -496,7 +496,7 @@ def search_beside_failing_clone(context):
     new, empty = (node for node in cluster.data if node is not old)
     empty.start()
     cluster.wait_sync(120, standby=new)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     context.load(pause=0.02)
     for number in range(15):
         psql(old, f"create database slow{number}")

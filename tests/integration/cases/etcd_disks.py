@@ -93,7 +93,7 @@ def damaged_everywhere(context):
     assert etcd_status(other).get("rebuild_failed"), "the other member's data was not tried"
 
     failed.exec("sh", "-ec", "\n".join([f"cd {ETCD_DATA}", *commands]), timeout=150)
-    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 90, 0.3)
+    cluster.wait_three_voters(90)
     wait_for("the refusal", lambda: ACCEPT in reason(primary), 60, 0.2)
     primary.ctl("accept", "--force", primary.name)
     assert cluster.wait_leader() is primary

@@ -25,7 +25,7 @@ def join_refused(context):
     cluster.move_raft_leader(standby)
     cluster.witness.recreate(empty=True)
     wait_for("etcd refuses the learner", lambda: "unhealthy cluster" in standby.logs(), 60, 0.5)
-    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 90, 0.5)
+    cluster.wait_three_voters(90)
     assert "etcd keeps refusing to add" in standby.logs()
     standby.heal()
     writer.wait_writes(30)

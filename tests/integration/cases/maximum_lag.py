@@ -1,6 +1,4 @@
 """With synchronous_mode off, only a manual failover promotes a standby beyond maximum_lag_on_failover."""
-import json
-
 from lab.cluster import wait_for
 from scenarios.members import roles, streaming
 from scenarios.stall import ALARM, stop_postmaster
@@ -16,14 +14,14 @@ def up_with_lagging_standby(context):
     cluster.start()
     primary, standby = roles(cluster)
     wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     writer = context.load(pause=0.02)
     copied = len(writer.acks)
     wait_for("the first commits are copied", lambda: standby.sql("select count(*) from load")[0][0] >= copied + 2, 30)
     standby.cut_ports([primary], [primary.pg_port])
     primary.sql("select pg_logical_emit_message(true, 'lag', repeat('x', %s))", LAG_BYTES)
     position = primary.sql("select pg_current_wal_flush_lsn() - '0/0'")[0][0]
-    wait_for("the leader publishes it", lambda: json.loads(cluster.key("status"))["optime"] >= position, 30, 0.3)
+    cluster.wait_published(position)
     return primary, standby, copied
 
 

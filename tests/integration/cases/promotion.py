@@ -1,5 +1,4 @@
 """A promotion gives up no WAL that can still be had (I2). The remote is a plain server in the witness's container."""
-import json
 import signal
 
 from lab.cluster import BIN, wait_for
@@ -153,7 +152,7 @@ def asynchronous_cut_off(context):
     wait_cut_off(standby)
     archive_backlog(context, primary, 2)
     end = primary.sql("select pg_current_wal_flush_lsn() - '0/0'")[0][0]
-    wait_for("the published position", lambda: json.loads(context.cluster.key("status"))["optime"] >= end, 30, 0.3)
+    context.cluster.wait_published(end)
     primary.kill()
     wait_for("the refusal", lambda: "maximum_lag" in standby.rest("/patroni")[1]["pgvigil"]["reason"], 60, 0.3)
     standby.exec("rm", "/shared/fail")

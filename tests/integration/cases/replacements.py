@@ -117,7 +117,7 @@ def move_vote(context, cluster, lost):
         if (found["code"], found["member"]) == ("voter-not-configured", first.name)), 60, 0.5)
     assert f"{retired.name} votes" in message
     wait_for("the removal", lambda: first.exec(*re.findall('"(etcdctl .*?)"', message)[0].split()), 30, 1)
-    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 90, 0.5)
+    cluster.wait_three_voters(90)
     wait_for("the removal of the data member",
              lambda: first.rest(f"/pgvigil/members/{retired.name}", "DELETE")[0] == 200, 60, 1)
     cluster.nodes.remove(retired)

@@ -13,7 +13,7 @@ def up_asynchronous(context):
     cluster.start()
     primary, standby = roles(cluster)
     wait_for("the standby streams", lambda: standby.name in streaming(primary), 120, 0.3)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
+    cluster.wait_three_voters()
     context.load()
     return cluster, primary, standby
 

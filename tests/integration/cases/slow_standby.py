@@ -104,9 +104,11 @@ def clients_stuck_failover(context):
     os.kill(primary.postmaster(), signal.SIGKILL)
     took = first_commit(context, standby, now())
     bystander.cursor().execute("select 1")
-    # PostgreSQL itself ends a base backup that notices the promotion.
-    dump = f"{stuck} and backend_type = 'client backend'"
-    assert int(PG) >= 19 or standby.sql(dump) == [(1,)], "a client was ended without need"
+    if int(PG) < 19:
+        assert standby.sql(f"{stuck} and backend_type = 'client backend'") == [(1,)], "the dump was ended without need"
+        # PostgreSQL itself ends a base backup that notices the promotion.
+        wait_for("a base backup that lives, or that PostgreSQL has ended",
+                 lambda: standby.sql(stuck) == [(2,)] or "promoted during online backup" in standby.logs(), 10, 0.2)
     assert context.settle() is standby
     return f"takeover {took:.1f} s"
 
