@@ -5,6 +5,10 @@
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view/view.h"
 
+/* A /failover request is due and names this member. It comes from an administrator or from a leader
+ * that is handing over. */
+bool candidate_is_requested(const struct view *view);
+
 /* Is this member eligible to lead, regardless of the other candidates (S1, S4, S6, S7)? If not,
  * `ret_why` has the reason. */
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);

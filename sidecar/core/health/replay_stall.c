@@ -113,8 +113,8 @@ static bool replay_has_resumed(const struct replay_memory *memory, const struct 
                          view->policy.promoting
                    : view_leader_is_primary(view) && history_of_leader(view) != NULL;
     if (memory->stall == REPLAY_STALL_HELD)
-        return pg->standby.replay_wait != REPLAY_PAUSED &&
-               pg->standby.replay_wait != REPLAY_BLOCKED;
+        return pg->standby.needs_higher_limits || (pg->standby.replay_wait != REPLAY_PAUSED &&
+                                                   pg->standby.replay_wait != REPLAY_BLOCKED);
     if (memory->stall == REPLAY_STALL_HUNG && startup_is_active(view))
         return true;
     return pg->standby.replayed > memory->stalled_at ||

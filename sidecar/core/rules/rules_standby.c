@@ -154,7 +154,9 @@ static const char *reason_to_restart(const struct view *view)
         return "recovery may be aiming at a timeline that the leader has skipped";
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
-    if (automatic && standby_up(view) && view->pg.standby.needs_higher_limits)
+    /* In a pause, no other member would take the key that this one was asked to take. */
+    bool awaited = candidate_is_requested(view) && !view->dcs.leader_exists;
+    if ((automatic || awaited) && standby_up(view) && view->pg.standby.needs_higher_limits)
         return limits_too_low;
     return NULL;
 }

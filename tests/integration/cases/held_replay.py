@@ -1,7 +1,8 @@
 """A standby that has not replayed the WAL in which its primary raised max_connections."""
 from lab.cluster import wait_for
-from scenarios import rejoin
+from scenarios import evidence, rejoin
 from scenarios.archive import ARCHIVE, wait_archived, write_segments
+from scenarios.members import roles
 from scenarios.stall import holds
 
 from . import case
@@ -16,12 +17,16 @@ def up(context):
     return rejoin.up(context, shared=True, dcs=dcs)
 
 
-def raise_limit(context, primary, standby):
-    started = standby.sql(STARTED)
+def restart_with_higher_limit(primary, standby):
     primary.ctl("edit-config", "--force", "-p", "max_connections=150")
     for node in primary, standby:
         wait_for(f"a pending restart on {node}", lambda n=node: n.rest("/patroni")[1].get("pending_restart"), 60)
     primary.ctl("restart", "--force", primary.name)
+
+
+def raise_limit(context, primary, standby):
+    started = standby.sql(STARTED)
+    restart_with_higher_limit(primary, standby)
     context.writer.wait_writes(60)
     holds("the standby is left alone", 5, lambda: standby.sql(STARTED) == started)
     context.stop_writer()
@@ -44,6 +49,7 @@ def set_delay(leader, node, delay):
 def assert_leads(context, standby):
     wait_for("the promotion", lambda: standby.sql("select pg_is_in_recovery()") == [(False,)], 90)
     assert standby.sql("show max_connections") == [("150",)]
+    assert evidence.decided(standby, "not-fit-to-lead") == 0, "it gave the leader key up"
     assert not context.writer.missing(standby)
     context.load()
     assert context.settle(sync=False) is standby
@@ -95,3 +101,20 @@ def delayed(context):
     set_delay(standby, standby, "0")
     primary.start()
     assert_leads(context, standby)
+
+
+@case("held-replay-switchover-in-pause")
+def switchover_in_pause(context):
+    """The cluster's pause leaves the synchronous standby in PostgreSQL's pause, until it is asked to take over."""
+    primary, standby = roles(context.up())
+    context.load()
+    primary.ctl("pause", "--wait")
+    restart_with_higher_limit(primary, standby)
+    context.cluster.wait_sync()
+    context.writer.wait_writes(60)
+    wait_for("PostgreSQL's pause", lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)], 60)
+    holds("the standby is left alone", 5, lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)])
+    primary.ctl("switchover", "--force", "--candidate", standby.name, timeout=120)
+    assert standby.sql("select pg_is_in_recovery(), current_setting('max_connections')") == [(False, "150")]
+    standby.ctl("resume")
+    assert context.settle() is standby

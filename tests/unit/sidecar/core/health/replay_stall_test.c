@@ -444,6 +444,12 @@ START_TEST(a_pause_for_too_low_parameters_is_no_stall)
     view.pg.standby.needs_higher_limits = true;
     pass(100, true);
     ck_assert_str_eq(alarm_text(), "");
+    view.pg.standby.needs_higher_limits = false;
+    pass(100, true);
+    ALARM_SAYS("pg_wal_replay_resume");
+    view.pg.standby.needs_higher_limits = true; /* that advice would now shut the server down */
+    pass(1, true);
+    ck_assert_str_eq(alarm_text(), "");
 }
 END_TEST
 

@@ -226,6 +226,11 @@ START_TEST(restarts)
     view_of_leaderless(&view); /* it could not promote as it is */
     view.pg.standby.needs_higher_limits = true;
     DECIDES(&view, "restart", ACT_RESTART);
+    view.policy.pause = true;
+    ck_assert(!rule_restart(&view, &decision));
+    view.dcs.failover.exists = view.dcs.failover.due = true;
+    copy_member_name(view.dcs.failover.candidate, view.self);
+    DECIDES(&view, "restart", ACT_RESTART);
     view_of_stopped(&view);
     view.requests.restart = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
