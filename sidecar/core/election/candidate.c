@@ -46,7 +46,9 @@ static bool reject_with_reason(char why[LIMIT_REASON], const char *text)
     return false;
 }
 
-bool candidate_is_requested(const struct view *view)
+/* A /failover request is due and names this member. It comes from an administrator or from a leader
+ * that is handing over. */
+static bool is_requested_candidate(const struct view *view)
 {
     return view_failover_due(view) && strcmp(view->dcs.failover.candidate, view->self) == 0;
 }
@@ -56,7 +58,7 @@ bool candidate_is_requested(const struct view *view)
 static bool is_failover_candidate(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
-    return candidate_is_requested(view) && request->leader[0] == '\0' &&
+    return is_requested_candidate(view) && request->leader[0] == '\0' &&
            request->age_ms < view->policy.ttl_ms;
 }
 
@@ -254,8 +256,14 @@ static bool blocked_by_fencing_suspension(const struct view *view)
     const struct failover_request *request = &view->dcs.failover;
     if (!view->dcs.holder.fencing_suspended || view->dcs.holder.released)
         return false;
-    return !candidate_is_requested(view) || request->leader[0] != '\0' ||
+    return !is_requested_candidate(view) || request->leader[0] != '\0' ||
            !request->after_leader_loss;
+}
+
+bool candidate_is_awaited(const struct view *view)
+{
+    return is_requested_candidate(view) && !view->dcs.leader_exists &&
+           !blocked_by_fencing_suspension(view);
 }
 
 /* Returns why this member cannot try to acquire the leader key yet, whatever the other candidates
@@ -280,7 +288,7 @@ static bool is_restored_and_not_in_failsafe(const struct view *view)
 {
     return view->policy.clone_without_leader && view->memory.clone_unproven &&
            view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
-           !candidate_is_requested(view);
+           !is_requested_candidate(view);
 }
 
 /* Returns a reason not to acquire the leader key that waiting alone cannot remove, or NULL. */
@@ -294,7 +302,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
-    if (pause_last_leader_runs_unmanaged(view) && !candidate_is_requested(view))
+    if (pause_last_leader_runs_unmanaged(view) && !is_requested_candidate(view))
         return "the previous leader's server is running without its sidecar; start that sidecar, "
                "or stop the server";
     if (is_restored_and_not_in_failsafe(view))
@@ -382,7 +390,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     char why[LIMIT_REASON];
     bool reclaims = view->memory.pause.reclaims;
     if (view->policy.pause && !reclaims &&
-        !candidate_is_requested(view)) /* in pause, only a requested candidate races (L8) */
+        !is_requested_candidate(view)) /* in pause, only a requested candidate races (L8) */
         return set_decision(
             decision, ACT_WAIT,
             "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
@@ -399,7 +407,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     decision->race_blocked = refused != NULL;
     if (refused != NULL)
         return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
-    bool named = candidate_is_requested(view);
+    bool named = is_requested_candidate(view);
     const struct peer *other = requested_other_candidate(view);
     if (other != NULL)
         return set_decision(decision, ACT_WAIT,
@@ -431,7 +439,7 @@ bool candidate_decide_resumption(const struct view *view, struct decision *decis
 {
     char text[LIMIT_REASON];
     bool wanted =
-        !view->policy.pause || view->memory.pause.reclaims || candidate_is_requested(view);
+        !view->policy.pause || view->memory.pause.reclaims || is_requested_candidate(view);
     if (!wanted || requested_other_candidate(view) != NULL ||
         reason_not_to_acquire_key(view) != NULL)
         return false;

@@ -5,13 +5,12 @@
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view/view.h"
 
-/* A /failover request is due and names this member. It comes from an administrator or from a leader
- * that is handing over. */
-bool candidate_is_requested(const struct view *view);
-
 /* Is this member eligible to lead, regardless of the other candidates (S1, S4, S6, S7)? If not,
  * `ret_why` has the reason. */
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
+
+/* Was this member asked to take the vacant leader key, and has the last leader stopped serving? */
+bool candidate_is_awaited(const struct view *view);
 
 /* Called in every cycle before the decision. */
 void candidate_update_memory(struct view *view);

@@ -155,8 +155,8 @@ static const char *reason_to_restart(const struct view *view)
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
     /* In a pause, no other member would take the key that this one was asked to take. */
-    bool awaited = candidate_is_requested(view) && !view->dcs.leader_exists;
-    if ((automatic || awaited) && standby_up(view) && view->pg.standby.needs_higher_limits)
+    if ((automatic || candidate_is_awaited(view)) && standby_up(view) &&
+        view->pg.standby.needs_higher_limits)
         return limits_too_low;
     return NULL;
 }
