@@ -11,6 +11,13 @@ def set_tags(cluster: Cluster, node: Node, **tags: Any) -> None:
     assert node.rest("/reload", "POST", {})[0] == 202
 
 
+def set_delay(leader: Node, node: Node, delay: str) -> None:
+    """Sets the cluster's recovery_min_apply_delay, and waits until `node` has it."""
+    patch = {"postgresql": {"recovery_conf": {"recovery_min_apply_delay": delay}}}
+    assert leader.rest("/config", "PATCH", patch)[0] == 200
+    wait_for("the delay", lambda: node.sql("show recovery_min_apply_delay") == [(delay,)], 30, 0.2)
+
+
 def wait_source(node: Node, source: Node) -> None:
     """Until `node` streams from `source`, with its own slot there."""
     query = ("select pid from pg_stat_replication join pg_replication_slots on active_pid = pid"

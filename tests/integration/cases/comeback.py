@@ -11,6 +11,7 @@ from scenarios.members import restart_sidecar, roles, streaming
 from scenarios.promotion import follow_remote
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
 from scenarios.slots import patch
+from scenarios.standbys import set_delay
 
 from . import case, now
 
@@ -169,9 +170,7 @@ def standby_cluster(context):
 def delayed(context):
     """After a power cut, a standby with recovery_min_apply_delay proves the WAL that it has not replayed."""
     primary, standby = up(context, ttl=5)
-    patch = {"postgresql": {"recovery_conf": {"recovery_min_apply_delay": "1h"}}}
-    assert primary.rest("/config", "PATCH", patch)[0] == 200
-    wait_for("the delay", lambda: standby.sql("show recovery_min_apply_delay") == [("1h",)], 30, 0.2)
+    set_delay(primary, standby, "1h")
     wait_confirmed_twice(context.cluster)
     primary.kill()
     standby.kill()

@@ -4,6 +4,7 @@ from scenarios import evidence, rejoin
 from scenarios.archive import ARCHIVE, wait_archived, write_segments
 from scenarios.members import roles
 from scenarios.stall import holds
+from scenarios.standbys import set_delay
 
 from . import case
 
@@ -38,12 +39,6 @@ def paused(context):
     standby.sql("select pg_wal_replay_pause()")
     raise_limit(context, primary, standby)
     return primary, standby
-
-
-def set_delay(leader, node, delay):
-    patch = {"postgresql": {"recovery_conf": {"recovery_min_apply_delay": delay}}}
-    assert leader.rest("/config", "PATCH", patch)[0] == 200
-    wait_for("the delay", lambda: node.sql("show recovery_min_apply_delay") == [(delay,)], 30, 0.2)
 
 
 def assert_leads(context, standby):
