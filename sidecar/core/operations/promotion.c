@@ -182,14 +182,17 @@ bool promotion_is_pending(const struct view *view)
 /* --- an ordinary cluster --- */
 
 /* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
- * failover promotes a member that lacks the confirmed position (S7). */
+ * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
+ * there in an interrupted promotion (S4). */
 static bool sync_guarantees_commits(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
                      strcmp(dcs->failover.candidate, view->self) == 0;
+    bool self_appointed =
+        strcmp(dcs->sync.leader, view->self) == 0 && !view->memory.promotion.last_primary;
     return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
-           (!overrules || view_has_confirmed_wal(view));
+           (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }
 
 bool promotion_decide_enable_archive(const struct view *view, struct decision *decision)
