@@ -61,10 +61,17 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         pg->standby.upstream);
 }
 
-/* Competes for the vacant leader key, unless replay is paused until a restart (needs_higher_limits). */
+/* In a paused cluster, only a member whose promotion was requested is restarted. */
+static bool restarts_for_higher_limits(const struct view *view)
+{
+    return standby_up(view) && view->pg.standby.needs_higher_limits &&
+           (!view->policy.pause || candidate_is_awaited(view) || promotion_is_pending(view));
+}
+
+/* Competes for the vacant leader key, or votes. A restart for higher limits comes first. */
 bool rule_leader_race(const struct view *view, struct decision *decision)
 {
-    if (!view_standby_is_running(view) || view->pg.standby.needs_higher_limits ||
+    if (!view_standby_is_running(view) || restarts_for_higher_limits(view) ||
         view->dcs.leader_exists || view->lease.owns_key)
         return false;
     (void)candidate_decide_leader_race(view, decision);
@@ -154,11 +161,7 @@ static const char *reason_to_restart(const struct view *view)
         return "recovery may be aiming at a timeline that the leader has skipped";
     if (view->requests.restart)
         return "a restart of PostgreSQL was requested";
-    /* In a pause, no other member would take the key that this one was asked to take. */
-    if ((automatic || candidate_is_awaited(view)) && standby_up(view) &&
-        view->pg.standby.needs_higher_limits)
-        return limits_too_low;
-    return NULL;
+    return restarts_for_higher_limits(view) ? limits_too_low : NULL;
 }
 
 bool rule_restart(const struct view *view, struct decision *decision)

@@ -41,3 +41,13 @@ def wait_names(primary: Node, value: str) -> None:
 def wait_commits(writer: Writer, count: int = 200) -> None:
     before = len(writer.acks)
     wait_for(f"{count} more commits", lambda: len(writer.acks) > before + count, 30)
+
+
+def wait_confirmed_twice(cluster: Cluster) -> None:
+    """Until the confirmed position in etcd is past what had been committed at the call."""
+    seen: set[str | None] = set()
+
+    def moved() -> bool:
+        seen.add(cluster.key("pgvigil/confirmed"))
+        return len(seen) > 2
+    wait_for("new confirmed positions", moved, 60, 0.3)

@@ -11,7 +11,7 @@ from scenarios.members import restart_sidecar, roles, streaming
 from scenarios.promotion import follow_remote
 from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
 from scenarios.slots import patch
-from scenarios.standbys import set_delay
+from scenarios.standbys import set_delay, wait_confirmed_twice
 
 from . import case, now
 
@@ -176,11 +176,6 @@ def delayed(context):
     standby.kill()
     standby.start()
     assert context.settle(sync=False) is standby
-
-
-def wait_confirmed_twice(cluster):
-    seen = set()
-    wait_for("new confirmed positions", lambda: seen.add(cluster.key("pgvigil/confirmed")) or len(seen) > 2, 60, 0.3)
 
 
 @case("login-refused-power-cut")

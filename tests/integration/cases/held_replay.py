@@ -1,10 +1,11 @@
 """A standby that has not replayed the WAL in which its primary raised max_connections."""
-from lab.cluster import wait_for
+from lab.cluster import BIN, wait_for
 from scenarios import evidence, rejoin
 from scenarios.archive import ARCHIVE, wait_archived, write_segments
 from scenarios.members import roles
+from scenarios.promotion import assert_complete, follow_remote
 from scenarios.stall import holds
-from scenarios.standbys import set_delay
+from scenarios.standbys import set_delay, wait_commits, wait_confirmed_twice, wait_voters
 
 from . import case
 
@@ -41,10 +42,14 @@ def paused(context):
     return primary, standby
 
 
-def assert_leads(context, standby):
+def wait_paused(standby):
+    wait_for("PostgreSQL's pause", lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)], 60)
+
+
+def assert_leads(context, standby, releases=0):
     wait_for("the promotion", lambda: standby.sql("select pg_is_in_recovery()") == [(False,)], 90)
     assert standby.sql("show max_connections") == [("150",)]
-    assert evidence.decided(standby, "not-fit-to-lead") == 0, "it gave the leader key up"
+    assert evidence.decided(standby, "not-fit-to-lead") <= releases, "it gave the leader key up"
     assert not context.writer.missing(standby)
     context.load()
     assert context.settle(sync=False) is standby
@@ -107,9 +112,92 @@ def switchover_in_pause(context):
     restart_with_higher_limit(primary, standby)
     context.cluster.wait_sync()
     context.writer.wait_writes(60)
-    wait_for("PostgreSQL's pause", lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)], 60)
+    wait_paused(standby)
     holds("the standby is left alone", 5, lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)])
     primary.ctl("switchover", "--force", "--candidate", standby.name, timeout=120)
     assert standby.sql("select pg_is_in_recovery(), current_setting('max_connections')") == [(False, "150")]
     standby.ctl("resume")
     assert context.settle() is standby
+
+
+@case("held-replay-quorum-in-pause")
+def quorum_in_pause(context):
+    """The candidate needs the vote of a standby that stays in PostgreSQL's pause."""
+    cluster = context.up(data=3, dcs={"synchronous_mode": "quorum"})
+    primary = cluster.leader()
+    candidate, voter = voters = [node for node in cluster.data if node is not primary]
+    wait_voters(cluster, primary, voters, 1)
+    context.load()
+    primary.ctl("pause", "--wait")
+    restart_with_higher_limit(primary, candidate)
+    wait_voters(cluster, primary, voters, 1)
+    for node in voters:
+        wait_paused(node)
+    wait_commits(context.writer)
+    context.stop_writer()
+    started = voter.sql(STARTED)
+    primary.exec(f"{BIN}/pg_ctl", "-D", rejoin.PGDATA, "-w", "stop")
+    wait_for("the primary's stop", lambda: primary.rest("/patroni")[1]["state"] == "stopped", 60)
+    candidate.ctl("failover", "--force", "--candidate", candidate.name, timeout=90)
+    assert candidate.sql("select pg_is_in_recovery(), current_setting('max_connections')") == [(False, "150")]
+    assert voter.sql(STARTED) == started
+    assert not context.writer.missing(candidate)
+    candidate.ctl("resume")
+    context.load()
+    assert context.settle() is candidate
+    context.compare_copies()
+
+
+def delayed_synchronous(context):
+    """The standby has confirmed commits beyond the higher limit. After a restart it lacks them until it has read its WAL."""
+    primary, standby = roles(context.up())
+    set_delay(primary, standby, "1h")
+    standby.cut_ports([primary], [primary.pg_port])
+    primary.sql("create table delayed_commit ()", options="-c synchronous_commit=local")
+    restart_with_higher_limit(primary, standby)
+    standby.heal()
+    context.cluster.wait_sync()
+    context.load()
+    wait_confirmed_twice(context.cluster)
+    assert standby.sql("show max_connections") != [("150",)]
+    return primary, standby
+
+
+@case("held-replay-synchronous")
+def synchronous(context):
+    """The successor releases the key after its restart (S7), and acquires it again."""
+    primary, standby = delayed_synchronous(context)
+    primary.kill()
+    wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 90)
+    set_delay(standby, standby, "0")
+    primary.start()
+    assert_leads(context, standby, releases=1)
+
+
+@case("held-replay-synchronous-in-pause")
+def synchronous_in_pause(context):
+    """A switchover outlasts that release, although a paused cluster starts no server by itself."""
+    primary, standby = delayed_synchronous(context)
+    primary.ctl("pause", "--wait")
+    primary.ctl("switchover", "--force", "--candidate", standby.name, timeout=90)
+    assert standby.sql("select pg_is_in_recovery()") == [(False,)]
+    set_delay(standby, standby, "0")
+    standby.ctl("resume")
+    assert_leads(context, standby, releases=1)
+
+
+@case("held-replay-site-in-pause")
+def site_in_pause(context):
+    """A paused standby cluster is promoted while the rest of its archive lies behind PostgreSQL's pause."""
+    remote, leader, _ = follow_remote(context, restore_command="cp /shared/%f %p")
+    leader.ctl("pause", "--wait")
+    remote.sql("alter system set max_connections = 150")
+    remote.exec("sh", "-c", f"cd /tmp && {BIN}/pg_ctl -D old -l old.log -w restart")
+    context.writer.wait_writes(30)
+    write_segments(remote, 2)
+    wait_commits(context.writer)
+    context.stop_writer()
+    wait_archived(context.cluster, write_segments(remote, 1))
+    wait_paused(leader)
+    leader.ctl("promote-cluster", "--force", timeout=90)
+    assert_complete(context, leader)

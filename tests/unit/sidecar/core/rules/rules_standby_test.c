@@ -227,13 +227,14 @@ START_TEST(restarts)
     view.pg.standby.needs_higher_limits = true;
     DECIDES(&view, "restart", ACT_RESTART);
     view.policy.pause = true;
-    ck_assert(!rule_restart(&view, &decision));
+    decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "pgvigilctl failover");
     view.dcs.failover.exists = view.dcs.failover.due = true;
     copy_member_name(view.dcs.failover.candidate, view.self);
     DECIDES(&view, "restart", ACT_RESTART);
     view.dcs.holder.fencing_suspended = true; /* L8: the last leader's commits may wait for it */
     view.dcs.holder.released = false;
-    ck_assert(!rule_restart(&view, &decision));
+    DECIDES(&view, "race", ACT_WAIT);
     view_of_stopped(&view);
     view.requests.restart = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
