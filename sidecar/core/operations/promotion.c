@@ -190,7 +190,7 @@ static bool sync_guarantees_commits(const struct view *view)
     bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
                      strcmp(dcs->failover.candidate, view->self) == 0;
     bool self_appointed =
-        strcmp(dcs->sync.leader, view->self) == 0 && !view->memory.promotion.last_primary;
+        strcmp(dcs->sync.leader, view->self) == 0 && !view_is_intact_last_primary(view);
     return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
            (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }

@@ -306,6 +306,11 @@ const struct peer *view_ready_successor(const struct view *view)
     return best;
 }
 
+bool view_is_intact_last_primary(const struct view *view)
+{
+    return view->memory.promotion.last_primary && view->pg.position >= view->dcs.optime;
+}
+
 /* Is this member known to have every commit? It is in four cases: as a standby leader it has
  * waited for all WAL (core/operations/promotion.h), /sync named it (S1, S7), it was the last primary and has what it published, or the leader handed over to it
  * in a switchover. A request that the leader never carried out proves nothing. */
@@ -317,7 +322,7 @@ static bool has_all_commits(const struct view *view)
         return memory->complete;
     if (sync_mode_is_active(&view->dcs.sync))
         return !memory->outside_sync;
-    if (memory->last_primary && view->pg.position >= view->dcs.optime)
+    if (view_is_intact_last_primary(view))
         return true;
     return request->exists && !request->scheduled && !memory->no_handover &&
            request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;

@@ -386,7 +386,7 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
 END_TEST
 
 /* /sync names this member as its leader, by an interrupted manual (0) or automatic (1) failover, or
- * because it was the primary (2). */
+ * because it was the primary (2), also if its volume has lost WAL since (3). */
 START_TEST(a_manual_failover_does_not_vouch_for_itself)
 {
     view_of_leaderless(&view);
@@ -395,9 +395,10 @@ START_TEST(a_manual_failover_does_not_vouch_for_itself)
     view.dcs.sync.standbys.n = 0;
     view.dcs.failover.exists = view.dcs.failover.due = _i != 1;
     copy_member_name(view.dcs.failover.candidate, view.self);
-    view.memory.promotion.last_primary = _i == 2;
+    view.memory.promotion.last_primary = _i >= 2;
+    view.dcs.optime = view.pg.position + (_i == 3 ? 1 : 0);
     (void)promotion_update_memory(&view);
-    ck_assert(view_needs_archive(&view) == (_i == 0));
+    ck_assert(view_needs_archive(&view) == (_i == 0 || _i == 3));
 }
 END_TEST
 
@@ -532,7 +533,7 @@ int main(void)
     tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);
     tcase_add_test(tests, a_primary_is_not_demoted_for_a_leftover_copy);
     tcase_add_loop_test(tests, an_asynchronous_failover_keeps_restore_command, 0, 2);
-    tcase_add_loop_test(tests, a_manual_failover_does_not_vouch_for_itself, 0, 3);
+    tcase_add_loop_test(tests, a_manual_failover_does_not_vouch_for_itself, 0, 4);
     tcase_add_loop_test(tests, sync_vouches_only_for_those_that_it_named_in_the_race, 0, 2);
     tcase_add_loop_test(tests, only_a_completed_handover_skips_the_archive, 0, 4);
     tcase_add_test(tests, a_standby_may_become_consistent_without_the_archive);
