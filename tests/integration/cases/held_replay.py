@@ -189,7 +189,7 @@ def synchronous_in_pause(context):
 @case("held-replay-site-in-pause")
 def site_in_pause(context):
     """A paused standby cluster is promoted while the rest of its archive lies behind PostgreSQL's pause."""
-    remote, leader, _ = follow_remote(context, restore_command="cp /shared/%f %p")
+    remote, leader, other = follow_remote(context, restore_command="cp /shared/%f %p")
     leader.ctl("pause", "--wait")
     remote.sql("alter system set max_connections = 150")
     remote.exec("sh", "-c", f"cd /tmp && {BIN}/pg_ctl -D old -l old.log -w restart")
@@ -201,3 +201,6 @@ def site_in_pause(context):
     wait_paused(leader)
     leader.ctl("promote-cluster", "--force", timeout=90)
     assert_complete(context, leader)
+    leader.ctl("resume")
+    wait_for("the other's restart", lambda: other.sql("show max_connections") == [("150",)], 60)
+    context.compare_copies()
