@@ -149,7 +149,7 @@ def quorum_in_pause(context):
 
 
 def delayed_synchronous(context):
-    """The standby has confirmed commits beyond the higher limit. After a restart it lacks them until it has read its WAL."""
+    """The standby has confirmed commits beyond the higher limit, which a restart hides until its WAL is read."""
     primary, standby = roles(context.up())
     set_delay(primary, standby, "1h")
     standby.cut_ports([primary], [primary.pg_port])
