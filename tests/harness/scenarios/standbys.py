@@ -14,7 +14,8 @@ def set_tags(cluster: Cluster, node: Node, **tags: Any) -> None:
 def set_delay(leader: Node, node: Node, delay: str) -> None:
     """Sets the cluster's recovery_min_apply_delay, and waits until `node` has it."""
     patch = {"postgresql": {"recovery_conf": {"recovery_min_apply_delay": delay}}}
-    assert leader.rest("/config", "PATCH", patch)[0] == 200
+    # After a promotion, etcd drops a write that arrives while its raft leadership moves.
+    wait_for("the changed setting", lambda: leader.rest("/config", "PATCH", patch)[0] == 200, 30, 0.2)
     wait_for("the delay", lambda: node.sql("show recovery_min_apply_delay") == [(delay,)], 30, 0.2)
 
 

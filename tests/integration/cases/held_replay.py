@@ -46,10 +46,10 @@ def wait_paused(standby):
     wait_for("PostgreSQL's pause", lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)], 60)
 
 
-def assert_leads(context, standby, releases=0):
+def assert_leads(context, standby):
     wait_for("the promotion", lambda: standby.sql("select pg_is_in_recovery()") == [(False,)], 90)
     assert standby.sql("show max_connections") == [("150",)]
-    assert evidence.decided(standby, "not-fit-to-lead") <= releases, "it gave the leader key up"
+    assert evidence.decided(standby, "not-fit-to-lead") == 0, "it gave the leader key up"
     assert not context.writer.missing(standby)
     context.load()
     assert context.settle(sync=False) is standby
@@ -163,6 +163,13 @@ def delayed_synchronous(context):
     return primary, standby
 
 
+def assert_leads_again(context, standby):
+    assert context.settle() is standby
+    assert standby.sql("show max_connections") == [("150",)]
+    assert evidence.decided(standby, "not-fit-to-lead") <= 1, "it gave the leader key up repeatedly"
+    context.compare_copies()
+
+
 @case("held-replay-synchronous")
 def synchronous(context):
     """The successor releases the key after its restart (S7), and acquires it again."""
@@ -171,7 +178,7 @@ def synchronous(context):
     wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 90)
     set_delay(standby, standby, "0")
     primary.start()
-    assert_leads(context, standby, releases=1)
+    assert_leads_again(context, standby)
 
 
 @case("held-replay-synchronous-in-pause")
@@ -183,7 +190,7 @@ def synchronous_in_pause(context):
     assert standby.sql("select pg_is_in_recovery()") == [(False,)]
     set_delay(standby, standby, "0")
     standby.ctl("resume")
-    assert_leads(context, standby, releases=1)
+    assert_leads_again(context, standby)
 
 
 @case("held-replay-site-in-pause")
