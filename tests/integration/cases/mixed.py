@@ -1,4 +1,5 @@
 """Debian's Patroni and pgvigil in one cluster, on one configuration file: docs/install/migration.md."""
+import json
 import re
 import select
 import signal
@@ -193,7 +194,7 @@ def under_patroni(context):
 
 
 def wait_ready(cluster, primary, standby):
-    """As the manual asks before the next step: the standby is synchronous, and its slot follows the primary's."""
+    """As the manual asks: the standby streams and is synchronous, and its slot follows the primary's."""
     wait_for(f"{primary} is primary", lambda: cluster.leader() is primary, 60, 0.2)
     wait_for(f"the slot on {primary}", primary.slot_position, 10)
     (position,), = wait_for("the end of the promotion", lambda: primary.sql("select pg_current_wal_lsn() - '0/0'"), 30)
@@ -202,6 +203,11 @@ def wait_ready(cluster, primary, standby):
         primary.sql("select pg_log_standby_snapshot()")
         return standby.slot_position() > position
     wait_for(f"the slot on {standby} has passed {position}", has_passed, 60, 0.5)
+
+    def is_listed_as_streaming():  # Patroni restarts its standby to copy the slot, and reports it a cycle later
+        member = json.loads(cluster.key(f"members/{standby}") or "{}")
+        return member.get("state") == "running" and member.get("replication_state") == "streaming"
+    wait_for(f"{standby} is listed as streaming", is_listed_as_streaming, 60, 0.2)
     cluster.wait_sync(60, standby)
     primary.sql("select pg_switch_wal()")
 
