@@ -4,6 +4,7 @@ from typing import Any
 
 from lab.cluster import Cluster, Node, wait_for
 from lab.writer import Writer
+from scenarios import Context
 
 
 def set_tags(cluster: Cluster, node: Node, **tags: Any) -> None:
@@ -32,6 +33,17 @@ def wait_voters(cluster: Cluster, primary: Node, voters: list[Node], needed: int
     sync = {"leader": primary.name, "quorum": len(voters) - needed, "sync_standby": names}
     wait_for(f"/sync is {sync}", lambda: json.loads(cluster.key("sync") or "{}") == sync, timeout)
     wait_names(primary, f"ANY {needed} ({names})")
+
+
+def up_quorum(context: Context, ttl: int) -> tuple[Cluster, Node, list[Node]]:
+    """A primary under load and its two voters."""
+    cluster = context.up(data=3, ttl=ttl, dcs={"synchronous_mode": "quorum"})
+    primary = cluster.wait_leader()
+    voters = [node for node in cluster.data if node is not primary]
+    wait_voters(cluster, primary, voters, 1)
+    context.load()
+    cluster.move_raft_leader(cluster.witness)
+    return cluster, primary, voters
 
 
 def wait_names(primary: Node, value: str) -> None:

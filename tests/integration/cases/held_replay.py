@@ -5,7 +5,7 @@ from scenarios.archive import ARCHIVE, wait_archived, write_segments
 from scenarios.members import roles
 from scenarios.promotion import assert_complete, follow_remote
 from scenarios.stall import holds
-from scenarios.standbys import set_delay, wait_commits, wait_confirmed_twice, wait_voters
+from scenarios.standbys import set_delay, up_quorum, wait_commits, wait_confirmed_twice, wait_voters
 
 from . import case
 
@@ -44,6 +44,13 @@ def paused(context):
 
 def wait_paused(standby):
     wait_for("PostgreSQL's pause", lambda: standby.sql("select pg_is_wal_replay_paused()") == [(True,)], 60)
+
+
+def fail_over_to_delayed(primary, standby):
+    primary.kill()
+    wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 90)
+    set_delay(standby, standby, "0")
+    primary.start()
 
 
 def assert_leads(context, standby):
@@ -96,10 +103,7 @@ def delayed(context):
     primary, standby = up(context)
     set_delay(primary, standby, "1h")
     raise_limit(context, primary, standby)
-    primary.kill()
-    wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 90)
-    set_delay(standby, standby, "0")
-    primary.start()
+    fail_over_to_delayed(primary, standby)
     assert_leads(context, standby)
 
 
@@ -123,11 +127,8 @@ def switchover_in_pause(context):
 @case("held-replay-quorum-in-pause")
 def quorum_in_pause(context):
     """The candidate needs the vote of a standby that stays in PostgreSQL's pause."""
-    cluster = context.up(data=3, dcs={"synchronous_mode": "quorum"})
-    primary = cluster.leader()
-    candidate, voter = voters = [node for node in cluster.data if node is not primary]
-    wait_voters(cluster, primary, voters, 1)
-    context.load()
+    cluster, primary, voters = up_quorum(context, ttl=10)
+    candidate, voter = voters
     primary.ctl("pause", "--wait")
     restart_with_higher_limit(primary, candidate)
     wait_voters(cluster, primary, voters, 1)
@@ -174,10 +175,7 @@ def assert_leads_again(context, standby):
 def synchronous(context):
     """The successor releases the key after its restart (S7), and acquires it again."""
     primary, standby = delayed_synchronous(context)
-    primary.kill()
-    wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 90)
-    set_delay(standby, standby, "0")
-    primary.start()
+    fail_over_to_delayed(primary, standby)
     assert_leads_again(context, standby)
 
 

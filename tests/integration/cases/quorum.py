@@ -3,21 +3,10 @@ import signal
 
 from lab.cluster import wait_for
 from lab.proc import SIDECAR
-from scenarios.standbys import wait_commits, wait_names, wait_voters
+from scenarios.standbys import up_quorum, wait_commits, wait_names, wait_voters
 from scenarios.sync_choice import set_tags
 
 from . import case, now, within
-
-
-def up_quorum(context, ttl):
-    """A primary under load and its two voters."""
-    cluster = context.up(data=3, ttl=ttl, dcs={"synchronous_mode": "quorum"})
-    primary = cluster.leader()
-    voters = [node for node in cluster.data if node is not primary]
-    wait_voters(cluster, primary, voters, 1)
-    context.load()
-    cluster.move_raft_leader(cluster.witness)
-    return cluster, primary, voters
 
 
 def configure(primary, **settings):
