@@ -124,7 +124,7 @@ upgrade:
       requests: {cpu: 100m, memory: 256Mi}
 
 sidecar:
-  image: pgvigil/sidecar:1.1.0
+  image: pgvigil/sidecar:1.2.0
   # Takes pgBackRest from that image's tag with the suffix -newer-pgbackrest. PostgreSQL 19 needs it for backups and restores.
   newerPgbackrest: false
   logLevel: info
@@ -134,7 +134,7 @@ sidecar:
     limits: {memory: 128Mi}
 
 etcd:
-  image: pgvigil/etcd:1.1.0
+  image: pgvigil/etcd:1.2.0
   # Each failover step writes to etcd, so CPU starvation here delays failover.
   resources:
     requests: {cpu: 100m, memory: 96Mi}
@@ -158,7 +158,7 @@ serviceAccount:
 
 # Also accepts nodeSelector, tolerations, affinity and priorityClassName, like witness.
 controller:
-  image: pgvigil/controller:1.1.0
+  image: pgvigil/controller:1.2.0
   replicas: 2
   logLevel: info
   # Switch over when the primary's node is cordoned, and delay the rollout of a pod on a cordoned node. Creates a

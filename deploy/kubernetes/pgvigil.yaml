@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 data:
   data.yml: |
     scope: "db"
@@ -425,8 +425,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
   annotations:
     pgvigil/revision: "e71f0d7c25cf82ca"
     pgvigil/restore: "none"
@@ -463,8 +463,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
   annotations:
     argocd.argoproj.io/sync-wave: "-1"
 immutable: true
@@ -482,8 +482,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"e71f0d7c25cf82ca\",\"roles\":[]}"
 
@@ -497,8 +497,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -578,8 +578,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -595,8 +595,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
     pgvigil/members-of: "db"
 spec:
   clusterIP: None
@@ -621,8 +621,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 1.1.0
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: 1.2.0
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -644,8 +644,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 1.1.0
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: 1.2.0
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -666,8 +666,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -686,7 +686,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.1.0"
+        app.kubernetes.io/version: "1.2.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
@@ -733,7 +733,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:1.1.0
+          image: pgvigil/controller:1.2.0
           imagePullPolicy: Never
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -799,8 +799,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -819,7 +819,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.1.0"
+        app.kubernetes.io/version: "1.2.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
@@ -849,7 +849,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout e71f0d7c25cf82ca --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -884,7 +884,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -907,8 +907,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
   annotations:
     pgvigil/revision: "e71f0d7c25cf82ca"
 spec:
@@ -931,7 +931,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.1.0"
+        app.kubernetes.io/version: "1.2.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
@@ -974,7 +974,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -996,7 +996,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:1.1.0
+          image: pgvigil/etcd:1.2.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1023,7 +1023,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1093,8 +1093,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.1.0"
-    helm.sh/chart: pgvigil-1.1.0
+    app.kubernetes.io/version: "1.2.0"
+    helm.sh/chart: pgvigil-1.2.0
   annotations:
     pgvigil/revision: "e71f0d7c25cf82ca"
     pgvigil/replicas: "2"
@@ -1117,7 +1117,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.1.0"
+        app.kubernetes.io/version: "1.2.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
@@ -1152,7 +1152,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -1174,7 +1174,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:1.1.0
+          image: pgvigil/etcd:1.2.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1200,7 +1200,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:1.1.0
+          image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]

@@ -7,7 +7,7 @@ from kubelab import images
 from rendering import chart_copy, refused
 from soundness import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
 
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0")
 FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
             {"restore": ALL["restore"]}, ALL)
 

@@ -145,7 +145,7 @@ def build_release(config, nodeids):
                             ("[upgrade-from-0.3.0", released.V0_3_0), ("[upgrade-from-0.4.0", released.V0_4_0),
                             ("[upgrade-from-0.5.0", released.V0_5_0), ("[upgrade-from-0.6.0", released.V0_6_0),
                             ("[upgrade-from-0.7.0", released.V0_7_0), ("[upgrade-from-1.0.0", released.V1_0_0),
-                            ("[held-through-rollback", released.V0_6_0)):
+                            ("[upgrade-from-1.1.0", released.V1_1_0), ("[held-through-rollback", released.V0_6_0)):
         if uses_containers(config) and any(prefix in nodeid for nodeid in nodeids):
             with contextlib.suppress(released.CommandFailed):
                 released.node_image(IMAGE, version)

@@ -35,6 +35,7 @@ V0_5_0 = Version("0.5.0", "cb998d9ca0b35b159dc1ec3f86f83593b40c6b79", (*V0_4_0.p
 V0_6_0 = Version("0.6.0", "d8e826c0ff3f4da3e8dc4165176516a25bca789b", V0_5_0.programs, None)
 V0_7_0 = Version("0.7.0", "5136032ceb544aff9e42dd577ea20fce0f940140", V0_5_0.programs, None)
 V1_0_0 = Version("1.0.0", "8c3e5dd4129a0f1a6e8b01f0eef522d339237358", V0_5_0.programs, None)
+V1_1_0 = Version("1.1.0", "3423960a18d1c4ee5f975390ddaefbeff7860981", V0_5_0.programs, None)
 
 
 class NoHistory(CommandFailed):

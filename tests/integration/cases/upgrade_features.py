@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 1.0.0 to this tree, with TLS, backups, declared roles, slots and a pooler in use."""
+"""Upgrade from releases 0.2.0 to 1.1.0 to this tree, with TLS, backups, declared roles, slots and a pooler in use."""
 
 import json
 import re
@@ -237,10 +237,10 @@ def upgrade(context, release, order, replace=Installation.replace):
     return f"{len(context.writer.acks)} rows, and {sum(len(each.acks) for each in (*pooled, clients))} pooled ones"
 
 
-@case("return-to-1.0.0")
+@case("return-to-1.1.0")
 def return_to_previous(context):
     """Under load, the cluster is upgraded, fails over, takes a backup, and returns. Every feature keeps its data."""
-    release = released.V1_0_0
+    release = released.V1_1_0
     installation = Installation(context, release)
     cluster = installation.cluster
     for image in (IMAGE, cluster.image):
@@ -287,3 +287,4 @@ add_cases(released.V0_5_0)
 add_cases(released.V0_6_0)
 add_cases(released.V0_7_0)
 add_cases(released.V1_0_0)
+add_cases(released.V1_1_0)

@@ -1,4 +1,4 @@
-"""Upgrade from releases 0.2.0 to 1.0.0, with TLS, backups, declared roles, slots and the pooler in use."""
+"""Upgrade from releases 0.2.0 to 1.1.0, with TLS, backups, declared roles, slots and the pooler in use."""
 
 import re
 
@@ -166,10 +166,16 @@ def upgrade_from_1_0_0(context):
     return upgrade_with_features(context, released.V1_0_0)
 
 
-@case("return-to-1.0.0", own=True, **VALUES)
-def return_to_1_0_0(context):
+@case("upgrade-from-1.1.0", own=True, **VALUES)
+def upgrade_from_1_1_0(context):
+    """The same upgrade from 1.1.0."""
+    return upgrade_with_features(context, released.V1_1_0)
+
+
+@case("return-to-1.1.0", own=True, **VALUES)
+def return_to_1_1_0(context):
     """The same upgrade, followed by helm rollback."""
-    return upgrade_with_features(context, released.V1_0_0, roll_back=True)
+    return upgrade_with_features(context, released.V1_1_0, roll_back=True)
 
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)
