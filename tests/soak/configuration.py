@@ -55,7 +55,7 @@ class Configuration:
                       "remove_data_directory_on_rewind_failure": self.reclone == "remove",
                       "remove_data_directory_on_diverged_timelines": self.reclone == "remove"}
         if self.logical_slot:
-            parameters["wal_level"] = "logical"
+            parameters.update(wal_level="logical", max_replication_slots=15)
         if self.standby_cluster:  # its clones and rewinds wait for a spread checkpoint
             parameters["checkpoint_completion_target"] = 0
         if self.archive in ("command", "push"):

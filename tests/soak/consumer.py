@@ -1,4 +1,4 @@
-"""A logical replication client that reads the table "ledger" from a permanent slot."""
+"""Logical replication clients that read the table "ledger", each from a permanent slot of its own."""
 import contextlib
 import select
 import struct
@@ -11,16 +11,19 @@ import psycopg2.extras
 from .session import parameters
 from .workload import Workload
 
-SLOT = "cdc"
+# The slots are created in this order, which is not that of their names. Their consumers confirm at different
+# intervals, in seconds, so that the positions differ too.
+SLOTS = {"cdc_c": 1, "cdc_a": 4, "cdc_b": 2}
 DECLARATION = {"type": "logical", "database": "postgres", "plugin": "pgoutput"}
 INSERT_HEADER = struct.Struct("!cIcHcI")  # pgoutput: type, relation, tuple kind, columns, column kind, length
 
 
 class Consumer:
-    def __init__(self, workload: Workload) -> None:
-        self.workload = workload
+    def __init__(self, workload: Workload, slot: str) -> None:
+        self.workload, self.slot = workload, slot
         self.rows: set[int] = set()
         self.error = ""
+        self.recreated = False  # in this round
         self.ending = threading.Event()
         threading.Thread(target=self._run, daemon=True).start()
 
@@ -38,7 +41,8 @@ class Consumer:
                 self.error = str(error).strip()
 
     def _stream(self, cursor: Any, node: Any) -> None:
-        cursor.start_replication(SLOT, options={"proto_version": "1", "publication_names": "ledger"}, status_interval=1)
+        cursor.start_replication(self.slot, options={"proto_version": "1", "publication_names": "ledger"},
+                                 status_interval=SLOTS[self.slot])
         self.error = ""
         transaction = []
         while not self.ending.is_set() and self.workload.primary is node:

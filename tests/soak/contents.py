@@ -1,4 +1,4 @@
-"""Check 3: the standbys, the logical consumer and a restore match the primary."""
+"""Check 3: the standbys, the logical consumers and a restore match the primary."""
 import contextlib
 import functools
 import os
@@ -70,10 +70,11 @@ def check_copies(site: Site) -> None:
 
 def check_consumer(consumer: Consumer, rows: set[int]) -> None:
     try:
-        wait_for("the logical consumer", lambda: rows <= consumer.rows, 60, 0.5)
+        wait_for(f"the consumer of {consumer.slot}", lambda: rows <= consumer.rows, 60, 0.5)
     except Timeout:
         missed = sorted(rows - consumer.rows)
-        raise Finding(3, f"the logical consumer missed {len(missed)} rows, from {missed[0]} to {missed[-1]}") from None
+        raise Finding(3, f"the consumer of {consumer.slot} missed {len(missed)} rows,"
+                         f" from {missed[0]} to {missed[-1]}") from None
 
 
 def take_base_backup(site: Site, primary: Node) -> None:

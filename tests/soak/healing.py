@@ -11,7 +11,7 @@ from lab.docker import CommandFailed
 
 from . import transfers
 from .actions import attempt
-from .consumer import SLOT, Consumer
+from .consumer import Consumer
 from .deployment import Site
 from .history import Ack, Event, Finding
 from .remedies import LIMIT_S, Progress, command_in, note_command
@@ -46,8 +46,8 @@ def state_of(node: Node) -> tuple[bool, str]:
 
 
 class Healing:
-    def __init__(self, site: Site, workload: Workload, consumer: Consumer | None) -> None:
-        self.site, self.workload, self.consumer = site, workload, consumer
+    def __init__(self, site: Site, workload: Workload, consumers: list[Consumer]) -> None:
+        self.site, self.workload, self.consumers = site, workload, consumers
         self.marker: Ack | None = None  # a commit from after the faults
         self.acks: list[Ack] = []  # the commits that were acknowledged before `rows` was read
         self.rows: set[int] = set()  # on the primary of the whole cluster
@@ -103,8 +103,8 @@ class Healing:
             if node is not primary and site.follows_soon(node):
                 self._require_standby(node, self.marker)
         self._require_synchronous(primary, {name for name, state in senders if state in ("sync", "quorum")})
-        if self.consumer:
-            self._require_slots(self.consumer, primary, self.marker)
+        for consumer in self.consumers:
+            self._require_slots(consumer, primary, self.marker)
         if site.pooler:
             with self.workload.through_pooler() as session:
                 self.workload.acks.append(self.workload.insert(session, timeout=5))
@@ -138,15 +138,15 @@ class Healing:
         require(named and named == synchronous, f"/sync names {named}, and {primary} waits for {synchronous}")
 
     def _require_slots(self, consumer: Consumer, primary: Node, marker: Ack) -> None:
-        require(marker.row in consumer.rows, f"the logical consumer receives no new commits ({consumer.error})")
+        require(marker.row in consumer.rows, f"{consumer.slot} delivers no new commits ({consumer.error})")
         for node in set(self.site.data) - {primary, self.site.delayed, self.site.cascading}:
             protected = query(primary, "select 1 from pg_replication_slots where slot_name = %s"
                                        " and catalog_xmin is not null", node.name)
             if not query(node, "select 1 from pg_replication_slots where slot_name = %s and not temporary"
-                               " and not conflicting and wal_status <> 'lost'", SLOT):
+                               " and not conflicting and wal_status <> 'lost'", consumer.slot):
                 # They hold the slot's restart_lsn back, perhaps to before the WAL of a new clone.
                 transfers.finish(primary, random.Random(0))
-                raise NotWhole(f"{node} has no copy of the logical slot")
+                raise NotWhole(f"{node} has no copy of {consumer.slot}")
             require(protected, f"{primary} has no feedback from {node} that keeps catalog rows for its slot")
 
     # --- the operator ---
@@ -174,7 +174,7 @@ class Healing:
             return "the mistakes are corrected"
         if code == "config-rejected" and not self.site.corrected:
             return None  # it blames settings that are valid
-        if code == "slot-failing" and self.consumer and node is self.workload.primary:
+        if code == "slot-failing" and self.consumers and node is self.workload.primary:
             return self._recreate_slot(node, message)
         if code == "replay-stalled" and node is self.site.delayed and "To give up the backlog" in message:
             return None  # it must repair itself once it has replayed its backlog
@@ -186,17 +186,22 @@ class Healing:
     def _recreate_slot(self, primary: Node, message: str) -> str | None:
         """As docs/runbook.md says. Whether the slot should have survived is for check 3 to judge."""
         transfers.finish(primary, random.Random(0))  # a new slot waits for them
-        if "invalidated" in message:
-            query(primary, "select pg_drop_replication_slot(%s)", SLOT)
-            created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
-            wait_for("the new slot", lambda: query(primary, created, SLOT), 90, 0.5)
-        elif "pg_create_logical_replication_slot" in message or "no copy" in message:
-            query(primary, "select pg_create_logical_replication_slot(%s, 'pgoutput')", SLOT, timeout=60)
-        else:
+        usable = ("select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
+                  " and wal_status <> 'lost'")
+        # The message names only the first slot, and counts the others.
+        lost = [consumer for consumer in self.consumers if not query(primary, usable, consumer.slot)]
+        if not lost or not ("invalidated" in message or "no copy" in message):
             return None
+        for consumer in lost:
+            if query(primary, "select 1 from pg_replication_slots where slot_name = %s", consumer.slot):
+                query(primary, "select pg_drop_replication_slot(%s)", consumer.slot)
+            else:
+                query(primary, "select pg_create_logical_replication_slot(%s, 'pgoutput')", consumer.slot, timeout=60)
+            consumer.recreated = True
+        wait_for("the new slots", lambda: all(query(primary, usable, consumer.slot) for consumer in lost), 90, 0.5)
         self.site.round.events.append(Event("slot recreated", primary.name, time.monotonic(), time.monotonic()))
         self.marker = None
-        return "the logical slot is created again"
+        return f"{len(lost)} logical slots are created again"
 
 
 def correct_mistakes(site: Site) -> None:

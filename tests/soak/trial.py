@@ -1,5 +1,6 @@
 """One seed from start to end: sets the cluster up, plays the rounds, and applies the checks after each."""
 import concurrent.futures
+import functools
 import json
 import random
 import threading
@@ -14,7 +15,7 @@ from . import contents, doctor, history, returns, second_site
 from .actions import edit_config
 from .compare import CompareWatch
 from .configuration import LONG_DELAY_S, Configuration
-from .consumer import DECLARATION, SLOT, Consumer
+from .consumer import DECLARATION, SLOTS, Consumer
 from .deployment import Site
 from .faults import NoSuchProcess
 from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
@@ -32,7 +33,7 @@ class Trial:
         self.configuration = configuration
         self.site = Site(configuration, lane, image, logs)
         self.workload = Workload(self.site, seed)
-        self.consumer: Consumer | None = None
+        self.consumers: list[Consumer] = []
         self.doctor: doctor.DoctorWatch | None = None
         self.compare: CompareWatch | None = None
         self.lock = threading.Lock()
@@ -72,7 +73,7 @@ class Trial:
     def _close(self, keep: bool) -> None:
         self.aborted.set()
         self.workload.ending.set()
-        for thread in (self.consumer, self.doctor, self.compare):
+        for thread in (*self.consumers, self.doctor, self.compare):
             if thread:
                 thread.ending.set()
         try:
@@ -94,13 +95,13 @@ class Trial:
         for node in site.machines():
             if node not in site.cluster.voters:
                 site.start(node)
-        if self.configuration.logical_slot:
-            edit_config(site, "-s", f"slots.{SLOT}={json.dumps(DECLARATION)}")
+        for slot in SLOTS if self.configuration.logical_slot else ():
+            edit_config(site, "-s", f"slots.{slot}={json.dumps(DECLARATION)}")
             created = "select 1 from pg_replication_slots where slot_name = %s and confirmed_flush_lsn is not null"
-            wait_for("the logical slot", lambda: query(primary, created, SLOT), 120, 0.5)
-            self.consumer = Consumer(self.workload)
+            wait_for(f"the slot {slot}", functools.partial(query, primary, created, slot), 120, 0.5)
+            self.consumers.append(Consumer(self.workload, slot))
         self.workload.start()
-        primary, marker = Healing(site, self.workload, self.consumer).wait()
+        primary, marker = Healing(site, self.workload, self.consumers).wait()
         self.copied_until = marker.sent
         if self.configuration.archive != "none":
             contents.take_base_backup(site, primary)
@@ -132,7 +133,7 @@ class Trial:
         if site.round.undone:
             self.workload.forget(*site.round.undone, site.round.restored_as)
         self._check_observations()
-        healing = Healing(site, self.workload, self.consumer)
+        healing = Healing(site, self.workload, self.consumers)
         try:
             primary, marker = healing.wait()
         finally:
@@ -323,12 +324,15 @@ class Trial:
     def _check_slot(self, primary: Node) -> None:
         """docs/replication/slots.md: a slot survives if the promoted standby had its copy."""
         round_ = self.site.round
-        if not (self.consumer and round_.had(("slot recreated",))):
+        recreated = [consumer for consumer in self.consumers if consumer.recreated]
+        if not recreated:
             return
         if not (len(self._promotions()) > 1 or round_.replaced or primary is self.site.cascading):
-            raise Finding(3, "the logical slot was lost, although every standby had a copy")
+            raise Finding(3, f"the slot {recreated[0].slot} was lost, although every standby had a copy")
         earlier = {ack.row for ack in list(self.workload.acks) if ack.at < self.copied_until}
-        self.consumer.rows |= ledger_of(primary) - earlier
+        for consumer in recreated:
+            consumer.rows |= ledger_of(primary) - earlier
+            consumer.recreated = False
 
     def _finish(self, short: bool) -> None:
         site = self.site
@@ -349,8 +353,8 @@ class Trial:
         contents.release_locks(primary)
         for node in site.copies:
             contents.amcheck(node.name, node)
-        if self.consumer:
-            contents.check_consumer(self.consumer, ledger_of(primary))
+        for consumer in self.consumers:
+            contents.check_consumer(consumer, ledger_of(primary))
         if self.configuration.archive != "none":
             contents.check_restore(site, primary)
         if self.configuration.archive == "backups" and not short:
