@@ -13,6 +13,9 @@ struct slot_position {
     lsn_t lsn;
 };
 
+/* The position of a logical slot that exists or is about to, but which no standby can copy yet. */
+#define SLOT_ANNOUNCED ((lsn_t)1)
+
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
 struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
@@ -25,6 +28,9 @@ struct status {
     bool reports_unusable;
     size_t n_unusable, unusable_capacity;
     struct slot_position *unusable;
+    /* "pgvigil_undeclared_slots": the primary's other logical slots. Sorted by name. */
+    size_t n_undeclared, undeclared_capacity;
+    struct slot_position *undeclared;
     bool slot_sync; /* "pgvigil_slot_sync": the logical slots are failover slots (PostgreSQL 17) */
 };
 
@@ -36,6 +42,10 @@ void status_copy(struct status *to, const struct status *from);
 lsn_t status_slot_position(const struct status *status, const char *name);
 /* Sets the slot's position, unless `lsn` is LSN_NONE. */
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
+void status_remove_slot(struct status *status, const char *name);
+void status_add_undeclared(struct status *status, const char *name);
+/* True if the slot has a position, or is listed as undeclared. */
+bool status_has_slot(const struct status *status, const char *name);
 void status_mark_unusable(struct status *status, const char *name);
 bool status_is_unusable(const struct status *status, const char *name);
 void status_add_retained(struct status *status, const char *name);

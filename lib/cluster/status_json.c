@@ -8,6 +8,7 @@
 
 #define SLOT_SYNC "pgvigil_slot_sync"
 #define UNUSABLE "pgvigil_unusable_slots"
+#define UNDECLARED "pgvigil_undeclared_slots"
 
 void status_slots_from_json(const json_t *slots, struct status *status)
 {
@@ -22,22 +23,13 @@ void status_slots_from_json(const json_t *slots, struct status *status)
     named_sort(status->slots, status->n_slots, sizeof(*status->slots));
 }
 
-static void read_unusable_slots(const json_t *unusable, struct status *status)
+static void read_names(const json_t *names, void (*add)(struct status *, const char *),
+                       struct status *status)
 {
-    status->reports_unusable = unusable != NULL;
-    for (size_t i = 0; i < json_array_size(unusable); i++) {
-        const json_t *name = json_array_get(unusable, i);
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const json_t *name = json_array_get(names, i);
         if (is_json_string(name) && json_string_length(name) < LIMIT_NAME)
-            status_mark_unusable(status, json_string_value(name));
-    }
-}
-
-static void read_retain_slots(const json_t *retain, struct status *status)
-{
-    for (size_t i = 0; i < json_array_size(retain); i++) {
-        const json_t *name = json_array_get(retain, i);
-        if (is_json_string(name) && json_string_length(name) < LIMIT_NAME)
-            status_add_retained(status, json_string_value(name));
+            add(status, json_string_value(name));
     }
 }
 
@@ -59,8 +51,10 @@ static enum err_code read_status_object(const json_t *object, struct status *sta
     status->optime = (lsn_t)optime;
     status->slot_sync = json_true_at(object, SLOT_SYNC);
     status_slots_from_json(slots, status);
-    read_unusable_slots(json_object_get(object, UNUSABLE), status);
-    read_retain_slots(retain, status);
+    status->reports_unusable = json_object_get(object, UNUSABLE) != NULL;
+    read_names(json_object_get(object, UNUSABLE), status_mark_unusable, status);
+    read_names(json_object_get(object, UNDECLARED), status_add_undeclared, status);
+    read_names(retain, status_add_retained, status);
     return ERR_OK;
 }
 
@@ -92,6 +86,14 @@ json_t *status_slots_to_json(const struct status *status)
     return slots;
 }
 
+static json_t *names_to_json(const struct slot_position *slots, size_t n)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < n; i++)
+        json_array_append_new(names, json_string(slots[i].name));
+    return names;
+}
+
 void status_write(struct text *to, const struct status *status)
 {
     auto_json json_t *object = json_object();
@@ -106,11 +108,10 @@ void status_write(struct text *to, const struct status *status)
     }
     if (status->slot_sync)
         json_object_set_new(object, SLOT_SYNC, json_true());
-    if (status->reports_unusable) {
-        json_t *unusable = json_array();
-        for (size_t i = 0; i < status->n_unusable; i++)
-            json_array_append_new(unusable, json_string(status->unusable[i].name));
-        json_object_set_new(object, UNUSABLE, unusable);
-    }
+    if (status->reports_unusable)
+        json_object_set_new(object, UNUSABLE, names_to_json(status->unusable, status->n_unusable));
+    if (status->n_undeclared > 0)
+        json_object_set_new(object, UNDECLARED,
+                            names_to_json(status->undeclared, status->n_undeclared));
     json_write(to, object);
 }

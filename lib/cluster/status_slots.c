@@ -9,6 +9,7 @@ void status_done(struct status *status)
     free(status->slots);
     free(status->retain);
     free(status->unusable);
+    free(status->undeclared);
     *status = (struct status){ .optime = LSN_NONE };
 }
 
@@ -17,7 +18,9 @@ void status_copy(struct status *to, const struct status *from)
     to->optime = from->optime;
     to->slot_sync = from->slot_sync;
     to->reports_unusable = from->reports_unusable;
-    to->n_slots = to->n_retain = to->n_unusable = 0;
+    to->n_slots = to->n_retain = to->n_unusable = to->n_undeclared = 0;
+    for (size_t i = 0; i < from->n_undeclared; i++)
+        status_add_undeclared(to, from->undeclared[i].name);
     for (size_t i = 0; i < from->n_unusable; i++)
         status_mark_unusable(to, from->unusable[i].name);
     for (size_t i = 0; i < from->n_slots; i++)
@@ -36,6 +39,24 @@ void status_add_slot(struct status *status, const char *name, lsn_t lsn)
 {
     if (lsn != LSN_NONE)
         named_add(status->slots, status->n_slots, status->slots_capacity, name)->lsn = lsn;
+}
+
+void status_remove_slot(struct status *status, const char *name)
+{
+    struct slot_position *slot = named_find(status->slots, status->n_slots, name);
+    if (slot != NULL)
+        memmove(slot, slot + 1, (size_t)(&status->slots[--status->n_slots] - slot) * sizeof(*slot));
+}
+
+void status_add_undeclared(struct status *status, const char *name)
+{
+    (void)named_add(status->undeclared, status->n_undeclared, status->undeclared_capacity, name);
+}
+
+bool status_has_slot(const struct status *status, const char *name)
+{
+    return status_slot_position(status, name) != LSN_NONE ||
+           named_find(status->undeclared, status->n_undeclared, name) != NULL;
 }
 
 void status_mark_unusable(struct status *status, const char *name)

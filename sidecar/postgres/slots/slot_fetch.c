@@ -1,67 +1,81 @@
 #include "sidecar/postgres/slots/slot_fetch.h"
 
-#include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "sidecar/postgres/slots/slots.h"
-#include "sidecar/postgres/version.h"
+#include "sidecar/postgres/slots/slot_seed.h"
+#include "sidecar/postgres/slots/slot_source.h"
 #include "json/json.h"
 
-#define ANCHOR SLOT_RESERVED_PREFIX "seed"
-
 enum { ASK_MS = 5000, QUERY_MS = 12000, REPLAY_MS = 10000, READY_MS = 3000, POLL_MS = 100 };
+enum { REPLACEMENTS_MAX = 3 }; /* attempts for one slot, each after a new look at the primary */
+
+/* The state of one task. */
+struct item {
+    const struct slot_spec *slot;
+    bool asked;                 /* a result from the primary has covered it */
+    struct slot_source *source; /* of this round; NULL if the slot is not part of it */
+    const char *obstacle;       /* static; NULL: none was found */
+    bool replaced;              /* in this round */
+    unsigned blocks;            /* how often it has ended a round */
+};
 
 struct slot_fetch {
     const struct pg_server *server;
     struct slot_fetch_spec spec;
+    bool seeds;
+    char host[LIMIT_URL];
+    int port;
+    size_t n;
+    struct item *items;
     struct tool_call *tool;
     struct source *timer, *work;
-    struct session *session, *anchor;
+    struct session *session;
+    struct slot_seed *seed;
     void (*tick)(struct slot_fetch *fetch);
     struct mono until; /* deadline of the current wait */
-    struct err err;
-    bool replacing; /* the local slot of this name is being dropped */
-
-    /* The primary's slot. */
-    lsn_t restart_lsn, confirmed_lsn;
-    uint64_t catalog_xmin; /* with its epoch */
-    bool synced;
-    struct slot_file file;
-    bool snapshot_too_large;
-    size_t len; /* of the snapshot; 0: there is none */
-    unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
-
-    unsigned char reply[34], feedback[25];
-    struct session_message messages[2];
+    struct err err;    /* of every slot that has no obstacle of its own */
 };
+
+/* Declares `item`. */
+#define for_each_item(fetch)                                                                       \
+    for (struct item *item = (fetch)->items; item < (fetch)->items + (fetch)->n; item++)
 
 static const struct pg_facts *current_pg_facts(const struct slot_fetch *fetch)
 {
     return &probe_state(fetch->server->probe)->facts;
 }
 
-static void fail(struct slot_fetch *fetch, const char *why)
+static bool is_synchronized(const struct slot_fetch *fetch, const struct item *item)
 {
-    struct err err;
-    err_set(&err, ERR_REFUSED, "%s", why);
-    fetch->spec.done(fetch->spec.arg, &err, NULL);
+    const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), item->slot->name);
+    return fetch->seeds && slot != NULL && slot->synced;
 }
 
-static void query(struct slot_fetch *fetch, struct session *session, const char *sql,
-                  session_done_fn *done)
+const char *slot_fetch_error(const struct slot_fetch *fetch, size_t index)
 {
-    const struct session_query request = {
-        .sql = sql,
-        .messages = fetch->messages,
-        .n_messages = sizeof(fetch->messages) / sizeof(fetch->messages[0]),
-        .deadline = mono_add(loop_now(fetch->server->loop), QUERY_MS),
-        .done = done,
-        .arg = fetch,
-    };
-    session_query(session, &request);
+    const struct item *item = &fetch->items[index];
+    if (is_synchronized(fetch, item))
+        return NULL;
+    if (item->obstacle != NULL)
+        return item->obstacle;
+    if (fetch->err.code != ERR_OK)
+        return fetch->err.text;
+    return fetch->seeds ? "PostgreSQL has not synchronized it yet; see the server log" : NULL;
+}
+
+static void fail(struct slot_fetch *fetch, const char *why)
+{
+    err_set(&fetch->err, ERR_REFUSED, "%s", why);
+    fetch->spec.done(fetch->spec.arg, NULL);
+}
+
+static void leave_round(struct item *item, const char *obstacle)
+{
+    free(take(item->source));
+    item->obstacle = obstacle;
 }
 
 static void on_timer(void *arg)
@@ -87,315 +101,280 @@ static bool poll_again(struct slot_fetch *fetch)
     return true;
 }
 
-/* ---- synchronize ---- */
+/* ---- the end of a round ---- */
+
+static void begin_round(struct slot_fetch *fetch, const struct item *first);
 
 static void poll_until_synced(struct slot_fetch *fetch)
 {
-    const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
-    if (slot != NULL && slot->synced)
-        fetch->spec.done(fetch->spec.arg, NULL, NULL);
-    else if (!poll_again(fetch))
-        fail(fetch, fetch->err.code != ERR_OK
-                        ? fetch->err.text
-                        : "PostgreSQL has not synchronized it yet; see the server log");
+    bool waits = false;
+    for_each_item (fetch)
+        waits |= item->obstacle == NULL && !is_synchronized(fetch, item);
+    if (!waits || !poll_again(fetch))
+        fetch->spec.done(fetch->spec.arg, NULL);
 }
 
-static void ignore_answer(void *arg, const struct session_answer *answer)
+static void end_round(struct slot_fetch *fetch)
 {
-    (void)arg;
-    (void)answer;
+    for_each_item (fetch)
+        if (!item->asked && !is_synchronized(fetch, item)) {
+            begin_round(fetch, item);
+            return;
+        }
+    begin_wait(fetch, poll_until_synced, READY_MS);
 }
 
-/* Cancels pg_sync_replication_slots() once it has tried every slot and waits to try again. It would
- * otherwise go on for as long as any slot lags, also one that can never be synchronized. */
-static void end_sync_after_first_pass(struct slot_fetch *fetch)
+/* ---- synchronize ---- */
+
+static struct item *find_item(const struct slot_fetch *fetch, const char *name)
 {
-    auto_text struct text sql =
-        text_newf(256,
-                  "SELECT pg_cancel_backend(pid) FROM pg_stat_activity"
-                  " WHERE pid = %d AND wait_event = 'ReplicationSlotsyncMain'",
-                  session_backend_pid(fetch->session));
-    if (!session_busy(fetch->anchor))
-        query(fetch, fetch->anchor, text_str(&sql), ignore_answer);
-    source_arm_in(fetch->timer, POLL_MS);
+    for_each_item (fetch)
+        if (text_equal(item->slot->name, name))
+            return item;
+    return NULL;
 }
 
-static void run_slot_sync(struct slot_fetch *fetch);
-
-/* Handles the result of pg_sync_replication_slots(). If a local slot has the same name, retries and
- * drops it; by then the primary is known to accept the connection. */
-static void on_slot_sync_done(void *arg, const struct session_answer *answer)
+/* A slot that blocks again after its replacement was restored from its spare. */
+static const struct slot_spec *replaceable(void *arg, const char *name)
 {
     struct slot_fetch *fetch = arg;
-    const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
-    bool name_taken = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
-    bool canceled =
-        fetch->tick == end_sync_after_first_pass && strcmp(answer->sqlstate, "57014") == 0;
-    fetch->err = canceled ? (struct err){ .code = ERR_OK } : *answer->err;
-    if (text_starts_with(answer->sqlstate, "08")) {
-        err_wrap(&fetch->err, "pg_hba.conf on the primary must admit the replication role to "
-                              "postgresql.database");
-        fail(fetch, fetch->err.text);
-    } else if (name_taken && !fetch->replacing && strstr(answer->err->text, "same name") != NULL) {
-        fetch->replacing = true;
-        run_slot_sync(fetch);
-    } else {
-        begin_wait(fetch, poll_until_synced, READY_MS);
-    }
+    struct item *item = find_item(fetch, name);
+    const struct pg_slot_fact *own = slots_find(current_pg_facts(fetch), name);
+    if (item == NULL || item->replaced || (item->source == NULL && (own == NULL || !own->lost)))
+        return NULL;
+    item->replaced = true;
+    return item->slot;
 }
 
-/* Runs pg_sync_replication_slots(). First terminates the slot sync worker, to drop its temporary
- * slot, whose restart_lsn and catalog_xmin are too new. */
-static void run_slot_sync(struct slot_fetch *fetch)
+static void on_seeded(void *arg, const char *error, const char *blocker)
 {
-    auto_text struct text sql = text_new(1024);
-    if (fetch->replacing)
-        text_addf(&sql,
-                  "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                  " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery();",
-                  fetch->spec.slot.name);
-    text_add(&sql, "SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
-                   " WHERE backend_type = 'slotsync worker'; SELECT pg_sync_replication_slots()");
-    query(fetch, fetch->session, text_str(&sql), on_slot_sync_done);
-    if (version_retries_slot_sync(pg_server_version(fetch->server)))
-        begin_wait(fetch, end_sync_after_first_pass, QUERY_MS);
-}
-
-/* ---- the anchor: a temporary physical slot at the primary slot's LSN and catalog_xmin ---- */
-
-static void on_temp_slot_moved(void *arg, const struct session_answer *answer)
-{
-    if (answer->code == ERR_OK)
-        run_slot_sync(arg);
+    struct slot_fetch *fetch = arg;
+    struct item *item = find_item(fetch, blocker);
+    if (blocker[0] != '\0')
+        err_set(&fetch->err, ERR_REFUSED,
+                "this standby's own slot %s blocks slot synchronization%s%s", blocker,
+                item != NULL ? ": " : "; drop it there if nothing needs it",
+                item == NULL             ? ""
+                : item->obstacle != NULL ? item->obstacle
+                                         : "its replacement has failed; see the server log");
+    else if (error != NULL)
+        err_set(&fetch->err, ERR_REFUSED, "%s", error);
+    fetch->seed = slot_seed_free(fetch->seed);
+    if (item != NULL && item->obstacle == NULL && item->blocks++ < REPLACEMENTS_MAX)
+        begin_round(fetch, item);
     else
-        fail(arg, answer->err->text);
+        end_round(fetch);
 }
 
-static void put_big_endian(unsigned char *to, uint64_t number, size_t bytes)
+static void begin_seed(struct slot_fetch *fetch)
 {
-    for (size_t i = 0; i < bytes; i++)
-        to[i] = (unsigned char)(number >> (8 * (bytes - 1 - i)));
-}
-
-/* Moves the new temporary slot to the primary slot's restart_lsn and catalog_xmin, by sending it a
- * standby status update and a hot standby feedback message. */
-static void on_temp_slot_created(void *arg, const struct session_answer *answer)
-{
-    struct slot_fetch *fetch = arg;
-    char lsn[LSN_TEXT_MAX];
-    if (answer->code != ERR_OK) {
-        fail(fetch, answer->err->text);
-        return;
+    struct slot_seed_spec spec = { UINT64_MAX, UINT64_MAX, replaceable, on_seeded, fetch };
+    for_each_item (fetch) {
+        if (item->source != NULL && item->source->restart_lsn < spec.restart_lsn)
+            spec.restart_lsn = item->source->restart_lsn;
+        if (item->source != NULL && item->source->catalog_xmin < spec.catalog_xmin)
+            spec.catalog_xmin = item->source->catalog_xmin;
     }
-    fetch->reply[0] = 'r';
-    put_big_endian(fetch->reply + 9, fetch->restart_lsn, 8);
-    fetch->feedback[0] = 'h';
-    put_big_endian(fetch->feedback + 17, fetch->catalog_xmin, 4);
-    put_big_endian(fetch->feedback + 21, fetch->catalog_xmin >> 32, 4);
-    fetch->messages[0] = (struct session_message){ fetch->reply, sizeof(fetch->reply) };
-    fetch->messages[1] = (struct session_message){ fetch->feedback, sizeof(fetch->feedback) };
-    auto_text struct text command = text_newf(256, "START_REPLICATION SLOT " ANCHOR " PHYSICAL %s",
-                                              lsn_format(current_pg_facts(fetch)->replayed, lsn));
-    query(fetch, fetch->anchor, text_str(&command), on_temp_slot_moved);
+    fetch->err = (struct err){ .code = ERR_OK };
+    fetch->seed = slot_seed_start(fetch->server, &spec);
 }
 
-/* ---- the snapshot ---- */
+/* ---- the snapshots ---- */
 
 struct snapshot_job {
     struct slot_fetch *fetch; /* not to be used in the worker thread */
-    bool seed;
-    char directory[LIMIT_PATH], slot[LIMIT_NAME];
-    lsn_t lsn;
-    size_t len;
-    unsigned char bytes[LIMIT_SLOT_SNAPSHOT];
-    enum err_code code;
+    bool seeds;
+    char directory[LIMIT_PATH];
     struct err err;
+    size_t n;
+    struct slot_source sources[];
 };
 
-static void write_snapshot(void *arg)
+static void write_snapshots(void *arg)
 {
     struct snapshot_job *job = arg;
-    if (job->len > 0 && job->seed)
-        job->code = slot_snapshot_write(job->directory, job->lsn, job->bytes, job->len, &job->err);
-    else if (job->len > 0)
-        job->code = slot_snapshot_stage(job->directory, job->slot, job->bytes, job->len, &job->err);
+    for (size_t i = 0; i < job->n && job->err.code == ERR_OK; i++) {
+        const struct slot_source *source = &job->sources[i];
+        if (source->snapshot_len > 0 && job->seeds)
+            (void)slot_snapshot_write(job->directory, source->restart_lsn, source->snapshot,
+                                      source->snapshot_len, &job->err);
+        else if (source->snapshot_len > 0)
+            (void)slot_snapshot_stage(job->directory, source->file.name, source->snapshot,
+                                      source->snapshot_len, &job->err);
+    }
 }
 
-static void on_snapshot_written(void *arg)
+static void on_snapshots_written(void *arg)
 {
     auto_free struct snapshot_job *job = arg;
     struct slot_fetch *fetch = job->fetch;
     fetch->work = source_free(fetch->work);
-    if (job->code != ERR_OK)
+    if (job->err.code != ERR_OK)
         fail(fetch, job->err.text);
-    else if (job->seed)
-        query(fetch, fetch->anchor, "CREATE_REPLICATION_SLOT " ANCHOR " TEMPORARY PHYSICAL",
-              on_temp_slot_created);
+    else if (job->n == 0)
+        end_round(fetch);
+    else if (job->seeds)
+        begin_seed(fetch);
     else
-        fetch->spec.done(fetch->spec.arg, NULL, &fetch->file);
+        fetch->spec.done(fetch->spec.arg, &job->sources[0].file);
 }
 
-/* Writes the primary's decoding snapshot to disk. Without it, decoding may become consistent too
+/* Writes the primary's decoding snapshots to disk. Without one, decoding may become consistent too
  * late: PostgreSQL would not synchronize the slot, and a copy of the slot would silently skip
  * changes. */
-static void save_snapshot(struct slot_fetch *fetch)
+static void save_snapshots(struct slot_fetch *fetch)
 {
-    struct snapshot_job *job = mem_struct(struct snapshot_job);
+    size_t n = 0;
+    for_each_item (fetch)
+        n += item->source != NULL;
+    struct snapshot_job *job = mem_new(sizeof(*job) + n * sizeof(job->sources[0]));
     job->fetch = fetch;
-    job->lsn = fetch->restart_lsn;
-    job->len = fetch->len;
-    memcpy(job->bytes, fetch->bytes, fetch->len);
-    job->seed = fetch->spec.seed;
-    text_copy(job->slot, sizeof(job->slot), fetch->spec.slot.name);
+    job->seeds = fetch->seeds;
+    for_each_item (fetch)
+        if (item->source != NULL)
+            job->sources[job->n++] = *item->source;
     text_copy(job->directory, sizeof(job->directory),
-              job->seed ? fetch->server->paths.data : fetch->server->paths.state_dir);
-    fetch->work = loop_work(fetch->server->loop, write_snapshot, on_snapshot_written, free, job);
+              job->seeds ? fetch->server->paths.data : fetch->server->paths.state_dir);
+    fetch->work = loop_work(fetch->server->loop, write_snapshots, on_snapshots_written, free, job);
 }
 
-/* ---- the copy ---- */
+/* ---- preconditions on the standby ---- */
 
 /* Returns why the slot cannot be copied, or NULL if the state file and the snapshot give a slot
  * that decodes every change. */
-static const char *why_not_copyable(struct slot_fetch *fetch)
+static const char *why_not_copyable(const struct item *item)
 {
-    struct slot_file *file = &fetch->file;
-    if (!slot_file_is_intact(file) ||
-        (fetch->synced && !slot_file_clear_synced(file, fetch->spec.slot.plugin)))
+    struct slot_source *source = item->source;
+    if (!slot_file_is_intact(&source->file) ||
+        (source->synced && !slot_file_clear_synced(&source->file, item->slot->plugin)))
         return "the primary's state file has an unknown format, so it cannot be copied";
-    if (slot_file_restart_lsn(file) != fetch->restart_lsn)
+    if (slot_file_restart_lsn(&source->file) != source->restart_lsn)
         return "the primary's slot moved while it was being read";
-    if (fetch->snapshot_too_large)
+    if (source->snapshot_too_large)
         return "its decoding snapshot is too large to copy. Let the slot's consumer catch up, and "
                "end long transactions";
     return NULL;
 }
 
-static void begin_copy(struct slot_fetch *fetch)
+static const char *find_obstacle(const struct slot_fetch *fetch, const struct item *item,
+                                 const PGresult *result, int row)
 {
-    const char *error = why_not_copyable(fetch);
-    text_copy(fetch->file.name, sizeof(fetch->file.name), fetch->spec.slot.name);
-    fetch->file.has_snapshot = fetch->len > 0;
-    if (error != NULL)
-        fail(fetch, error);
-    else
-        save_snapshot(fetch);
+    if (*PQgetvalue(result, row, 0) != 't')
+        return "this standby lacks the WAL at the slot's restart_lsn, so a failover to it would "
+               "lose the slot. Let the slot's consumer catch up";
+    if (*PQgetvalue(result, row, 1) != 't')
+        return "all replication slots are in use; raise max_replication_slots";
+    return fetch->seeds ? NULL : why_not_copyable(item);
 }
-
-/* ---- preconditions on the standby ---- */
 
 static void on_standby_checked(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
-    if (answer->code != ERR_OK)
+    int row = 0;
+    if (answer->code != ERR_OK) {
         fail(fetch, answer->err->text);
-    else if (*PQgetvalue(answer->result, 0, 0) != 't')
-        fail(fetch,
-             "this standby lacks the WAL at the slot's restart_lsn, so a failover to it would "
-             "lose the slot. Let the slot's consumer catch up");
-    else if (*PQgetvalue(answer->result, 0, 1) != 't')
-        fail(fetch, "all replication slots are in use; raise max_replication_slots");
-    else if (fetch->spec.seed)
-        save_snapshot(fetch);
-    else
-        begin_copy(fetch);
+        return;
+    }
+    for_each_item (fetch) {
+        const char *obstacle =
+            item->source != NULL ? find_obstacle(fetch, item, answer->result, row++) : NULL;
+        if (obstacle != NULL)
+            leave_round(item, obstacle);
+    }
+    save_snapshots(fetch);
 }
 
-/* Checks that this standby has the slot's WAL, and room for it within max_replication_slots. */
+/* Checks that this standby has each slot's WAL, and room for it within max_replication_slots. The
+ * anchor needs room too, but the slot sync worker's temporary slots give way. */
 static void check_standby(struct slot_fetch *fetch)
 {
-    auto_text struct text sql = text_new(2048);
+    auto_text struct text sql = text_new(LIMIT_FRAME / 2);
     char lsn[LSN_TEXT_MAX];
     text_addf(
         &sql,
-        "SELECT EXISTS (SELECT FROM pg_ls_waldir() WHERE length(name) = 24 AND substr(name, 9) ="
-        " upper(lpad(to_hex(at >> 32), 8, '0') || lpad(to_hex(at %% 4294967296 / segment), 8, '0'))),"
-        " (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> '%s') + %zu"
-        " < current_setting('max_replication_slots')::int"
-        " FROM (SELECT ('%s'::pg_lsn - '0/0')::bigint AS at, setting::bigint AS segment"
-        " FROM pg_settings WHERE name = 'wal_segment_size') AS s",
-        fetch->spec.slot.name, fetch->spec.reserved, lsn_format(fetch->restart_lsn, lsn));
-    query(fetch, fetch->session, text_str(&sql), on_standby_checked);
+        "SELECT upper(lpad(to_hex(at >> 32), 8, '0') || lpad(to_hex(at %% 4294967296 / segment), 8, '0'))"
+        " IN (SELECT substr(name, 9) FROM pg_ls_waldir() WHERE octet_length(name) = 24),"
+        " (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> wanted AND NOT temporary)"
+        " + %zu < current_setting('max_replication_slots')::int"
+        " FROM (SELECT setting::bigint FROM pg_settings WHERE name = 'wal_segment_size') AS s (segment),"
+        " (VALUES (0, '', pg_lsn '0/0')",
+        fetch->spec.reserved + (fetch->seeds ? 1 : 0));
+    for_each_item (fetch)
+        if (item->source != NULL)
+            text_addf(&sql, ", (%td, '%s', '%s')", item - fetch->items + 1, item->slot->name,
+                      lsn_format(item->source->restart_lsn, lsn));
+    text_add(&sql, ") AS slots (n, wanted, lsn), LATERAL (SELECT (lsn - '0/0')::bigint) AS p (at)"
+                   " WHERE n > 0 ORDER BY n");
+    session_run(fetch->session, text_str(&sql), QUERY_MS, on_standby_checked, fetch);
 }
 
-/* Waits for replay to reach the slot, which would otherwise skip changes after a promotion. */
+static bool is_ahead_of_replay(const struct slot_fetch *fetch, const struct item *item)
+{
+    return item->source != NULL && item->source->confirmed_lsn > current_pg_facts(fetch)->replayed;
+}
+
+/* Waits for replay to reach the slots, which would otherwise skip changes after a promotion. */
 static void poll_until_replayed(struct slot_fetch *fetch)
 {
-    if (current_pg_facts(fetch)->replayed >= fetch->confirmed_lsn)
-        check_standby(fetch);
-    else if (!poll_again(fetch))
-        fail(fetch, "this standby's replay is behind the slot's consumer");
+    bool waits = false;
+    for_each_item (fetch)
+        waits |= is_ahead_of_replay(fetch, item);
+    if (waits && poll_again(fetch))
+        return;
+    for_each_item (fetch)
+        if (is_ahead_of_replay(fetch, item))
+            leave_round(item, "this standby's replay is behind the slot's consumer");
+    check_standby(fetch);
 }
 
 /* ---- the primary ---- */
 
-static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
+static void read_source(const json_t *result, struct item *item)
 {
-    const char *text = json_string_at(row, key);
-    return text != NULL && lsn_parse(text, ret_lsn);
+    item->asked = true;
+    item->obstacle = NULL;
+    item->source = mem_struct(struct slot_source);
+    if (!slot_source_read(result, item->slot, item->source))
+        leave_round(item, "the primary has no usable slot of this name; see its alarms");
 }
 
-/* Decodes a hex-encoded file from the row, if it exists. Returns false if it does not fit. */
-static bool decode_hex_file(const json_t *row, const char *key, unsigned char *to, size_t size,
-                            size_t *ret_len)
-{
-    const char *hex = json_string_at(row, key);
-    return hex == NULL ||
-           (strlen(hex) <= 2 * size && OPENSSL_hexstr2buf_ex(to, size, ret_len, hex, '\0') == 1);
-}
-
-static bool parse_primary_result(struct slot_fetch *fetch, const char *output)
-{
-    const char *start = strchr(output, '{');
-    auto_json json_t *row = start != NULL ? json_loads(start, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
-    uint64_t next_xid = (uint64_t)json_int_at(row, "next_xid");
-    uint32_t xmin = (uint32_t)json_int_at(row, "horizon");
-    fetch->catalog_xmin = next_xid + (uint64_t)(int64_t)(int32_t)(xmin - (uint32_t)next_xid);
-    fetch->synced = json_true_at(row, "synced");
-    fetch->snapshot_too_large =
-        !decode_hex_file(row, "snapshot", fetch->bytes, sizeof(fetch->bytes), &fetch->len);
-    return decode_hex_file(row, "state", fetch->file.bytes, sizeof(fetch->file.bytes),
-                           &fetch->file.len) &&
-           read_lsn(row, "restart_lsn", &fetch->restart_lsn) &&
-           read_lsn(row, "confirmed_flush_lsn", &fetch->confirmed_lsn);
-}
-
-static void on_primary_result(void *arg, const struct tool_result *result)
+static void on_primary_result(void *arg, const struct tool_result *output)
 {
     struct slot_fetch *fetch = arg;
     struct err err = { .code = ERR_OK };
-    if (tool_check_result(result, "psql", &err) != ERR_OK)
-        err_wrap(&err, "cannot read it from the primary");
-    else if (!parse_primary_result(fetch, result->output))
-        err_set(&err, ERR_NOT_FOUND, "the primary has no usable slot of this name; see its alarms");
+    auto_json json_t *result = tool_check_result(output, "psql", &err) == ERR_OK
+                                   ? slot_source_parse(output->output)
+                                   : NULL;
     fetch->tool = tool_call_free(fetch->tool);
-    if (err.code == ERR_OK)
-        begin_wait(fetch, poll_until_replayed, REPLAY_MS);
-    else
+    if (json_string_at(result, "first") == NULL) {
+        if (err.code == ERR_OK)
+            err_set(&err, ERR_PROTOCOL, "unexpected output of psql");
+        err_wrap(&err, "cannot read it from the primary");
         fail(fetch, err.text);
+        return;
+    }
+    for_each_item (fetch)
+        if (slot_source_covers(result, item->slot->name))
+            read_source(result, item);
+    begin_wait(fetch, poll_until_replayed, REPLAY_MS);
 }
 
-/* Builds the query for the slot's LSNs, state file and snapshot (absent if the slot has never
- * moved). It runs as the rewind role, which may call pg_read_binary_file. PostgreSQL 19 pads an
- * LSN with zeros, but not the snapshot's name. */
-static void build_primary_query(const struct slot_fetch *fetch, struct text *sql)
+static void begin_round(struct slot_fetch *fetch, const struct item *first)
 {
-    const struct slot_spec *slot = &fetch->spec.slot;
-    auto_free char *database = session_quote_literal(slot->database);
-    auto_free char *plugin = session_quote_literal(slot->plugin);
-    text_addf(
-        sql,
-        "SELECT json_build_object('restart_lsn', restart_lsn, 'confirmed_flush_lsn',"
-        " confirmed_flush_lsn, 'horizon', catalog_xmin::text::bigint, 'next_xid',"
-        " pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 'synced',"
-        " to_jsonb(s) -> 'synced', 'state', encode(state, 'hex'), 'snapshot',"
-        " encode(snapshot, 'hex')) FROM pg_replication_slots AS s,"
-        " pg_read_binary_file('pg_replslot/' || slot_name || '/state', 0, %d, true) AS state,"
-        " pg_read_binary_file('pg_logical/snapshots/'"
-        " || regexp_replace(restart_lsn::text, '/0*(?=.)', '-') || '.snap', 0, %d, true) AS snapshot WHERE slot_name = '%s'"
-        " AND database = %s AND plugin = %s AND wal_status <> 'lost'"
-        " AND NOT pg_is_in_recovery()%s",
-        LIMIT_SLOT_STATE, LIMIT_SLOT_SNAPSHOT + 1, slot->name, database, plugin,
-        fetch->spec.seed ? " AND failover" : "");
+    const struct pg_server *server = fetch->server;
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    auto_text struct text sql = text_new(4096);
+    struct conf_target target = pg_server_file_reader_target(server, "pgvigil_upstream");
+    for_each_item (fetch) {
+        free(take(item->source));
+        item->replaced = false;
+    }
+    target.host = fetch->host;
+    target.port = fetch->port;
+    conf_conninfo(&server->paths, &target, &conninfo);
+    slot_source_query(first->slot->name, fetch->seeds, &sql);
+    fetch->tool = pg_server_psql(server, text_str(&conninfo), text_str(&sql), ASK_MS,
+                                 on_primary_result, fetch);
 }
 
 static void fail_no_address(struct slot_fetch *fetch)
@@ -403,34 +382,21 @@ static void fail_no_address(struct slot_fetch *fetch)
     fail(fetch, "the leader's member key has no valid conn_url");
 }
 
-static void query_primary(struct slot_fetch *fetch, const char *host, int port)
-{
-    const struct pg_server *server = fetch->server;
-    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    auto_text struct text sql = text_new(4096);
-    struct conf_target target = pg_server_file_reader_target(server, "pgvigil_upstream");
-    target.host = host;
-    target.port = port;
-    conf_conninfo(&server->paths, &target, &conninfo);
-    build_primary_query(fetch, &sql);
-    fetch->tool = pg_server_psql(server, text_str(&conninfo), text_str(&sql), ASK_MS,
-                                 on_primary_result, fetch);
-}
-
 struct slot_fetch *slot_fetch_start(const struct pg_server *server,
                                     const struct slot_fetch_spec *spec)
 {
     struct slot_fetch *fetch = mem_struct(struct slot_fetch);
-    char host[LIMIT_URL];
-    int port;
     fetch->server = server;
     fetch->spec = *spec;
+    fetch->seeds = spec->tasks->item[0].action == SLOT_SEED;
+    fetch->n = spec->tasks->n;
+    fetch->items = mem_array(fetch->n, sizeof(struct item));
+    for (size_t i = 0; i < fetch->n; i++)
+        fetch->items[i].slot = &spec->tasks->item[i].slot;
     fetch->timer = loop_timer(server->loop, on_timer, fetch);
-    fetch->session = pg_server_audited_session(server, "-c statement_timeout=10000");
-    fetch->anchor =
-        pg_server_session_with_options(server, (struct session_options){ .replication = true });
-    if (conf_parse_url(spec->conn_url, host, &port))
-        query_primary(fetch, host, port);
+    fetch->session = pg_server_session(server, "-c statement_timeout=10000");
+    if (conf_parse_url(spec->conn_url, fetch->host, &fetch->port))
+        begin_round(fetch, &fetch->items[0]);
     else
         begin_wait(fetch, fail_no_address, 0);
     return fetch;
@@ -444,7 +410,10 @@ struct slot_fetch *slot_fetch_free(struct slot_fetch *fetch)
     source_free(fetch->timer);
     source_free(fetch->work);
     session_free(fetch->session);
-    session_free(fetch->anchor);
+    slot_seed_free(fetch->seed);
+    for_each_item (fetch)
+        free(item->source);
+    free(fetch->items);
     free(fetch);
     return NULL;
 }

@@ -58,8 +58,9 @@ struct lane {
 
 struct slot_runner {
     const struct pg_server *server;
+    struct status *announced;
     struct lane physical, logical;
-    struct slot_fetch *fetch; /* running transfer of a logical slot, or NULL */
+    struct slot_fetch *fetch; /* running transfer of logical slots, or NULL */
     struct slot_files files;
     struct mono files_at; /* when the first file was staged */
     bool collecting;      /* the restart is delayed, so that more slot copies can share it */
@@ -104,29 +105,36 @@ static void back_off(struct task_state *state, struct mono now)
     state->not_before = mono_add(now, state->retry_ms);
 }
 
-/* Updates each task's retry state after its batch; `error` is NULL on success. The advances of a
- * failed batch are retried one by one, so that an error is attributed to its slot. */
-static void end_batch(struct lane *lane, const char *error)
+/* Updates a task's retry state; `error` is NULL on success. The advances of a failed batch are
+ * retried one by one, so that an error is attributed to its slot. */
+static void end_task(struct lane *lane, size_t index, const char *error, bool logs)
 {
     struct slot_runner *runner = lane->runner;
-    bool advances = first_task(lane)->action == SLOT_ADVANCE;
-    for (size_t i = 0; i < lane->batch.n; i++) {
-        struct task_state *state = get_task_state(runner, &lane->batch.item[i]);
-        state->unbatched = advances && error != NULL;
-        if (error == NULL) {
-            state->error_since = (struct mono){ 0 };
-            state->error[0] = '\0';
-        } else if (!advances || lane->batch.n == 1) {
-            if (i == 0 && !text_equal_ignoring_numbers(state->error, error))
-                log_warn("replication slot %s: %s", state->name, error);
-            set_error(state, error, runner_now(runner));
-            back_off(state, runner_now(runner));
-        }
+    const struct slot_task *task = &lane->batch.item[index];
+    struct task_state *state = get_task_state(runner, task);
+    state->unbatched = task->action == SLOT_ADVANCE && error != NULL;
+    if (error == NULL) {
+        state->error_since = (struct mono){ 0 };
+        state->error[0] = '\0';
+    } else if (!state->unbatched || lane->batch.n == 1) {
+        if (logs && !text_equal_ignoring_numbers(state->error, error))
+            log_warn("replication slot %s: %s", state->name, error);
+        set_error(state, error, runner_now(runner));
+        back_off(state, runner_now(runner));
     }
+    if (error == NULL && task->trial) {
+        status_add_slot(runner->announced, task->slot.name, SLOT_ANNOUNCED);
+        state->not_before = runner_now(runner);
+    }
+}
+
+static void end_batch(struct lane *lane)
+{
+    bool advances = first_task(lane)->action == SLOT_ADVANCE;
     if (!advances)
-        probe_run_now(runner->server->probe);
+        probe_run_now(lane->runner->server->probe);
     if (!advances || lane->backlog)
-        pg_server_changed(runner->server);
+        pg_server_changed(lane->runner->server);
 }
 
 static void prune_task_states(struct task_states *states, struct mono now)
@@ -198,7 +206,8 @@ void slot_runner_reset_backoff(struct slot_runner *runner)
 
 static bool needs_decoding(const struct slot_task *task)
 {
-    return task->slot.logical && (task->action == SLOT_CREATE || task->action == SLOT_ADVANCE);
+    return task->slot.logical && (task->action == SLOT_CREATE || task->action == SLOT_ADVANCE ||
+                                  task->action == SLOT_SETTLE_SPARE);
 }
 
 static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
@@ -211,7 +220,11 @@ static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 static void on_batch_result(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
-    end_batch(lane, answer->code == ERR_OK ? NULL : answer->err->text);
+    for (size_t i = 0; i < lane->batch.n; i++)
+        end_task(lane, i, answer->code == ERR_OK ? NULL : answer->err->text, i == 0);
+    if (first_task(lane)->action == SLOT_CREATE && answer->code == ERR_REFUSED)
+        status_remove_slot(lane->runner->announced, first_task(lane)->slot.name);
+    end_batch(lane);
     /* Disconnect, because a connection to the slot's database would block DROP DATABASE. */
     if (lane == &lane->runner->logical)
         lane->upkeep.session = session_free(lane->upkeep.session);
@@ -231,7 +244,7 @@ static void on_consumer_terminated(void *arg, const struct session_answer *answe
 
 static void log_task(const struct slot_task *task)
 {
-    if (task->action == SLOT_CREATE)
+    if (task->action == SLOT_CREATE && !task->trial)
         log_info("creating replication slot %s", task->slot.name);
     else if (task->action == SLOT_DROP)
         log_info("dropping replication slot %s: %s", task->slot.name, task->why);
@@ -294,15 +307,21 @@ static void stage_removals(struct slot_runner *runner, const struct slot_tasks *
     }
 }
 
-static void on_slot_fetched(void *arg, const struct err *err, const struct slot_file *file)
+static void on_slots_fetched(void *arg, const struct slot_file *file)
 {
     struct slot_runner *runner = arg;
-    const struct slot_task *task = first_task(&runner->logical);
+    struct lane *lane = &runner->logical;
+    const char *logged = NULL;
     if (file != NULL)
-        stage_slot_file(runner, task, file);
-    else if (err == NULL)
-        log_info("replication slot %s is synchronized", task->slot.name);
-    end_batch(&runner->logical, err != NULL ? err->text : NULL);
+        stage_slot_file(runner, first_task(lane), file);
+    for (size_t i = 0; i < lane->batch.n; i++) {
+        const char *error = slot_fetch_error(runner->fetch, i);
+        if (error == NULL && file == NULL)
+            log_info("replication slot %s is synchronized", lane->batch.item[i].slot.name);
+        end_task(lane, i, error, !text_equal(error, logged));
+        logged = error != NULL ? error : logged;
+    }
+    end_batch(lane);
     runner->fetch = slot_fetch_free(runner->fetch);
 }
 
@@ -310,11 +329,10 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->dcs.leader);
     const struct slot_fetch_spec spec = {
-        .slot = first_task(&runner->logical)->slot,
-        .seed = first_task(&runner->logical)->action == SLOT_SEED,
+        .tasks = &runner->logical.batch,
         .conn_url = leader != NULL ? leader->member.conn_url : "",
         .reserved = runner->files.n,
-        .done = on_slot_fetched,
+        .done = on_slots_fetched,
         .arg = runner,
     };
     runner->fetch = slot_fetch_start(runner->server, &spec);
@@ -399,15 +417,19 @@ static const struct slot_task *next_task(struct lane *lane, const struct slot_ta
     return next;
 }
 
-/* True if the task can run with the current batch. Only advances, sync worker wake-ups and file
- * removals are batched; other tasks run alone, so that an error is attributed to its slot. */
+/* True if the task can run with the current batch. Tasks whose error could not be attributed to its
+ * slot run alone. */
 static bool can_join_batch(struct lane *lane, const struct slot_task *task)
 {
     const struct slot_task *first = first_task(lane);
     if (task->action != first->action)
         return false;
+    if (task->action == SLOT_CREATE)
+        return first->trial && task->trial && text_equal(task->slot.plugin, first->slot.plugin) &&
+               text_equal(task->slot.database, first->slot.database);
     if (task->action != SLOT_ADVANCE)
-        return task->action == SLOT_WAKE_SYNC || task->action == SLOT_REMOVE_FILES;
+        return task->action == SLOT_WAKE_SYNC || task->action == SLOT_REMOVE_FILES ||
+               task->action == SLOT_SEED;
     return lane->batch.n < (task->slot.logical ? LOGICAL_BATCH : PHYSICAL_BATCH) &&
            strcmp(task->slot.database, first->slot.database) == 0 &&
            !get_task_state(lane->runner, first)->unbatched &&
@@ -436,7 +458,10 @@ static void begin_batch(struct lane *lane, const struct slot_input *input,
     add_to_batch(lane, first, now);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        if (!uses_connection_of(lane, task) || !is_due(get_task_state(runner, task), task, now))
+        /* One slot can block the synchronization of all, so none of those waits for its turn. */
+        bool joins_early = first->action == SLOT_SEED && task->action == SLOT_SEED;
+        if (task == first || !uses_connection_of(lane, task) ||
+            (!joins_early && !is_due(get_task_state(runner, task), task, now)))
             continue;
         if (can_join_batch(lane, task))
             add_to_batch(lane, task, now);
@@ -487,10 +512,11 @@ void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
     update_alarm_and_prune(runner, now);
 }
 
-struct slot_runner *slot_runner_new(const struct pg_server *server)
+struct slot_runner *slot_runner_new(const struct pg_server *server, struct status *announced)
 {
     struct slot_runner *runner = mem_struct(struct slot_runner);
     runner->server = server;
+    runner->announced = announced;
     runner->physical = runner->logical = (struct lane){ .upkeep.server = server, .runner = runner };
     runner->physical.upkeep.session =
         pg_server_audited_session(server, "-c statement_timeout=2500");

@@ -9,7 +9,9 @@
 
 struct slot_runner;
 
-struct slot_runner *slot_runner_new(const struct pg_server *server);
+/* A logical slot is added to `announced`, which is borrowed, when its trial has succeeded. It is
+ * removed if the server then refuses to create it. */
+struct slot_runner *slot_runner_new(const struct pg_server *server, struct status *announced);
 struct slot_runner *slot_runner_free(struct slot_runner *runner);
 
 /* Starts the tasks that are due. Call in every cycle, with all tasks that remain to be done. */

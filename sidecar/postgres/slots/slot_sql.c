@@ -21,6 +21,45 @@ static void add_create_slot_sql(struct text *sql, const struct slot_spec *slot,
               slot->name);
 }
 
+static void add_trial_sql(struct text *sql, const struct slot_spec *slot)
+{
+    auto_free char *plugin = session_quote_literal(slot->plugin);
+    text_addf(
+        sql,
+        "SELECT pg_drop_replication_slot((pg_create_logical_replication_slot('" SLOT_RESERVED_PREFIX
+        "trial', %s, temporary => true)).slot_name) WHERE true",
+        plugin);
+}
+
+/* An invalidated slot is not worth a spare. With max_replication_slots used up, the checks before
+ * the replacement are its only protection. */
+void slot_sql_replace_by_spare(struct text *sql, const char *name)
+{
+    char spare[LIMIT_NAME];
+    text_addf(sql,
+              "SELECT pg_copy_logical_replication_slot(slot_name, '%s') FROM pg_replication_slots"
+              " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery()"
+              " AND invalidation_reason IS NULL AND (SELECT count(*) FROM pg_replication_slots)"
+              " < current_setting('max_replication_slots')::int;"
+              "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+              " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery()",
+              slot_spare_name(name, spare), name, name);
+}
+
+void slot_sql_settle_spare(struct text *sql, const char *name)
+{
+    char spare[LIMIT_NAME];
+    slot_spare_name(name, spare);
+    text_addf(
+        sql,
+        "SELECT pg_copy_logical_replication_slot(slot_name, '%s') FROM pg_replication_slots"
+        " WHERE slot_name = '%s' AND wal_status <> 'lost' AND confirmed_flush_lsn IS NOT NULL"
+        " AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '%s' AND NOT temporary);"
+        "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+        " WHERE slot_name = '%s'",
+        name, spare, name, spare);
+}
+
 /* A declaration may change just before or after its database is renamed. The slot therefore stays
  * if it has moved, and the statement fails if the declared database does not exist. */
 static void add_drop_slot_sql(struct text *sql, const struct slot_spec *slot)
@@ -58,8 +97,14 @@ void slot_sql_add_batch(struct text *sql, const struct slot_tasks *tasks,
     const char *name = task->slot.name;
     switch (task->action) {
     case SLOT_CREATE:
-        add_create_slot_sql(sql, &task->slot, facts);
+        if (task->trial)
+            add_trial_sql(sql, &task->slot);
+        else
+            add_create_slot_sql(sql, &task->slot, facts);
         break;
+    case SLOT_SETTLE_SPARE:
+        slot_sql_settle_spare(sql, name);
+        return;
     case SLOT_DROP:
         add_drop_slot_sql(sql, &task->slot);
         break;

@@ -14,3 +14,8 @@ void slot_sql_enable_failover(struct text *sql, const char *name);
 
 /* SQL that terminates slot synchronization, which delays a promotion if the primary is lost. */
 extern const char *const slot_sql_stop_sync;
+
+/* These run in the slot's database. The first drops a standby's own slot, but keeps a spare. The
+ * second drops the spare, and restores the slot from it first unless that has been replaced. */
+void slot_sql_replace_by_spare(struct text *sql, const char *name);
+void slot_sql_settle_spare(struct text *sql, const char *name);

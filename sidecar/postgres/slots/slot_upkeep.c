@@ -28,7 +28,7 @@ struct slot_upkeep {
     int64_t postmaster_start_us;
     struct status status; /* as last read from /status or POST /failsafe */
     const struct status *acknowledged;
-    struct status seen;
+    struct status seen, announced;
     struct status published;
     struct slot_tasks tasks;
     char lacks[LIMIT_NAME], saves[LIMIT_NAME]; /* as in struct slot_copies */
@@ -53,7 +53,7 @@ struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_co
     upkeep->server = server;
     upkeep->conf = conf;
     upkeep->members = members;
-    upkeep->runner = slot_runner_new(server);
+    upkeep->runner = slot_runner_new(server, &upkeep->announced);
     upkeep->managed =
         slots_new(server->loop, path_join(path, server->paths.state_dir, "permanent_slots"));
     slot_upkeep_settings_changed(upkeep);
@@ -69,6 +69,7 @@ struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep)
     slot_specs_done(&upkeep->specs);
     status_done(&upkeep->status);
     status_done(&upkeep->seen);
+    status_done(&upkeep->announced);
     status_done(&upkeep->published);
     free(upkeep->tasks.item);
     free(upkeep);
@@ -96,7 +97,8 @@ void slot_upkeep_set_member_lsns(struct slot_upkeep *upkeep, const struct status
 
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
-    const struct slot_records records = { upkeep->members, upkeep->managed, &upkeep->seen };
+    const struct slot_records records = { upkeep->members, upkeep->managed, &upkeep->seen,
+                                          &upkeep->announced };
     enum task_role role = slots_task_role(input);
     slot_tracking_update(&records, input);
     if (role != TASK_ROLE_NONE)
@@ -165,6 +167,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .ignored = settings->ignore_slots,
         .status = &upkeep->status,
         .seen = &upkeep->seen,
+        .announced = &upkeep->announced,
         .acknowledged = upkeep->acknowledged,
         .members = upkeep->members,
         .managed = upkeep->managed,

@@ -16,7 +16,8 @@ struct slot_copies slot_copies_compare(const struct slot_input *input)
             continue;
         bool has_copy = slot_can_decode(slots_find(input->facts, spec->name));
         bool primary_can_use = !status_is_unusable(input->status, spec->name);
-        if (!has_copy && primary_can_use)
+        bool announced = status_slot_position(input->status, spec->name) == SLOT_ANNOUNCED;
+        if (!has_copy && (primary_can_use || announced))
             copies.lacks = spec->name;
         if (has_copy && !primary_can_use)
             copies.saves = spec->name;

@@ -1,10 +1,14 @@
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/list.h"
 #include "base/text.h"
 #include "sidecar/core/rejoin/cascade.h"
+
+#define SPARE_PREFIX SLOT_RESERVED_PREFIX "spare_"
 
 enum { SLOT_SYNC_MIN_VERSION = 170000 };
 
@@ -42,6 +46,16 @@ bool slot_matches_declaration(const struct slot_spec *spec, const struct pg_slot
 bool slot_can_decode(const struct pg_slot_fact *slot)
 {
     return slot != NULL && !slot->physical && !slot->lost && slot->confirmed_lsn != LSN_NONE;
+}
+
+/* A slot's name may leave no room for a prefix, so this has its FNV-1a hash. */
+const char *slot_spare_name(const char *slot, char ret_name[LIMIT_NAME])
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (; *slot != '\0'; slot++)
+        hash = (hash ^ (unsigned char)*slot) * UINT64_C(0x100000001b3);
+    (void)snprintf(ret_name, LIMIT_NAME, SPARE_PREFIX "%016" PRIx64, hash);
+    return ret_name;
 }
 
 static struct slot_spec spec_from_slot(const struct pg_slot_fact *slot)
@@ -248,8 +262,7 @@ static void plan_leader_physical(struct planning *planning, const struct slot_sp
  * make the consumer skip changes without an error. */
 static bool was_lost_in_failover(const struct slot_input *input, const char *name)
 {
-    return status_slot_position(input->status, name) != LSN_NONE &&
-           status_slot_position(input->seen, name) == LSN_NONE;
+    return status_has_slot(input->status, name) && !status_has_slot(input->seen, name);
 }
 
 static const char *member_with_copy(const struct view *view, const char *slot)
@@ -258,6 +271,21 @@ static const char *member_with_copy(const struct view *view, const char *slot)
         if (view->dcs.peers[i].has_key && text_equal(view->dcs.peers[i].member.saves_slot, slot))
             return view->dcs.peers[i].member.name;
     return NULL;
+}
+
+/* A logical slot is created only once /status lists it, so that every successor knows that a
+ * consumer may have used it. A trial comes first, so that a slot which cannot be created yet is not
+ * taken for a lost one. */
+static void plan_logical_creation(struct planning *planning, const struct slot_spec *spec)
+{
+    const struct slot_input *input = planning->input;
+    bool trial = !status_has_slot(input->announced, spec->name);
+    bool waits = trial ? view_failover_due(planning->view) ||
+                             (input->await_clones && member_is_cloning(planning->view))
+                       : status_slot_position(input->status, spec->name) != SLOT_ANNOUNCED;
+    if (!waits)
+        add_task(planning,
+                 (struct slot_task){ .action = SLOT_CREATE, .slot = *spec, .trial = trial });
 }
 
 static void plan_leader_logical(struct planning *planning, const struct slot_spec *spec,
@@ -275,14 +303,14 @@ static void plan_leader_logical(struct planning *planning, const struct slot_spe
                     "a member that has it, or create it with pg_create_logical_replication_slot() and "
                     "resynchronize its consumer",
                 .keeper = member_with_copy(planning->view, spec->name) });
-    else if (slot == NULL && !(input->await_clones && member_is_cloning(planning->view)))
-        add_action(planning, SLOT_CREATE, spec, LSN_NONE);
-    else if (slot != NULL && slot->lost)
+    else if (slot == NULL)
+        plan_logical_creation(planning, spec);
+    else if (slot->lost)
         plan_alarm(planning, spec,
                    "it was invalidated. Drop it with pg_drop_replication_slot(), which has it "
                    "recreated, and resynchronize its consumer");
-    else if (slot != NULL && input->facts->server_version >= SLOT_SYNC_MIN_VERSION &&
-             !slot->failover && slot->confirmed_lsn != LSN_NONE && !planning->view->policy.pause)
+    else if (input->facts->server_version >= SLOT_SYNC_MIN_VERSION && !slot->failover &&
+             slot->confirmed_lsn != LSN_NONE && !planning->view->policy.pause)
         add_action(planning, SLOT_ENABLE_FAILOVER, spec, LSN_NONE);
 }
 
@@ -346,7 +374,7 @@ static void plan_standby_logical(struct planning *planning, const struct slot_sp
     const struct slot_input *input = planning->input;
     lsn_t target = status_slot_position(input->status, spec->name);
     bool synced = slot != NULL && slot->synced;
-    if (target == LSN_NONE || !input->wal_logical || (slot != NULL && slot->active))
+    if (target <= SLOT_ANNOUNCED || !input->wal_logical || (slot != NULL && slot->active))
         return;
     if (!keeps_logical_slots(input)) {
         if (slot != NULL && view_leader_is_primary(planning->view))
@@ -371,7 +399,10 @@ static void plan_declared_slot(struct planning *planning, const struct slot_spec
     const struct pg_slot_fact *slot = slots_find(input->facts, spec->name);
     if (!spec->logical && is_members_slot_name(planning->view->self, spec->name))
         return;
-    if (spec->logical && find_member_by_slot(planning->view, spec->name) != NULL)
+    char spare[LIMIT_NAME];
+    if (spec->logical && slots_find(input->facts, slot_spare_name(spec->name, spare)) != NULL)
+        add_action(planning, SLOT_SETTLE_SPARE, spec, LSN_NONE);
+    else if (spec->logical && find_member_by_slot(planning->view, spec->name) != NULL)
         plan_alarm(planning, spec,
                    "a member's slot has this name; rename it in the setting \"slots\"");
     else if (slot != NULL && !slot_matches_declaration(spec, slot) &&
@@ -416,10 +447,24 @@ static void plan_member_slot(struct planning *planning, const struct slot_member
                           (member->managed || member->expected) && (wanted || !ignored));
 }
 
+static bool is_spare_of_declared_slot(const struct slot_input *input, const char *name)
+{
+    char spare[LIMIT_NAME];
+    for (size_t i = 0; i < input->specs->n; i++) {
+        const struct slot_spec *spec = &input->specs->item[i];
+        if (spec->logical && applies_to_cluster(input, spec) &&
+            text_equal(slot_spare_name(spec->name, spare), name))
+            return true;
+    }
+    return false;
+}
+
 static void plan_undeclared_slot(struct planning *planning, const struct pg_slot_fact *slot)
 {
     const struct slot_input *input = planning->input;
-    bool managed = slots_is_managed(input->managed, slot->name);
+    bool managed = text_starts_with(slot->name, SPARE_PREFIX)
+                       ? !is_spare_of_declared_slot(input, slot->name)
+                       : slots_is_managed(input->managed, slot->name);
     if ((!managed && !slot->stale) || slot_fact_is_ignored(input, slot))
         return;
     if (managed) {
@@ -494,18 +539,24 @@ struct slot_parameters slot_rules_parameters(const struct slot_input *input)
 
 /* ---- /status ---- */
 
-/* Returns the LSN to publish in /status for a logical slot. The old one is kept until the slot has
- * `failover` set, so that standbys wait for that, and if a failover has lost the slot. */
+/* Returns the LSN to publish in /status for a logical slot. A slot that a failover has lost stays
+ * listed, but not as announced, because a switchover waits for the copy of such a slot. */
 static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struct slot_spec *spec,
                                      const struct pg_slot_fact *slot)
 {
     lsn_t former = status_slot_position(input->status, spec->name);
+    if (slot == NULL && was_lost_in_failover(input, spec->name))
+        return former > SLOT_ANNOUNCED ? former : input->view->pg.position;
     if (slot == NULL)
-        return was_lost_in_failover(input, spec->name) ? former : LSN_NONE;
+        return status_slot_position(input->announced, spec->name);
     if (!slot_matches_declaration(spec, slot)) /* its database may be about to be renamed */
         return !slot->physical && strcmp(spec->plugin, slot->plugin) == 0 ? former : LSN_NONE;
     bool awaits_adoption = input->facts->server_version >= SLOT_SYNC_MIN_VERSION && !slot->failover;
-    return awaits_adoption ? former : slot->confirmed_lsn;
+    if (slot->confirmed_lsn != LSN_NONE && !awaits_adoption)
+        return slot->confirmed_lsn;
+    if (former != LSN_NONE)
+        return former;
+    return slot->lost ? input->view->pg.position : SLOT_ANNOUNCED;
 }
 
 static lsn_t physical_slot_status_lsn(const struct slot_input *input, const char *name)
@@ -526,10 +577,21 @@ static void add_member_slot_status(const struct slot_input *input, const char *n
         status_add_retained(status, name);
 }
 
+/* The primary may fail between a slot's declaration and its next write of /status. */
+static void add_undeclared_slots(const struct slot_input *input, struct status *status)
+{
+    for (size_t i = 0; i < input->facts->n_slots && status->n_undeclared < LIMIT_PERMANENT_SLOTS;
+         i++) {
+        const struct pg_slot_fact *slot = &input->facts->slots[i];
+        if (!slot->physical && !status_has_slot(status, slot->name))
+            status_add_undeclared(status, slot->name);
+    }
+}
+
 void slot_rules_build_status(const struct slot_input *input, struct status *status)
 {
     struct slot_member member;
-    status->n_slots = status->n_retain = status->n_unusable = 0;
+    status->n_slots = status->n_retain = status->n_unusable = status->n_undeclared = 0;
     status->reports_unusable = has_declared_logical_slot(input);
     status->slot_sync =
         input->facts->server_version >= SLOT_SYNC_MIN_VERSION && has_declared_logical_slot(input);
@@ -545,6 +607,7 @@ void slot_rules_build_status(const struct slot_input *input, struct status *stat
         if (spec->logical && !slot_can_decode(slots_find(input->facts, spec->name)))
             status_mark_unusable(status, spec->name);
     }
+    add_undeclared_slots(input, status);
     member_slot_name(input->view->self, member.name);
     add_member_slot_status(input, member.name, status);
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);

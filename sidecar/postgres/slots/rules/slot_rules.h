@@ -15,6 +15,7 @@ struct slot_input {
     const json_t *ignored;             /* ignore_slots */
     const struct status *status;       /* slot LSNs from /status, perhaps a former leader's */
     const struct status *seen;         /* logical slots that this primary has had */
+    const struct status *announced;    /* logical slots that it is about to create */
     const struct status *acknowledged; /* the members' positions in failsafe mode; may be NULL */
     const struct slots *members;
     const struct slots *managed; /* local slots that are or were in the `slots` setting */
@@ -34,6 +35,7 @@ enum slot_action {
     SLOT_ADVANCE,
     SLOT_ENABLE_FAILOVER, /* primary: set `failover` */
     SLOT_SEED,            /* standby: make PostgreSQL synchronize a slot that is missing here */
+    SLOT_SETTLE_SPARE,    /* drop a slot's spare, after restoring the slot if it is missing */
     SLOT_WAKE_SYNC,       /* standby: wake the slot sync worker, which is behind */
     SLOT_COPY,            /* standby: copy the leader's state file, with a restart */
     SLOT_REMOVE_FILES,    /* standby: remove a slot that SQL cannot drop, with a restart */
@@ -44,6 +46,7 @@ struct slot_task {
     enum slot_action action;
     struct slot_spec slot;
     bool permanent;     /* a failure raises an alarm */
+    bool trial;         /* SLOT_CREATE: only find out whether the slot can be created */
     lsn_t lsn;          /* SLOT_ADVANCE: the target; SLOT_WAKE_SYNC: the slot's current LSN */
     const char *why;    /* reason for a drop or an alarm; a static string */
     const char *keeper; /* for an alarm: the member that has a usable copy, or NULL; in the view */
@@ -70,6 +73,10 @@ struct slot_parameters slot_rules_parameters(const struct slot_input *input);
 /* Replaces the content of `status` with the slot data that a leader publishes in /status. Does not
  * set optime. */
 void slot_rules_build_status(const struct slot_input *input, struct status *status);
+
+/* The name of the copy that a standby keeps of its own slot while PostgreSQL's synchronization
+ * replaces that. */
+const char *slot_spare_name(const char *slot, char ret_name[LIMIT_NAME]);
 
 /* The declaration of this name that applies to this cluster, or NULL. */
 const struct slot_spec *slot_find_declaration(const struct slot_input *input, const char *name);

@@ -42,21 +42,15 @@ const struct slot_spec *slot_tracking_follow_renames(struct slot_specs *specs,
     return renamed;
 }
 
-static bool is_new_on_this_leader(const struct slot_input *input, const struct pg_slot_fact *slot)
-{
-    return slots_task_role(input) == TASK_ROLE_LEAD &&
-           status_slot_position(input->seen, slot->name) == LSN_NONE;
-}
-
 /* Starts managing a slot that exists as declared; stops if it is now ignored or a member's. */
 static void track_slot(const struct slot_records *records, const struct slot_input *input,
                        const struct pg_slot_fact *slot)
 {
     const struct slot_spec *spec = slot_find_declaration(input, slot->name);
+    if (slots_task_role(input) == TASK_ROLE_LEAD)
+        status_add_slot(records->seen, slot->name, input->view->pg.position);
     if (spec != NULL && input->use_slots && slot_matches_declaration(spec, slot)) {
         slots_start_managing(records->managed, slot->name);
-        if (is_new_on_this_leader(input, slot))
-            status_add_slot(records->seen, slot->name, input->view->pg.position);
     } else if (spec == NULL && input->config_known &&
                slots_is_managed(input->managed, slot->name) &&
                (slot_fact_is_ignored(input, slot) ||
@@ -82,27 +76,42 @@ static void exempt_slots_from_expiry(const struct slot_records *records,
     }
 }
 
-/* Forgets that this primary has had a slot, once it is neither declared nor in /status. */
+/* Forgets that this primary has had a slot, once it is gone, undeclared and not in /status. */
 static void prune_seen_slots(const struct slot_records *records, const struct slot_input *input)
 {
     struct status *seen = records->seen;
     size_t kept = 0;
     for (size_t i = 0; i < seen->n_slots; i++)
         if (slot_find_declaration(input, seen->slots[i].name) != NULL ||
-            status_slot_position(input->status, seen->slots[i].name) != LSN_NONE)
+            status_has_slot(input->status, seen->slots[i].name) ||
+            slots_find(input->facts, seen->slots[i].name) != NULL)
             seen->slots[kept++] = seen->slots[i];
     seen->n_slots = kept;
+}
+
+/* An announced slot is this primary's own, also if its creation then fails. */
+static void track_announced_slots(const struct slot_records *records,
+                                  const struct slot_input *input)
+{
+    for (size_t i = records->announced->n_slots; i-- > 0;) {
+        const char *name = records->announced->slots[i].name;
+        status_add_slot(records->seen, name, input->view->pg.position);
+        if (slot_find_declaration(input, name) == NULL ||
+            slot_can_decode(slots_find(input->facts, name)))
+            status_remove_slot(records->announced, name);
+    }
 }
 
 void slot_tracking_update(const struct slot_records *records, const struct slot_input *input)
 {
     enum task_role role = slots_task_role(input);
     if (input->view->pg.in_recovery || input->view->upgrade.files.stage == STAGE_LINKING)
-        records->seen->n_slots = 0;
+        records->seen->n_slots = records->announced->n_slots = 0;
     if (role == TASK_ROLE_NONE)
         return;
     for (size_t i = 0; i < input->facts->n_slots; i++)
         track_slot(records, input, &input->facts->slots[i]);
+    track_announced_slots(records, input);
     exempt_slots_from_expiry(records, input);
     prune_seen_slots(records, input);
     slots_stop_managing_absent(records->managed, input->facts);

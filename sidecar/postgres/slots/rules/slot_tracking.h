@@ -7,6 +7,7 @@ struct slot_records {
     struct slots *members;
     struct slots *managed;
     struct status *seen;
+    struct status *announced;
 };
 
 /* Call with newly read `specs`, and those that they replace. */

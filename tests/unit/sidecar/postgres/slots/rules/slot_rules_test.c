@@ -19,7 +19,7 @@ static struct pg_facts facts;
 static struct pg_slot_fact existing[2 * LIMIT_PERMANENT_SLOTS];
 static struct slot_tasks tasks;
 static struct slot_specs specs;
-static struct status status, seen;
+static struct status status, seen, announced;
 static struct slot_input scene;
 static json_t *ignored;
 
@@ -65,6 +65,7 @@ static void setup(void)
                                  .ignored = ignored,
                                  .status = &status,
                                  .seen = &seen,
+                                 .announced = &announced,
                                  .members = members,
                                  .managed = managed,
                                  .ttl_s = 1800,
@@ -88,6 +89,7 @@ static void teardown(void)
     slot_specs_done(&specs);
     status_done(&status);
     status_done(&seen);
+    status_done(&announced);
     slots_free(members);
     slots_free(managed);
     loop_free(loop);
@@ -124,14 +126,15 @@ static struct pg_slot_fact *add_slot(const char *name, bool logical)
 /* The tasks as "act name lsn," each. */
 static const char *plan(void)
 {
-    static const char *const acts[] = { "create", "drop", "advance", "adopt",   "seed",
-                                        "wake",   "copy", "unload",  "complain" };
+    static const char *const acts[] = { "create", "drop", "advance", "adopt",  "seed",
+                                        "settle", "wake", "copy",    "unload", "complain" };
     static char words[256];
     auto_text struct text text = text_new(sizeof(words) - 1);
     slots_update_members(members, &view, scene.ttl_s);
     slot_rules_plan(&scene, &tasks);
     for (size_t i = 0; i < tasks.n; i++) {
-        text_addf(&text, "%s%s %s", i > 0 ? ", " : "", acts[tasks.item[i].action],
+        text_addf(&text, "%s%s %s", i > 0 ? ", " : "",
+                  tasks.item[i].trial ? "try" : acts[tasks.item[i].action],
                   tasks.item[i].slot.name);
         if (tasks.item[i].action == SLOT_ADVANCE)
             text_addf(&text, " %d", (int)tasks.item[i].lsn);
@@ -246,7 +249,7 @@ START_TEST(primary_creates_and_adopts)
     declare("cdc", true);
     declare("a", false);
     declare("elsewhere", false)->cluster = SLOT_STANDBY_CLUSTER;
-    PLANS("create cdc");
+    PLANS("try cdc");
     scene.await_clones = true;
     view.dcs.peers[0].member.state = MEMBER_CREATING_REPLICA;
     PLANS("");
@@ -269,7 +272,50 @@ START_TEST(lost_logical_slot_is_not_replaced)
     slot_rules_build_status(&scene, &published);
     ck_assert_uint_eq(status_slot_position(&published, "cdc"), 300);
     status_add_slot(&seen, "cdc", 300); /* a user has dropped it here */
+    PLANS("try cdc");
+}
+END_TEST
+
+START_TEST(logical_slot_is_listed_before_it_is_created)
+{
+    auto_status struct status published = { .optime = LSN_NONE };
+    lead();
+    declare("cdc", true);
+    status_add_slot(&announced, "cdc", SLOT_ANNOUNCED);
+    status_add_slot(&seen, "cdc", 1000);
+    PLANS("");
+    slot_rules_build_status(&scene, &status);
     PLANS("create cdc");
+    announced.n_slots = seen.n_slots = 0; /* a successor */
+    PLANS("complain cdc");
+    slot_rules_build_status(&scene, &published);
+    ck_assert_uint_gt(status_slot_position(&published, "cdc"), SLOT_ANNOUNCED);
+}
+END_TEST
+
+START_TEST(slot_declared_just_before_a_failover_is_not_replaced)
+{
+    lead();
+    add_slot("cdc", true);
+    slot_rules_build_status(&scene, &status);
+    facts.n_slots = 0; /* a successor */
+    declare("cdc", true);
+    PLANS("complain cdc");
+}
+END_TEST
+
+START_TEST(spare_comes_before_everything_else)
+{
+    char name[LIMIT_NAME];
+    auto_text struct text drop = text_newf(2 * LIMIT_NAME, "drop %s", slot_spare_name("cdc", name));
+    add_slot(name, true);
+    declare("cdc", true);
+    status_add_slot(&status, "cdc", 300);
+    PLANS("settle cdc");
+    lead();
+    PLANS("settle cdc");
+    specs.n = 0;
+    PLANS(text_str(&drop));
 }
 END_TEST
 
@@ -454,6 +500,9 @@ int main(void)
     tcase_add_test(tcase, other_slot_of_a_declared_name);
     tcase_add_test(tcase, primary_creates_and_adopts);
     tcase_add_test(tcase, lost_logical_slot_is_not_replaced);
+    tcase_add_test(tcase, logical_slot_is_listed_before_it_is_created);
+    tcase_add_test(tcase, slot_declared_just_before_a_failover_is_not_replaced);
+    tcase_add_test(tcase, spare_comes_before_everything_else);
     tcase_add_test(tcase, standby_synchronizes);
     tcase_add_loop_test(tcase, standby_copies, 0, 2);
     tcase_add_loop_test(tcase, only_a_changed_declaration_moves_a_slot, 0, 2);

@@ -21,7 +21,7 @@ static struct pg_facts facts;
 static struct pg_slot_fact existing[NAMES];
 static struct slots members, managed;
 static struct slot_specs specs;
-static struct status status, seen, acknowledged, published;
+static struct status status, seen, announced, acknowledged, published;
 static struct slot_tasks tasks;
 static struct slot_input scene;
 static json_t *ignored, *entries;
@@ -209,7 +209,7 @@ static void run_cycle(void)
     draw_settings();
     slots_update_members(&members, &view, scene.ttl_s);
     slots_manage_active_member_slots(&members, &facts);
-    slot_tracking_update(&(struct slot_records){ &members, &managed, &seen }, &scene);
+    slot_tracking_update(&(struct slot_records){ &members, &managed, &seen, &announced }, &scene);
     slot_rules_plan(&scene, &tasks);
     for (size_t i = 0; i < tasks.n; i++)
         check_task(&tasks.item[i]);
@@ -236,6 +236,7 @@ static void setup(void)
                                  .ignored = ignored,
                                  .status = &status,
                                  .seen = &seen,
+                                 .announced = &announced,
                                  .members = &members,
                                  .managed = &managed };
 }
@@ -247,6 +248,7 @@ static void teardown(void)
     slot_specs_done(&specs);
     status_done(&status);
     status_done(&seen);
+    status_done(&announced);
     status_done(&acknowledged);
     status_done(&published);
     free(members.owners);
