@@ -6,11 +6,13 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/mem.h"
 #include "ctl/compare/report.h"
+#include "postgres/database_name.h"
 
 enum { DEFAULT_TIMEOUT_S = 60, TIMEOUT_MAX_S = 86400, LEADER_CHECK_MS = 2000, WARNING_S = 10 };
 
-static const char databases_sql[] =
+static const char databases_sql[] = DATABASE_NAME_UNCONVERTED
     "SELECT datname FROM pg_database WHERE datname <> 'template0' AND datconnlimit <> -2 ORDER BY oid";
 
 /* The next tables after OID $1, up to $2. The name in $3 also selects a table's descendants. */
@@ -27,6 +29,7 @@ static const char tables_sql[] =
 struct comparison {
     struct ctl *ctl;
     struct reader readers[N_SIDES];
+    bool *selected; /* by --database, for each row of databases_sql */
     struct report report;
     struct place place;
     bool table_found[LIMIT_ARGV]; /* for each --table */
@@ -137,14 +140,6 @@ static void compare_database(struct comparison *run, const char *database)
         reader_close(&run->readers[side]);
 }
 
-static bool is_selected(const struct ctl_list *list, const char *name)
-{
-    for (size_t i = 0; i < list->count; i++)
-        if (strcmp(list->items[i], name) == 0)
-            return true;
-    return list->count == 0;
-}
-
 static void compare_member(struct comparison *run, const json_t *member, const PGresult *databases)
 {
     const struct reader *leader = &run->readers[SIDE_LEADER];
@@ -161,27 +156,47 @@ static void compare_member(struct comparison *run, const json_t *member, const P
         return;
     }
     for (int i = 0; i < PQntuples(databases) && run->stop.code == ERR_OK; i++)
-        if (is_selected(&run->ctl->args.databases, PQgetvalue(databases, i, 0)))
+        if (run->ctl->args.databases.count == 0 || run->selected[i])
             compare_database(run, PQgetvalue(databases, i, 0));
+}
+
+/* Selects the database that --database names, which is stored either so or in the leader's encoding. */
+static enum err_code select_database(struct comparison *run, const PGresult *databases,
+                                     const char *name, struct err *err)
+{
+    auto_result PGresult *stored = NULL;
+    auto_text struct text sql = text_new(LIMIT_CTL_OUTPUT);
+    database_name_lookup_sql(name, &sql);
+    if (database_name_needs_lookup(name) && reader_query(&run->readers[SIDE_LEADER], text_str(&sql),
+                                                         NULL, &stored, err) == ERR_UNREACHABLE)
+        return ERR_UNREACHABLE;
+    for (int row = 0; row < PQntuples(databases); row++)
+        if (text_equal(PQgetvalue(databases, row, 0),
+                       PQntuples(stored) > 0 ? PQgetvalue(stored, 0, 0) : name)) {
+            run->selected[row] = true;
+            return ERR_OK;
+        }
+    return err_set(err, ERR_NOT_FOUND, "database \"%s\" does not exist; correct --database", name);
 }
 
 static enum err_code list_databases(struct comparison *run, PGresult **databases, struct err *err)
 {
     const struct ctl_list *wanted = &run->ctl->args.databases;
     struct reader *leader = &run->readers[SIDE_LEADER];
+    const char *usual = leader->database;
+    if (wanted->count > 0) /* the default database may be the faulty one */
+        leader->database = wanted->items[0];
     enum err_code code = reader_open(leader, err);
+    if (code != ERR_OK && database_name_needs_lookup(leader->database)) {
+        leader->database = usual;
+        code = reader_open(leader, err);
+    }
     if (code == ERR_OK)
         code = reader_query(leader, databases_sql, NULL, databases, err);
+    run->selected = mem_array((size_t)PQntuples(*databases) + 1, sizeof(bool));
+    for (size_t i = 0; i < wanted->count && code == ERR_OK; i++)
+        code = select_database(run, *databases, wanted->items[i], err);
     reader_close(leader);
-    for (size_t i = 0; i < wanted->count && code == ERR_OK; i++) {
-        int row = 0;
-        while (row < PQntuples(*databases) &&
-               strcmp(PQgetvalue(*databases, row, 0), wanted->items[i]) != 0)
-            row++;
-        if (row == PQntuples(*databases))
-            code = err_set(err, ERR_NOT_FOUND, "database \"%s\" does not exist; correct --database",
-                           wanted->items[i]);
-    }
     return code;
 }
 
@@ -260,8 +275,6 @@ int ctl_cmd_compare(struct ctl *ctl)
         .leader_checked_at = clock_mono(),
     };
     const char *first = login.database != NULL ? login.database : getenv("PGDATABASE");
-    if (args->databases.count > 0) /* the default database may be the faulty one */
-        first = args->databases.items[0];
     run.readers[SIDE_LEADER] = (struct reader){
         .login = &login,
         .trusts_owners = args->accept != NULL,
@@ -272,6 +285,7 @@ int ctl_cmd_compare(struct ctl *ctl)
         .timeout_ms = 1000 * (timeout_s < TIMEOUT_MAX_S ? timeout_s : TIMEOUT_MAX_S),
     };
     int status = compare_members(&run, standbys);
+    free(run.selected);
     ctl_login_done(&login);
     return status;
 }

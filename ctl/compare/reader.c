@@ -51,6 +51,10 @@ enum err_code reader_open(struct reader *reader, struct err *err)
     if (PQstatus(reader->conn) != CONNECTION_OK)
         return lose_session(reader, PQerrorMessage(reader->conn), err);
     reader->version = PQserverVersion(reader->conn);
+    /* Such a server converts nothing, but would refuse to send a name that is not UTF-8. */
+    if (text_equal(PQparameterStatus(reader->conn, "server_encoding"), "SQL_ASCII") &&
+        PQsetClientEncoding(reader->conn, "SQL_ASCII") != 0)
+        return lose_session(reader, PQerrorMessage(reader->conn), err);
     auto_result PGresult *rows = NULL;
     if (reader_query(reader, begin_sql, NULL, &rows, err) != ERR_OK) {
         reader_close(reader);

@@ -360,7 +360,6 @@ static void find_next_database(struct damage_check *check)
                                                : INT64_MAX;
     auto_text struct text sql =
         text_newf(LIMIT_FILE,
-                  SESSION_UNCONVERTED
                   "SELECT oid, datname, datname = current_database() FROM pg_database"
                   " WHERE oid::int8 > %" PRId64 " AND datconnlimit <> -2"
                   " AND (NOT datistemplate AND oid::int8 >= %" PRId64 " OR oid = ANY ('{0",

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/alarm.h"
+#include "postgres/database_name.h"
 #include "sidecar/postgres/declared/sql.h"
 
 enum {
@@ -25,7 +26,8 @@ struct pass {
     struct pass_spec spec;
     struct source *next;
     struct session *session;
-    const char *database; /* of the session; NULL: postgresql.database */
+    const char *database;             /* of the session; NULL: postgresql.database */
+    char stored_name[4 * LIMIT_NAME]; /* of `database` */
     size_t task_index;
     unsigned changes; /* of the current task */
     size_t granted;   /* memberships that pgvigil had granted, as of the last query */
@@ -188,7 +190,9 @@ static void use_database(struct pass *pass, const char *database)
 {
     if (pass->session != NULL && text_equal(pass->database, database))
         return;
-    const struct session_options options = { .database = database,
+    const struct session_options options = { .database =
+                                                 database != NULL ? pass->stored_name : NULL,
+                                             .converts = true,
                                              .creates_objects = true,
                                              .audited = true,
                                              .application_name = "pgvigil_roles",
@@ -196,6 +200,39 @@ static void use_database(struct pass *pass, const char *database)
     session_free(pass->session);
     pass->session = pg_server_session_with_options(pass->spec.server, options);
     pass->database = database;
+}
+
+static void enter_database(struct pass *pass, const char *stored_name)
+{
+    text_copy(pass->stored_name, sizeof(pass->stored_name), stored_name);
+    use_database(pass, current_task(pass)->name);
+    query_state(pass);
+}
+
+static void on_stored_name(void *arg, const struct session_answer *answer)
+{
+    struct pass *pass = arg;
+    if (answer->code != ERR_OK && !text_starts_with(answer->sqlstate, "22"))
+        fail_task_with_error(pass, answer);
+    else
+        enter_database(pass, PQntuples(answer->result) > 0 ? PQgetvalue(answer->result, 0, 0)
+                                                           : current_task(pass)->name);
+}
+
+static void begin_extension_task(struct pass *pass)
+{
+    const char *name = current_task(pass)->name;
+    auto_text struct text sql = text_new(SQL_MAX);
+    if (text_equal(pass->database, name)) {
+        query_state(pass);
+    } else if (!database_name_needs_lookup(name)) {
+        enter_database(pass, name);
+    } else {
+        use_database(pass, NULL);
+        text_add(&sql, SESSION_UNAUDITED);
+        database_name_lookup_sql(name, &sql);
+        session_run(pass->session, text_str(&sql), OBSERVE_MS, on_stored_name, pass);
+    }
 }
 
 static void start_current_task(void *arg)
@@ -219,8 +256,10 @@ static void start_current_task(void *arg)
         next_task(pass);
     } else if (pass->skipped[pass->task_index] || (needs_ledger && pass->no_ledger)) {
         next_task(pass);
+    } else if (task->kind == TASK_EXTENSION) {
+        begin_extension_task(pass);
     } else {
-        use_database(pass, task->kind == TASK_EXTENSION ? task->name : NULL);
+        use_database(pass, NULL);
         query_state(pass);
     }
 }

@@ -1,5 +1,6 @@
 #include "sidecar/postgres/probe/probe_parse.h"
 
+#include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -38,7 +39,8 @@
     "    FROM pg_stat_get_wal_senders() WHERE sync_priority > 0) END,"                                \
     "  (extract(epoch FROM current_setting(CASE WHEN rec THEN 'wal_receiver_timeout'"                 \
     "   ELSE 'wal_sender_timeout' END)::interval) * 1000)::bigint,"                                   \
-    "  split_part(pg_read_file('postmaster.pid', 0, 4096, true), chr(10), 8) = 'stopping')"           \
+    "  split_part(encode(pg_read_binary_file('postmaster.pid', 0, 4096, true), 'escape'),"            \
+    "   chr(10), 8) = 'stopping')"                                                                    \
     " FROM pg_stat_get_activity(NULL))"
 
 static struct stall_sample stall_column_read(const char *text, lsn_t position)
@@ -133,8 +135,8 @@ const char *const probe_main_sql =
     " (SELECT json_agg(json_build_array(slot_name, slot_type, active_pid, restart_lsn,"
     "   wal_status, rec AND current_setting('sync_replication_slots', true) = 'on',"
     "   coalesce(slot.xmin, catalog_xmin), plugin,"
-    "   (pg_identify_object_as_address(1262, datoid, 0)).object_names[1], confirmed_flush_lsn,"
-    "   failover, synced)) FROM pg_get_replication_slots() AS slot WHERE NOT temporary),"
+    "   encode(textsend((pg_identify_object_as_address(1262, datoid, 0)).object_names[1]), 'hex'),"
+    "   confirmed_flush_lsn, failover, synced)) FROM pg_get_replication_slots() AS slot WHERE NOT temporary),"
     " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
@@ -208,10 +210,7 @@ void probe_lists_done(struct probe_lists *lists)
 /* Parses a JSON array of rows, even if a name in it is not UTF-8. Returns NULL if it is invalid. */
 static json_t *parse_rows(const char *json)
 {
-    json_t *rows = json[0] == '\0' ? json_array() : json_loads(json, 0, NULL);
-    if (rows != NULL)
-        return rows;
-    auto_free char *printable = mem_strdup(json);
+    auto_free char *printable = mem_strdup(json[0] != '\0' ? json : "[]");
     text_make_printable(printable);
     return json_loads(printable, 0, NULL);
 }
@@ -238,7 +237,10 @@ static void read_slot(const json_t *row, struct pg_slot_fact *slot)
     slot->stale = json_is_true(json_array_get(row, 5)) && slot->failover && !slot->synced;
     text_copy(slot->name, sizeof(slot->name), string_at(row, 0));
     text_copy(slot->plugin, sizeof(slot->plugin), string_at(row, 7));
-    text_copy(slot->database, sizeof(slot->database), string_at(row, 8));
+    /* A login needs the exact bytes of the database's name, which JSON cannot carry. */
+    if (string_at(row, 8)[0] != '\0')
+        (void)OPENSSL_hexstr2buf_ex((unsigned char *)slot->database, sizeof(slot->database) - 1,
+                                    NULL, string_at(row, 8), '\0');
 }
 
 enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,

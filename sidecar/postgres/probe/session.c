@@ -39,7 +39,7 @@ struct session {
     const int *port, *known_version;
     char *application_name, *settings;
     const struct config *const *config;
-    bool replication, creates_objects, preloads, observes, audited;
+    bool replication, creates_objects, converts, preloads, observes, audited;
     const bool *database_fails;
     bool spare_is_next;
     bool worked; /* the last query has succeeded, so an open connection is worth keeping */
@@ -87,6 +87,7 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
     session->config = options->config;
     session->replication = options->replication;
     session->creates_objects = options->creates_objects;
+    session->converts = options->converts;
     session->preloads = options->preloads;
     session->observes = options->observes;
     session->audited = options->audited;
@@ -252,7 +253,7 @@ static enum want connect_start(struct session *session)
     add_keyword(&keywords, "options", text_str(&options));
     add_keyword(&keywords, "replication",
                 session->replication || session->as_walsender ? "database" : NULL);
-    add_keyword(&keywords, "client_encoding", "UTF8");
+    add_keyword(&keywords, "client_encoding", session->converts ? "UTF8" : "SQL_ASCII");
     struct config_login login = pg->superuser;
     if (session->use_previous_password && login.previous_password != NULL)
         login.password = login.previous_password;

@@ -4,6 +4,9 @@
  * max_connections, it connects as a WAL sender. There is no pool, and no transaction spans several
  * calls.
  *
+ * Text passes unconverted by default. Shared catalogs hold names in the encoding of whichever
+ * database created them, so any conversion can fail, and a login must give them as they are stored.
+ *
  * If the configured database does not work, it uses SESSION_SPARE_DATABASE.
  *
  * Host names are not resolved, because libpq would block: the host is a socket directory or an IP
@@ -20,8 +23,6 @@
 #define SESSION_SPARE_DATABASE "template1"
 /* Begins a routine query of an audited session. */
 #define SESSION_UNAUDITED "SET LOCAL pgaudit.log = 'none'; SET LOCAL pgaudit.role = '';"
-/* Begins a query for the names of databases, which a login must give as they are stored. */
-#define SESSION_UNCONVERTED "SET LOCAL client_encoding = 'SQL_ASCII';"
 /* In PL/pgSQL: removes what the superuser's default privileges have granted on new objects. `acls`
  * is a query for their owners and ACLs. */
 #define SESSION_REVOKE(objects, acls)                                                              \
@@ -48,6 +49,7 @@ struct session_options {
     const char *settings;         /* "-c name=value …", overrides session_settings.h; may be NULL */
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
     bool creates_objects; /* never uses the spare database, which new databases are copied from */
+    bool converts;        /* its SQL has a user's UTF-8 text, so client_encoding is UTF8 */
     bool preloads;        /* loads session_preload_libraries, as a client does */
     bool observes;        /* it never writes, and keeps the server's synchronous_commit */
     bool audited;         /* it makes changes, so pgaudit's settings apply */

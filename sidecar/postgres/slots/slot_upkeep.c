@@ -10,8 +10,10 @@
 #include "sidecar/postgres/slots/rules/slot_copies.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_advice.h"
+#include "sidecar/postgres/slots/slot_databases.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 #include "sidecar/postgres/version.h"
+#include "json/json.h"
 
 /* How long after PostgreSQL's start a new logical slot waits for members that are being cloned. */
 enum { AWAIT_CLONES_MS = 30000 };
@@ -22,6 +24,8 @@ struct slot_upkeep {
     struct slots *members;
     struct slot_runner *runner;
     struct slots *managed;
+    struct slot_databases *databases;
+    json_t *ignored; /* ignore_slots. It and `specs` have the databases' stored names */
     struct slot_specs specs;
     struct slot_parameters parameters;
     int64_t status_revision;
@@ -36,9 +40,11 @@ struct slot_upkeep {
 
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
 {
-    const struct settings *settings = upkeep->server->settings;
+    auto_json json_t *entries = NULL;
     struct slot_specs specs = { .n = 0 };
-    slot_specs_read(settings->slots, &specs, NULL);
+    json_decref(upkeep->ignored);
+    slot_databases_translate(upkeep->databases, &entries, &upkeep->ignored);
+    slot_specs_read(entries, &specs, NULL);
     slot_tracking_redeclare(&specs, &upkeep->specs);
     slot_specs_done(&upkeep->specs);
     upkeep->specs = specs;
@@ -54,6 +60,7 @@ struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_co
     upkeep->conf = conf;
     upkeep->members = members;
     upkeep->runner = slot_runner_new(server, &upkeep->announced);
+    upkeep->databases = slot_databases_new(server);
     upkeep->managed =
         slots_new(server->loop, path_join(path, server->paths.state_dir, "permanent_slots"));
     slot_upkeep_settings_changed(upkeep);
@@ -65,6 +72,8 @@ struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep)
     if (upkeep == NULL)
         return NULL;
     slot_runner_free(upkeep->runner);
+    slot_databases_free(upkeep->databases);
+    json_decref(upkeep->ignored);
     slots_free(upkeep->managed);
     slot_specs_done(&upkeep->specs);
     status_done(&upkeep->status);
@@ -158,13 +167,16 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
     const struct pg_server *server = upkeep->server;
     const struct settings *settings = server->settings;
+    if (slot_databases_update(upkeep->databases))
+        slot_upkeep_settings_changed(upkeep);
+    bool names_known = slot_databases_are_known(upkeep->databases);
     const struct slot_input input = {
         .view = view,
         .facts = &probe_state(server->probe)->facts,
-        .queryable = probe_state(server->probe)->queryable,
+        .queryable = probe_state(server->probe)->queryable && names_known,
         .specs = &upkeep->specs,
         .entries = settings->slots,
-        .ignored = settings->ignore_slots,
+        .ignored = upkeep->ignored,
         .status = &upkeep->status,
         .seen = &upkeep->seen,
         .announced = &upkeep->announced,
@@ -182,7 +194,8 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)
         slot_runner_reset_backoff(upkeep->runner);
     upkeep->postmaster_start_us = input.facts->postmaster_start_us;
-    const struct slot_spec *renamed = slot_tracking_follow_renames(&upkeep->specs, &input);
+    const struct slot_spec *renamed =
+        names_known ? slot_tracking_follow_renames(&upkeep->specs, &input) : NULL;
     track_slots(upkeep, &input);
     update_parameters(upkeep, &input);
     slot_rules_plan(&input, &upkeep->tasks);

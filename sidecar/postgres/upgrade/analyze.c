@@ -102,7 +102,6 @@ static void find_next_database(struct upgrade_analyze *analyze)
 {
     char sql[LIMIT_URL];
     (void)snprintf(sql, sizeof(sql),
-                   SESSION_UNCONVERTED
                    "SELECT oid, datname FROM pg_database WHERE oid > '%" PRId64 "'"
                    " AND datallowconn AND datname <> 'template1' ORDER BY oid LIMIT 1",
                    analyze->done_oid);

@@ -73,11 +73,11 @@ static void on_next_database(void *arg, const struct session_answer *answer)
 
 static void find_next_database(struct used_files *files)
 {
-    auto_text struct text sql = text_newf(
-        LIMIT_PATH,
-        SESSION_UNCONVERTED "SELECT oid, datname FROM pg_database WHERE oid > '%s' AND datallowconn"
-                            " AND datconnlimit <> -2 ORDER BY oid LIMIT 1",
-        files->oid);
+    auto_text struct text sql =
+        text_newf(LIMIT_PATH,
+                  "SELECT oid, datname FROM pg_database WHERE oid > '%s' AND datallowconn"
+                  " AND datconnlimit <> -2 ORDER BY oid LIMIT 1",
+                  files->oid);
     session_run(files->cluster, text_str(&sql), QUERY_MS, on_next_database, files);
 }
 

@@ -24,7 +24,7 @@ START_TEST(every_slot_is_listed)
         text_addf(&json, "[\"s%d\",\"physical\",null,\"0/%X\",\"reserved\",null,null],", i, i);
     text_add(
         &json,
-        "[\"cdc\",\"logical\",7,\"0/1\",\"reserved\",true,\"9\",\"p\",\"d\",\"0/2\",true,false]]");
+        "[\"cdc\",\"logical\",7,\"0/1\",\"reserved\",true,\"9\",\"p\",\"64\",\"0/2\",true,false]]");
     ck_assert_int_eq(probe_lists_read_slots(&lists, text_str(&json), &facts, NULL), ERR_OK);
     facts = (struct pg_facts){ .n_slots = 0 }; /* the second reading finds the same text */
     ck_assert_int_eq(probe_lists_read_slots(&lists, text_str(&json), &facts, NULL), ERR_OK);
@@ -38,9 +38,10 @@ END_TEST
 
 START_TEST(unreadable_list_is_not_an_empty_one)
 {
-    const char *latin1 = "[[\"cdc\",\"logical\",null,\"0/1\",\"\",null,null,\"p\",\"caf\xe9\"]]";
+    const char *latin1 =
+        "[[\"cdc\",\"logical\",null,\"0/1\",\"\",null,null,\"caf\xe9\",\"636166e9\"]]";
     ck_assert_int_eq(probe_lists_read_slots(&lists, latin1, &facts, NULL), ERR_OK);
-    ck_assert_ptr_nonnull(slots_find(&facts, "cdc"));
+    ck_assert_str_eq(slots_find(&facts, "cdc")->database, "caf\xe9");
     ck_assert_int_eq(probe_lists_read_slots(&lists, "[[\"cdc\"", &facts, NULL), ERR_PROTOCOL);
     ck_assert_int_eq(probe_lists_read_slots(&lists, "", &facts, NULL), ERR_OK);
     ck_assert_uint_eq(facts.n_slots, 0);
