@@ -105,7 +105,6 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
                                  .env = program->env,
                                  .cwd = program->cwd,
                                  .output = log_fd,
-                                 .stderr_only = true,
                                  .die_with_parent = true,
                                  .own_session = true };
     pid_t pid = spawn_start(&spawn, &child->exec_result_fd);

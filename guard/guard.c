@@ -44,6 +44,7 @@ static struct proto_status guard_status_now(const struct guard *guard)
                      (child->lock_fd >= 0 ? PROTO_LOCK_HELD : 0U) |
                      (guard->watchdog.armed ? PROTO_WATCHDOG_ARMED : 0U) |
                      (guard->options->has_commands ? PROTO_HAS_COMMANDS : 0U) |
+                     (guard->relay.state.blocked ? PROTO_LOG_BLOCKED : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);
     return (struct proto_status){ .deadline_ms = deadline->is_set ? deadline->at.ms : 0,
                                   .lease_id = deadline->cookie.lease_id,
@@ -53,7 +54,8 @@ static struct proto_status guard_status_now(const struct guard *guard)
                                   .child = (int32_t)child->state,
                                   .pid = child->state == PROTO_CHILD_RUNNING ? child->pid : 0,
                                   .exit_status = child->exit_status,
-                                  .flags = flags };
+                                  .flags = flags,
+                                  .log_lines_dropped = guard->relay.state.dropped };
 }
 
 static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono now)
@@ -389,8 +391,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
         os_log("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
         return 1;
     }
-    if (!options->no_deadline)
-        log_relay_start(&guard->relay);
+    log_relay_start(&guard->relay);
     os_log("listening on %s; waiting for the sidecar", options->socket_path);
     while (!guard->done)
         guard_run_iteration(guard);

@@ -1,6 +1,5 @@
 #include "guard/log_relay.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
@@ -15,7 +14,7 @@
 #include "guard/os.h"
 
 /* BUFFER_BYTES is the capacity of a pipe, so a read never splits one of the server's writes. */
-enum { BUFFER_BYTES = 65536, PENDING_MAX = 2, DRAIN_MS = 250 };
+enum { BUFFER_BYTES = 65536, PENDING_MAX = 2, DRAIN_MS = 250, REPORT_MS = 1000 };
 
 struct job {
     uint64_t child;
@@ -25,18 +24,49 @@ struct job {
 };
 _Static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
 
-/* Writes whole lines of up to PIPE_BUF bytes, so that other writers do not split them. */
-static void write_to_stderr(const char *bytes, size_t len)
+/* `failure.child` is 0 unless a job has ended. */
+struct result {
+    struct log_state state;
+    struct proto_failure failure;
+};
+_Static_assert(sizeof(struct result) <= PIPE_BUF, "a result is written atomically");
+
+static void send_result(struct log_relay *relay, struct result *result)
 {
-    while (len > 0) {
-        const char *end = len > PIPE_BUF ? memrchr(bytes, '\n', PIPE_BUF) : NULL;
-        ssize_t written =
-            write(STDERR_FILENO, bytes, end != NULL ? (size_t)(end - bytes) + 1 : len);
-        if (written <= 0)
-            return;
-        bytes += written;
-        len -= (size_t)written;
+    result->state = (struct log_state){ log_queue_is_blocked(&relay->queue), relay->queue.dropped };
+    relay->reported_at = os_now();
+    if (write(relay->results[1], result, sizeof(*result)) > 0)
+        relay->reported = result->state;
+}
+
+/* Reports a change of the state, and marks the place of dropped lines in the log. Returns true if
+ * the state can change without more input. */
+static bool watch_output(struct log_relay *relay)
+{
+    struct log_queue *queue = &relay->queue;
+    bool blocked = log_queue_is_blocked(queue);
+    bool due = mono_diff(os_now(), relay->reported_at) >= REPORT_MS;
+    if (relay->reported.blocked && !blocked && queue->dropped != relay->noted) {
+        char line[128];
+        int len = snprintf(line, sizeof(line),
+                           "pgvigil-guard: dropped %llu log lines because the output was blocked\n",
+                           (unsigned long long)(queue->dropped - relay->noted));
+        relay->noted = queue->dropped;
+        log_queue_add(queue, line, (size_t)len);
     }
+    if (blocked != relay->reported.blocked || (due && queue->dropped != relay->reported.dropped))
+        send_result(relay, &(struct result){ .failure.child = 0 });
+    return !log_queue_is_empty(queue) || relay->reported.blocked ||
+           queue->dropped != relay->reported.dropped;
+}
+
+/* The guard has no signal handlers, so no call here fails with EINTR. */
+static ssize_t read_while_watching(struct log_relay *relay, int fd, void *buffer, size_t size)
+{
+    struct pollfd input = { .fd = fd, .events = POLLIN };
+    while (watch_output(relay) && poll(&input, 1, LOG_POLL_MS) == 0)
+        continue;
+    return read(fd, buffer, size);
 }
 
 static bool is_modified_since(int fd, struct timespec since)
@@ -77,43 +107,42 @@ static void scan_collector_log(const struct job *job, struct log_scan *scan,
         log_scan_feed(scan, buffer, read_tail(job, blank + 1, buffer));
 }
 
-static void relay_child_log(const struct job *job, struct proto_failure *ret_result)
+static void relay_child_log(struct log_relay *relay, const struct job *job)
 {
     char buffer[BUFFER_BYTES];
     struct log_scan scan = { .len = 0 };
+    struct result result = { .failure.child = job->child };
     ssize_t got = 0;
-    while ((got = read(job->fd, buffer, sizeof(buffer))) > 0) {
+    while ((got = read_while_watching(relay, job->fd, buffer, sizeof(buffer))) > 0) {
         log_scan_feed(&scan, buffer, (size_t)got);
-        write_to_stderr(buffer, (size_t)got);
+        log_queue_add(&relay->queue, buffer, (size_t)got);
     }
     close(job->fd);
     if (scan.failure[0] == 0)
         scan_collector_log(job, &scan, buffer);
-    *ret_result = (struct proto_failure){ .child = job->child };
-    (void)snprintf(ret_result->text, sizeof(ret_result->text), "%s", log_scan_finish(&scan));
+    (void)snprintf(result.failure.text, sizeof(result.failure.text), "%s", log_scan_finish(&scan));
+    /* The log should have the cause by the time that an alarm refers to it. */
+    for (int ms = 0; ms < DRAIN_MS && !log_queue_is_empty(&relay->queue); ms++)
+        (void)poll(NULL, 0, 1);
+    send_result(relay, &result);
 }
 
 static void *relay_thread(void *arg)
 {
-    const struct log_relay *relay = arg;
+    struct log_relay *relay = arg;
     struct job job;
-    struct proto_failure result;
-    /* The guard has no signal handlers, so no call here fails with EINTR. */
-    while (read(relay->jobs[0], &job, sizeof(job)) == (ssize_t)sizeof(job)) {
-        relay_child_log(&job, &result);
-        if (write(relay->results[1], &result, sizeof(result)) < 0)
-            os_log("could not report why PostgreSQL exited: %s", strerror(errno));
-    }
+    while (read_while_watching(relay, relay->jobs[0], &job, sizeof(job)) == (ssize_t)sizeof(job))
+        relay_child_log(relay, &job);
     return NULL;
 }
 
 void log_relay_start(struct log_relay *relay)
 {
     pthread_t thread;
-    relay->running = pipe2(relay->jobs, O_CLOEXEC) == 0 &&
-                     fcntl(relay->jobs[1], F_SETFL, O_NONBLOCK) == 0 &&
-                     pipe2(relay->results, O_CLOEXEC | O_NONBLOCK) == 0 &&
-                     pthread_create(&thread, NULL, relay_thread, relay) == 0;
+    relay->running =
+        pipe2(relay->jobs, O_CLOEXEC) == 0 && fcntl(relay->jobs[1], F_SETFL, O_NONBLOCK) == 0 &&
+        pipe2(relay->results, O_CLOEXEC | O_NONBLOCK) == 0 && log_queue_start(&relay->queue) &&
+        pthread_create(&thread, NULL, relay_thread, relay) == 0;
     if (relay->running)
         (void)pthread_detach(thread);
     else
@@ -144,18 +173,27 @@ int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv)
 
 int log_relay_fd(const struct log_relay *relay)
 {
-    return relay->pending > 0 ? relay->results[0] : -1;
+    return relay->running ? relay->results[0] : -1;
 }
 
 void log_relay_collect_results(struct log_relay *relay)
 {
-    while (relay->pending > 0 && read(relay->results[0], &relay->last, sizeof(relay->last)) > 0)
-        relay->pending--;
+    struct result result;
+    while (read(relay->results[0], &result, sizeof(result)) > 0) {
+        relay->state = result.state;
+        if (result.failure.child != 0) {
+            relay->last = result.failure;
+            relay->pending--;
+        }
+    }
 }
 
 void log_relay_drain(struct log_relay *relay)
 {
     struct pollfd result = { .fd = log_relay_fd(relay), .events = POLLIN };
-    while (relay->pending > 0 && poll(&result, 1, DRAIN_MS) == 1)
-        log_relay_collect_results(relay);
+    struct mono until = mono_add(os_now(), LOG_BLOCKED_MS);
+    while ((relay->pending > 0 || !log_queue_is_empty(&relay->queue)) && !relay->state.blocked &&
+           mono_before(os_now(), until))
+        if (poll(&result, 1, 1) == 1)
+            log_relay_collect_results(relay);
 }

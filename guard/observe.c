@@ -30,6 +30,7 @@ static void print_status(const struct proto_status *status)
                   { PROTO_EXITING, "all remaining processes are exiting" },
                   { PROTO_STOP_REQUESTED, "a stop was requested" },
                   { PROTO_LOCK_HELD, "the lock is held" },
+                  { PROTO_LOG_BLOCKED, "the log output is blocked" },
                   { PROTO_NO_DEADLINE, "this guard knows no deadline" } };
     for (unsigned index = 0; index < sizeof(facts) / sizeof(facts[0]); index++)
         if ((status->flags & facts[index].flag) != 0)
@@ -58,7 +59,7 @@ int observe_main(const char *path)
         send(fd, buffer, size, MSG_NOSIGNAL) == (ssize_t)size)
         got = recv(fd, buffer, sizeof(buffer), 0);
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer) ||
-        answer.header.type != PROTO_STATUS || !frame_read(&answer, &status, sizeof(status))) {
+        answer.header.type != PROTO_STATUS || !frame_read_status(&answer, &status)) {
         (void)fprintf(stderr, "pgvigil-guard: %s: %s\n", path,
                       got < 0 ? strerror(errno) : "invalid response");
         return 1;

@@ -27,8 +27,7 @@ static bool spawn_redirect_stdio(const struct spawn *spawn)
         return false;
     if (spawn->output < 0)
         return true;
-    return (spawn->stderr_only || dup2(spawn->output, STDOUT_FILENO) >= 0) &&
-           dup2(spawn->output, STDERR_FILENO) >= 0;
+    return dup2(spawn->output, STDOUT_FILENO) >= 0 && dup2(spawn->output, STDERR_FILENO) >= 0;
 }
 
 /* Runs between fork and exec, so it may use only async-signal-safe calls. */

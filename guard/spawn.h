@@ -10,7 +10,6 @@ struct spawn {
     char *const *env;
     const char *cwd;      /* NULL to inherit the guard's */
     int output;           /* becomes standard output and error; -1 to inherit the guard's */
-    bool stderr_only;     /* `output` does not replace standard output */
     bool die_with_parent; /* use PR_SET_PDEATHSIG to kill the program if the guard dies */
     bool own_session;
 };

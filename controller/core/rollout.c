@@ -127,7 +127,9 @@ static int successor_rank(const struct member *member)
         return 1;
     if (member->lacks_slot[0] != '\0')
         return 2;
-    return member->warming ? 3 : 4;
+    if (member->log_blocked)
+        return 3;
+    return member->warming ? 4 : 5;
 }
 
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)

@@ -58,6 +58,7 @@ static const struct known_alarm {
       "Repair or stop the standby that commits wait for" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },
     { "resource-low", "alarms", LEVEL_WARNING, "Raise the limit that the message names" },
+    { "log-blocked", "alarms", LEVEL_WARNING, "Restart whatever reads the member's output" },
     { "checksum-failed", "alarms", LEVEL_CRITICAL,
       "Find a member or backup that has the page intact" },
     { "wraparound", "alarms", LEVEL_CRITICAL, "End old transactions, then run VACUUM" },

@@ -34,6 +34,7 @@
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(RESOURCE_LOW, "resource-low")                                                                \
+    X(LOG_BLOCKED, "log-blocked")                                                                  \
     X(CHECKSUM_FAILED, "checksum-failed")                                                          \
     X(WRAPAROUND, "wraparound")                                                                    \
     X(COLLATION_VERSION, "collation-version")                                                      \

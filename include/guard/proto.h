@@ -74,6 +74,7 @@ enum proto_flag {
     PROTO_EXITING = 64,     /* dying, and no remaining process can run code any more (G1) */
     PROTO_WATCHDOG_ARMED = 128,
     PROTO_HAS_COMMANDS = 256, /* those of commands.h */
+    PROTO_LOG_BLOCKED = 512,  /* the guard's stderr accepts nothing */
 };
 
 struct proto_header {
@@ -98,9 +99,11 @@ struct proto_status {
     int32_t child; /* enum proto_child */
     int32_t pid;
     int32_t exit_status;
-    uint32_t flags; /* enum proto_flag */
+    uint32_t flags;             /* enum proto_flag */
+    uint64_t log_lines_dropped; /* since 1.2.0 */
 };
-_Static_assert(sizeof(struct proto_status) == 56, "fixed layout");
+enum { PROTO_STATUS_MIN = 56 };
+_Static_assert(sizeof(struct proto_status) == 64, "fixed layout");
 
 struct proto_deadline {
     int64_t at_ms;

@@ -172,7 +172,7 @@ static bool handle_welcome(struct guard_client *client, struct frame *frame)
 static bool handle_status(struct guard_client *client, struct frame *frame)
 {
     struct proto_status reported;
-    if (client->version == 0 || !frame_read(frame, &reported, sizeof(reported)) ||
+    if (client->version == 0 || !frame_read_status(frame, &reported) ||
         reported.child < PROTO_CHILD_NONE || reported.child > PROTO_CHILD_DYING)
         return false;
     static const enum guard_child children[] = { [PROTO_CHILD_NONE] = GUARD_CHILD_NONE,
@@ -198,6 +198,8 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
     status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
     status->has_commands = (reported.flags & PROTO_HAS_COMMANDS) != 0;
+    status->log_blocked = (reported.flags & PROTO_LOG_BLOCKED) != 0;
+    status->log_lines_dropped = reported.log_lines_dropped;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_notify_change(client);
     client_arm_timeout(client);

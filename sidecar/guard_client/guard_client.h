@@ -39,15 +39,17 @@ struct guard_status {
     struct mono deadline;    /* CLOCK_BOOTTIME; meaningful with has_deadline */
     bool killed_by_deadline; /* the last child was killed at the fencing deadline */
     struct guard_cookie cookie;
-    bool stop_requested;       /* the guard has been told to stop (G2) */
-    struct mono stop_by;       /* when the guard stops the child by itself */
-    bool lock_held;            /* the guard holds the lock file beside PGDATA (G3) */
-    bool fencing_suspended;    /* the child runs without a deadline until a new one is set (L8) */
-    bool watchdog_armed;       /* the watchdog device is armed (G4) */
-    bool has_commands;         /* those of guard/commands.h */
-    struct mono guard_since;   /* the guard's start time; a new value means a new guard */
-    int guard_pid;             /* 0 if the guard is in another PID namespace (another container) */
-    unsigned disconnect_count; /* number of times that the connection was lost */
+    bool stop_requested;        /* the guard has been told to stop (G2) */
+    struct mono stop_by;        /* when the guard stops the child by itself */
+    bool lock_held;             /* the guard holds the lock file beside PGDATA (G3) */
+    bool fencing_suspended;     /* the child runs without a deadline until a new one is set (L8) */
+    bool watchdog_armed;        /* the watchdog device is armed (G4) */
+    bool log_blocked;           /* the guard's stderr accepts nothing */
+    uint64_t log_lines_dropped; /* by this guard */
+    bool has_commands;          /* those of guard/commands.h */
+    struct mono guard_since;    /* the guard's start time; a new value means a new guard */
+    int guard_pid;              /* 0 if the guard is in another PID namespace (another container) */
+    unsigned disconnect_count;  /* number of times that the connection was lost */
     bool gone; /* disconnected, and a free lock proved that all its processes exited */
     /* Disconnected, and the guard has exited, so the sidecar must kill its descendants
      * (guard_client_spawn.h). Never set if guard_pid is 0. */

@@ -117,7 +117,7 @@ enum guard_serves guard_serves(const char *socket_path, const struct guard_insta
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     bool visible = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.pid > 0;
-    if (!visible || !frame_read(&answer, &status, sizeof(status)))
+    if (!visible || !frame_read_status(&answer, &status))
         return GUARD_SERVES_UNKNOWN;
     return inspect_postmaster(status.pid, instance);
 }

@@ -121,6 +121,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     member_key_fill_positions(facts, &member);
     memcpy(member.lacks_slot, facts->lacks_slot, sizeof(member.lacks_slot));
     memcpy(member.saves_slot, facts->saves_slot, sizeof(member.saves_slot));
+    member.log_blocked = machine->view->guard.log_blocked;
     member.warming = facts->warming;
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);

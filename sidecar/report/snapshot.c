@@ -242,7 +242,7 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     fill_dcs(shot);
     state->certificates = certificate_meter_read(shot->certificates);
     state->storage.etcd = volume_meter_read(shot->etcd_volume);
-    state->log_lines_lost = log_dropped();
+    state->log_lines_lost = log_dropped() + (uint64_t)state->view->guard.log_lines_dropped;
     if (shot->spec.control_local != NULL)
         state->scheduled_restart = control_local_scheduled_restart(shot->spec.control_local);
     if (shot->spec.etcd_member == NULL) {

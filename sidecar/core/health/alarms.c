@@ -1,5 +1,7 @@
 #include "sidecar/core/health/alarms.h"
 
+#include <inttypes.h>
+
 #include "base/text.h"
 #include "sidecar/core/election/no_primary.h"
 #include "sidecar/core/health/damage.h"
@@ -17,6 +19,13 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
 {
     if (decision->needs_source)
         alarm_raise(alarms, ALARM_OPERATION_FAILED, "%s", decision->reason);
+    if (view->guard.log_blocked)
+        alarm_raise(
+            alarms, ALARM_LOG_BLOCKED,
+            "nothing reads PostgreSQL's log output, so lines are dropped once the queue is full "
+            "(%" PRId64 " so far), and a switchover to this member is refused. Restart the "
+            "reader, such as journald or the container runtime",
+            view->guard.log_lines_dropped);
     const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     /* From an upgrade's pause until its clone, a standby has nothing to stream from. */
     if ((upgrade_holds_primary(view) || upgrade_data_is_superseded(view)) &&

@@ -113,14 +113,18 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
     return NULL;
 }
 
-/* Would a requested switchover lose a logical slot, without consent? Neither a failover nor the
- * way out of a broken primary depends on slots. */
+/* False for a failover, and for the way out of a broken primary. Neither depends on slots or logs. */
+static bool handover_can_wait(const struct view *view)
+{
+    return view->dcs.failover.leader[0] != '\0' && view->pg.damage[0] == '\0' &&
+           !stall_leader_is_stalled(view);
+}
+
+/* Would a requested switchover lose a logical slot, without consent? */
 static bool loses_slot(const struct view *view, const struct peer *successor)
 {
-    const struct failover_request *request = &view->dcs.failover;
-    return successor->member.lacks_slot[0] != '\0' && request->leader[0] != '\0' &&
-           !request->accepts_slot_loss && view->pg.damage[0] == '\0' &&
-           !stall_leader_is_stalled(view);
+    return successor->member.lacks_slot[0] != '\0' && !view->dcs.failover.accepts_slot_loss &&
+           handover_can_wait(view);
 }
 
 static bool refuse_loss_of_slot(const struct view *view, const struct peer *chosen,
@@ -170,6 +174,11 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
         copy_member_name(decision->peer, request->candidate);
     }
     const struct peer *chosen = view_peer(view, decision->peer);
+    if (chosen->member.log_blocked && handover_can_wait(view))
+        return set_decision(
+            decision, ACT_CLEAR_FAILOVER,
+            "switchover is not possible: nothing reads the log of %s; see its alarm log-blocked",
+            decision->peer);
     if (loses_slot(view, chosen))
         /* A former primary needs a moment for its copy. */
         return request->age_ms >= CONNECT_MS && refuse_loss_of_slot(view, chosen, decision);

@@ -273,7 +273,7 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
             sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
 }
 
-/* Ranks successors by lag, direct streaming, logical slots, priority and received LSN. Slots count
+/* Ranks successors by lag, direct streaming, logical slots, log, priority and received LSN. Slots count
  * only while this server can still send its WAL to either. A cascading standby
  * receives the last WAL of a handover later than its upstream does. */
 static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
@@ -288,6 +288,8 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
          b_lacks_slot = b->member.lacks_slot[0] != '\0';
     if (a_lacks_slot != b_lacks_slot && view->pg.state == PG_UP)
         return b_lacks_slot;
+    if (a->member.log_blocked != b->member.log_blocked)
+        return b->member.log_blocked;
     if (successor_priority(a) != successor_priority(b))
         return successor_priority(a) > successor_priority(b);
     return received_in_history(view, a) > received_in_history(view, b);

@@ -35,7 +35,9 @@
     /* with create_revision, identifies the leader key that the guard runs under (L7); 0: none */  \
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(int64_t, create_revision)                                                                \
-    FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
+    FIELD(bool, stop_requested) /* G2, or SIGTERM to a sidecar that started its own guards */      \
+    FIELD(bool, log_blocked)    /* nothing reads PostgreSQL's output */                            \
+    FIELD(int64_t, log_lines_dropped)                                                              \
     FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
     FIELD(bool, watchdog_unarmed) /* the watchdog is required and is not armed now (G4) */
 struct guard_view {

@@ -56,6 +56,22 @@ def log_that_blocks_does_not_delay_fencing(world):
     check(late < 250, f'{late} ms late')
 
 
+def log_that_blocks_does_not_stop_the_child(world):
+    unread, log = os.pipe()
+    sidecar = guard_logging_to(world, log)
+    os.close(log)
+    flood = 'yes "LOG:  #" | head -n 300000'
+    check(failure_of(sidecar, ['/bin/sh', '-c', f'{flood}; {flood} >&2; {FAILS[2]}']) == 'FATAL: broken', 'the cause')
+    with os.fdopen(unread) as lines:
+        kept = 0
+        while 'log lines' not in (line := lines.readline()):
+            check(line == 'LOG:  #\n' or '#' not in line and line, f'a broken line: {line!r}')
+            kept += 'FATAL' in line or '#' in line
+    dropped = int(line.split()[2])
+    check(dropped and kept + dropped == 600001, f'{kept} lines kept, and {dropped} reported as dropped')
+    return f'{kept} lines kept'
+
+
 def log_is_forwarded_completely(world):
     guard = world.guard()
     failure_of(guard.sidecar(), ['/bin/sh', '-c', 'yes "LOG:  #" | head -n 200000 >&2; ' + FAILS[2]])
@@ -63,4 +79,4 @@ def log_is_forwarded_completely(world):
 
 
 CASES = [log_names_the_cause_of_a_failed_start, log_on_a_full_disk_keeps_the_cause,
-         log_that_blocks_does_not_delay_fencing, log_is_forwarded_completely]
+         log_that_blocks_does_not_delay_fencing, log_that_blocks_does_not_stop_the_child, log_is_forwarded_completely]
