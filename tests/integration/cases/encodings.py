@@ -5,6 +5,7 @@ import yaml
 
 from lab.cluster import PASSWORDS, wait_for
 from scenarios.members import roles, wait_no_alarms
+from scenarios.rejoin import PGDATA
 from scenarios.roles import FILE, use_file
 from scenarios.slots import CDC, LOGICAL, patch, switch_over, wait_synchronized
 from scenarios.standbys import wait_commits
@@ -24,6 +25,7 @@ def up(context, encoding, declared=None):
     cluster.start()
     cluster.wait_healthy()
     context.load(pause=0.05)
+    context.incomparable.update(dict.fromkeys(cluster.data, "has a name that only pgvigilctl compare can log in to"))
     return cluster, *roles(cluster)
 
 
@@ -49,7 +51,7 @@ def foreign_names(context):
     old.exec("sh", "-c", f'mkdir /tmp/wal; PGPASSWORD=x setsid pg_receivewal -h {old.ip} -D /tmp/wal'
              f' -U "$(printf "{CAFE}")" >/dev/null 2>&1 &')
     for node in (old, new):
-        raw(node, f"alter system set restore_command = 'false {CAFE}'")
+        node.exec("sh", "-c", f"printf \"restore_command = 'false {CAFE}'\\n\" >>{PGDATA}/postgresql.auto.conf")
         raw(node, "select pg_reload_conf()")
     wait_for("the receiver in the status",
              lambda: "caf?" in {row["usename"] for row in old.rest("/patroni")[1]["replication"]}, 30, 0.3)
