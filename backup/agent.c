@@ -8,15 +8,12 @@
 #include "backup/core/due.h"
 #include "backup/expiry.h"
 #include "backup/gap.h"
+#include "backup/shared.h"
 #include "base/clean.h"
 #include "base/log.h"
 #include "json/json.h"
 
-enum {
-    READ_PRIMARY_S = 60,
-    READ_STANDBY_S = 300, /* lets a standby list the backups while there is no primary */
-    READ_RETRY_S = 10,
-};
+enum { READ_S = 60, READ_RETRY_S = 10 };
 
 static bool is_primary(const struct agent *agent)
 {
@@ -69,6 +66,9 @@ static enum err_code refresh_catalog(struct agent *agent, struct err *err)
         json_object_del(agent->status, "repository_error");
         json_object_del(json_at_path(agent->status, "failure"), "attempts"); /* retry at once */
     }
+    shared_update(agent, code, err);
+    if (code == ERR_OK)
+        gap_search(agent);
     return code;
 }
 
@@ -78,9 +78,12 @@ static bool refresh_is_due(const struct agent *agent)
                    json_true_at_path(agent->instructions, "archive_stuck");
     bool expires = json_array_size(json_object_get(agent->status, "tries")) > 0 &&
                    !json_true_at_path(agent->instructions, "restore.unfinished");
-    int64_t period_s = failing || expires ? READ_RETRY_S : READ_PRIMARY_S;
-    return is_older(json_int_at_path(agent->status, "read"),
-                    is_primary(agent) ? period_s : READ_STANDBY_S);
+    bool missing = json_object_get(agent->status, "missing_backup") != NULL;
+    bool soon = is_primary(agent)
+                    ? failing || expires || (missing && json_true_at(agent->instructions, "shared"))
+                    : missing;
+    return shared_has_new_backup(agent) ||
+           is_older(json_int_at_path(agent->status, "read"), soon ? READ_RETRY_S : READ_S);
 }
 
 /* Parses the cron schedules. An invalid one is reported in the status and never fires. */
@@ -106,7 +109,8 @@ static struct due update_next_backup(struct agent *agent)
 {
     struct due_input input = {
         .now_s = agent_now_s(),
-        .continuous = json_at_path(agent->status, "catalog.recoverable_from") != NULL,
+        .continuous = json_at_path(agent->status, "catalog.recoverable_from") != NULL &&
+                      !gap_follows_last_backup(agent),
         .interrupted = backup_type_parse(json_text_at_path(agent->status, "interrupted")),
     };
     json_t *newest = json_at_path(agent->status, "catalog.newest");
@@ -189,6 +193,8 @@ static enum err_code serve_backup_request(struct agent *agent, json_t *request, 
     }
     if (code == ERR_CANCELLED)
         return code;
+    if (code == ERR_OK)
+        shared_accept(agent);
     json_t *answer = json_pack("{s:s}", "id", json_text_at_path(request, "id"));
     if (code == ERR_OK)
         json_object_set_new(
@@ -259,7 +265,7 @@ enum err_code agent_run_pass(struct agent *agent, struct err *err)
         if (agent_read_verification(agent, json_at_path(agent->status, "catalog")))
             expiry_resume(agent);
         agent->yields = true;
-        gap_search(agent);
+        gap_hasten_first_sweep(agent);
         agent->yields = false;
         agent_publish_status(agent);
     }

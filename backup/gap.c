@@ -6,13 +6,12 @@
 #include "backup/commands.h"
 #include "backup/output.h"
 #include "base/clean.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "cluster/archive.h"
 #include "pgbackrest/command.h"
 #include "json/json.h"
 
-enum { DIRECTORY_DIGITS = 16, TURN_MS = 20000 };
+enum { DIRECTORY_DIGITS = 16, TURN_DIRECTORIES = 8, FIRST_SWEEP_DIRECTORIES = 128 };
 
 struct search {
     struct agent *agent;
@@ -38,15 +37,14 @@ static const char *segment_name(const struct search *search, uint64_t segment,
     return wal_file_name(file, search->segment_size, ret_name);
 }
 
-/* Returns 0 for a backup from which the window's WAL does not lead on. */
-static uint64_t last_segment_of(const struct search *search, const json_t *backup)
+/* The segment of the backup's LSN `key`; 0 for a backup from which the window's WAL does not lead on. */
+static uint64_t segment_of(const struct search *search, const json_t *backup, const char *key)
 {
-    lsn_t end;
+    lsn_t lsn;
     bool usable =
         output_is_in_window(search->catalog, backup) && !json_true_at(backup, "abandoned");
-    return usable && lsn_parse(json_string_or_empty(backup, "lsn"), &end)
-               ? end / search->segment_size
-               : 0;
+    return usable && lsn_parse(json_string_or_empty(backup, key), &lsn) ? lsn / search->segment_size
+                                                                        : 0;
 }
 
 /* A very long history lacks its first timelines, and so the names of their segments. */
@@ -58,24 +56,24 @@ static uint64_t first_named_segment(const struct search *search)
                : 0;
 }
 
+/* Later files may still be on their way, and the window does not reach them. */
 static struct segments range_to_search(const struct search *search)
 {
-    const json_t *known = json_object_get(search->agent->status, "gap_search"), *backup;
-    uint64_t complete = (uint64_t)json_int_at(known, "from");
-    uint64_t missing_to = (uint64_t)json_int_at(known, "to");
-    struct segments range = { 0 };
+    struct segments range = { .to = (uint64_t)json_int_at(search->agent->instructions,
+                                                          "archived_before") };
+    const json_t *backup;
     size_t i;
     json_array_foreach (json_object_get(search->catalog, "backups"), i, backup) {
-        uint64_t last = last_segment_of(search, backup);
+        uint64_t last = segment_of(search, backup, "lsn");
         if (range.from == 0)
-            range.from = last;
-        if (last != 0 && json_true_at(backup, "extra"))
+            range.from = segment_of(search, backup, "start_lsn");
+        if (last > range.to)
             range.to = last;
     }
-    range.from = complete > range.from ? complete : range.from;
+    if (range.from == 0)
+        return (struct segments){ 0 };
     if (range.from < first_named_segment(search))
         range.from = first_named_segment(search);
-    range.to = missing_to != 0 && missing_to < range.to ? missing_to : range.to;
     return range;
 }
 
@@ -91,20 +89,18 @@ static enum err_code list_directory(const struct search *search, const char *dir
     return agent_query_text(search->agent, args, listing, err);
 }
 
-/* Advances *at through the range for one turn, so that no backup waits for a long archive.
- * ERR_CANCELLED: the rest is left for later. */
-static enum err_code find_missing(const struct search *search, struct segments range, uint64_t *at,
-                                  struct segments *missing, struct err *err)
+/* Advances *at through the range, for at most `directories` listings. */
+static enum err_code find_missing(const struct search *search, uint64_t end, int directories,
+                                  uint64_t *at, struct segments *missing, struct err *err)
 {
     char name[WAL_NAME_MAX], directory[DIRECTORY_DIGITS + 1] = "";
     auto_text struct text listing = text_new(PGBACKREST_RESULT_MAX);
-    struct mono turn_ends = mono_add(clock_mono(), TURN_MS);
-    for (; *at < range.to; ++*at) {
+    for (; *at < end; ++*at) {
         if (strncmp(segment_name(search, *at, name), directory, DIRECTORY_DIGITS) != 0) {
+            if (directories-- == 0)
+                return ERR_OK;
             (void)text_copy(directory, sizeof(directory), name);
-            enum err_code code = mono_before(clock_mono(), turn_ends)
-                                     ? list_directory(search, directory, &listing, err)
-                                     : ERR_CANCELLED;
+            enum err_code code = list_directory(search, directory, &listing, err);
             if (code != ERR_OK)
                 return code;
         }
@@ -119,32 +115,45 @@ static json_t *segments_json(struct segments segments)
     return json_pack("{s:I,s:I}", "from", (json_int_t)segments.from, "to", (json_int_t)segments.to);
 }
 
-/* An unfinished search of the same range is continued. */
-static enum err_code take_turn(const struct search *search, struct segments *ret_missing,
-                               struct err *err)
+/* Missing files before `from` have expired since. */
+static struct segments read_segments(const json_t *json, uint64_t from)
 {
-    json_t *status = search->agent->status, *progress = json_object_get(status, "gap_progress");
-    struct segments range = range_to_search(search), missing = { .from = range.to };
-    auto_json json_t *range_json = segments_json(range);
-    uint64_t at = range.from;
-    if (json_equal(json_object_get(progress, "range"), range_json)) {
-        at = (uint64_t)json_int_at(progress, "at");
-        missing = (struct segments){ (uint64_t)json_int_at_path(progress, "missing.from"),
-                                     (uint64_t)json_int_at_path(progress, "missing.to") };
-    }
-    enum err_code code = find_missing(search, range, &at, &missing, err);
-    if (code != ERR_OK) {
-        json_object_set_new(status, "gap_progress",
-                            json_pack("{s:O,s:I,s:o}", "range", range_json, "at", (json_int_t)at,
-                                      "missing", segments_json(missing)));
-        return code;
-    }
-    json_object_del(status, "gap_progress");
-    *ret_missing = missing;
-    return ERR_OK;
+    struct segments segments = { (uint64_t)json_int_at(json, "from"),
+                                 (uint64_t)json_int_at(json, "to") };
+    if (segments.to <= from)
+        return (struct segments){ 0 };
+    return (struct segments){ segments.from > from ? segments.from : from, segments.to };
 }
 
-/* The times are the ends of the backups on either side. */
+/* Continues the current sweep, or begins the next. Returns the missing files as far as they are
+ * known: those of the last complete sweep, unless this one has found later ones. */
+static struct segments take_turn(const struct search *search, int directories)
+{
+    json_t *status = search->agent->status, *progress = json_object_get(status, "gap_progress");
+    struct segments range = range_to_search(search);
+    struct segments missing = read_segments(json_object_get(progress, "missing"), range.from);
+    uint64_t at = (uint64_t)json_int_at(progress, "at");
+    struct err err;
+    if (at < range.from)
+        at = range.from;
+    enum err_code code = find_missing(search, range.to, directories, &at, &missing, &err);
+    if (code != ERR_OK && code != ERR_CANCELLED)
+        log_warn("backup: could not search the archive for a gap: %s; will retry", err.text);
+    if (at >= range.to) {
+        json_object_del(status, "gap_progress");
+        json_object_set_new(status, "gap_search", segments_json(missing));
+    } else {
+        json_object_set_new(
+            status, "gap_progress",
+            json_pack("{s:I,s:o}", "at", (json_int_t)at, "missing", segments_json(missing)));
+    }
+    struct segments known = read_segments(json_object_get(status, "gap_search"), range.from);
+    if (range.to == 0)
+        return range;
+    return missing.to > known.to ? missing : known;
+}
+
+/* The times are the ends of the backups on either side, or 0. */
 static json_t *describe_gap(const struct search *search, struct segments missing)
 {
     char name[WAL_NAME_MAX];
@@ -152,34 +161,49 @@ static json_t *describe_gap(const struct search *search, struct segments missing
     const json_t *backup;
     size_t i;
     json_array_foreach (json_object_get(search->catalog, "backups"), i, backup) {
-        uint64_t last = last_segment_of(search, backup);
-        if (last != 0 && last <= missing.from)
+        uint64_t last = segment_of(search, backup, "lsn");
+        if (last != 0 && last < missing.from)
             from_s = json_int_at(backup, "stop") + 1;
-        if (last >= missing.to && until_s == 0)
+        if (segment_of(search, backup, "start_lsn") >= missing.to && until_s == 0)
             until_s = json_int_at(backup, "stop") + 1;
     }
     return json_pack("{s:s,s:I,s:I}", "file", segment_name(search, missing.from, name), "from",
                      from_s, "until", until_s);
 }
 
-void gap_search(struct agent *agent)
+static void search_directories(struct agent *agent, int directories)
 {
     const struct search search = { agent, json_object_get(agent->status, "catalog"),
                                    json_object_get(agent->instructions, "history"),
-                                   (uint64_t)json_int_at_path(agent->instructions,
-                                                              "restore.segment_size") };
-    struct segments missing;
-    struct err err;
+                                   (uint64_t)json_int_at(agent->instructions, "segment_size") };
     if (search.history == NULL || search.segment_size == 0)
         return;
-    enum err_code code = take_turn(&search, &missing, &err);
-    if (code != ERR_OK && code != ERR_CANCELLED)
-        log_warn("backup: could not search the archive for a gap: %s; will retry", err.text);
-    if (code != ERR_OK)
-        return;
-    json_object_set_new(agent->status, "gap_search", segments_json(missing));
-    if (missing.to != 0)
-        json_object_set_new(agent->status, "gap", describe_gap(&search, missing));
-    else
+    struct segments missing = take_turn(&search, directories);
+    if (missing.to == 0) {
         json_object_del(agent->status, "gap");
+        return;
+    }
+    json_t *gap = describe_gap(&search, missing);
+    if (!json_equal(json_object_get(gap, "file"), json_at_path(agent->status, "gap.file")))
+        log_warn(
+            "backup: the archive lacks WAL file %s, so earlier backups do not lead to the present",
+            json_string_at(gap, "file"));
+    json_object_set_new(agent->status, "gap", gap);
+}
+
+void gap_search(struct agent *agent)
+{
+    search_directories(agent, TURN_DIRECTORIES);
+}
+
+void gap_hasten_first_sweep(struct agent *agent)
+{
+    if (json_object_get(agent->status, "gap_search") == NULL)
+        search_directories(agent, FIRST_SWEEP_DIRECTORIES);
+}
+
+bool gap_follows_last_backup(const struct agent *agent)
+{
+    return json_object_get(agent->status, "gap") != NULL &&
+           json_int_at_path(agent->status, "gap.until") == 0;
 }

@@ -25,7 +25,7 @@ static json_t *truncated_string(const char *value, size_t max)
 static json_t *catalog_entry(const json_t *backup)
 {
     const json_t *info = json_object_get(backup, "info");
-    return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o,s:o*}", "label",
+    return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o,s:o,s:o*}", "label",
                      truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "type",
                      backup_type_name(backup_type_parse(json_string_or_empty(backup, "type"))),
                      "start", json_integer_value(json_at_path(backup, "timestamp.start")), "stop",
@@ -33,6 +33,8 @@ static json_t *catalog_entry(const json_t *backup)
                      json_integer_value(json_object_get(info, "size")), "repository_size",
                      json_integer_value(json_at_path(info, "repository.delta")), "lsn",
                      truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX),
+                     "start_lsn",
+                     truncated_string(json_text_at_path(backup, "lsn.start"), LSN_TEXT_MAX),
                      "damaged", stanza_backup_is_damaged(backup) ? json_true() : NULL);
 }
 

@@ -66,11 +66,8 @@ static void print_summary(json_t *report)
                ctl_format_utc(json_int_at_path(report, "recoverable_from"), from),
                ctl_format_utc(json_int_at_path(report, "recoverable_until"), until));
     if (json_object_get(report, "gap") != NULL)
-        printf(
-            "Gap: the archive lacks WAL file %s, so not every time from %s to %s is recoverable\n",
-            json_text_at_path(report, "gap.file"),
-            ctl_format_utc(json_int_at_path(report, "gap.from"), from),
-            ctl_format_utc(json_int_at_path(report, "gap.until"), until));
+        printf("Gap: the archive lacks WAL file %s, so no backup from before it leads past it\n",
+               json_text_at_path(report, "gap.file"));
     if (json_object_get(report, "running") != NULL)
         printf("Running: %s, %d%%\n", json_text_at_path(report, "running.type"),
                (int)json_int_at_path(report, "running.percent"));

@@ -206,7 +206,8 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     struct view *view = &sidecar->view;
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
-                       control_local_scheduled_restart(sidecar->control_local));
+                       control_local_scheduled_restart(sidecar->control_local),
+                       backups_newest_label(sidecar->backups));
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position);

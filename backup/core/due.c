@@ -20,7 +20,8 @@ static struct due next_backup_of_type(const struct due_input *input, enum backup
     if (type == input->interrupted)
         return (struct due){ type, input->now_s, "the last one was interrupted or is gone" };
     if (type == BACKUP_INCR && !input->continuous)
-        return (struct due){ type, input->now_s, "WAL archiving began after the last one" };
+        return (struct due){ type, input->now_s,
+                             "the archive lacks WAL that follows the last one" };
     return (struct due){ type, at_s, "it is scheduled" };
 }
 

@@ -80,6 +80,7 @@ static const struct known_alarm {
       "Restore into a new cluster, or discard the directory with \"pgvigilctl reinit MEMBER\"" },
     { "backup-failing", "backup", LEVEL_WARNING,
       "Correct the cause, then run \"pgvigilctl backup\"" },
+    { "backup-not-shared", "backup", LEVEL_WARNING, "Give every member the same repository" },
     { "backup-unverified", "backup", LEVEL_WARNING, "Verify the latest backup" },
     { "backup-verify-failed", "backup", LEVEL_CRITICAL, "Take a full backup and verify it" },
 };

@@ -13,7 +13,7 @@ static void summarize(struct check *check, const json_t *backup)
               ctl_format_utc(json_int_at_path(backup, "recoverable_from"), from),
               ctl_format_utc(json_int_at_path(backup, "recoverable_until"), until));
     if (json_object_get(backup, "gap") != NULL)
-        text_add(&check->summary, ", with a gap that \"pgvigilctl backup list\" shows");
+        text_add(&check->summary, ", limited by a gap that \"pgvigilctl backup list\" shows");
     if (json_true_at_path(backup, "verification.ok"))
         text_addf(&check->summary, "; verified %s in %" PRId64 " s",
                   ctl_format_utc(json_int_at_path(backup, "verification.time"), last),

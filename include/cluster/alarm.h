@@ -43,6 +43,7 @@
     X(SLOT_FAILING, "slot-failing")                                                                \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
     X(BACKUP_FAILING, "backup-failing")                                                            \
+    X(BACKUP_NOT_SHARED, "backup-not-shared")                                                      \
     X(BACKUP_DAMAGED, "backup-damaged")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
     X(BACKUP_UNVERIFIED, "backup-unverified")                                                      \

@@ -76,9 +76,10 @@ struct member {
     /* pgvigil_lacks_slot: a logical slot that the primary can use, and this standby could not.
      * pgvigil_saves_slot: one that only this standby could use. "": none, or not reported */
     char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME];
-    bool log_blocked; /* pgvigil_log_blocked: nothing reads its PostgreSQL's output */
-    bool warming;     /* pgvigil_warming: a rollout should not switch over to this standby yet */
-    bool streaming;   /* replication_state is "streaming" */
+    bool log_blocked;        /* pgvigil_log_blocked: nothing reads its PostgreSQL's output */
+    char backup[LIMIT_NAME]; /* pgvigil_backup: the newest one in its repository; "": none */
+    bool warming;   /* pgvigil_warming: a rollout should not switch over to this standby yet */
+    bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */
     lsn_t receive_lsn;

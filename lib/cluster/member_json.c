@@ -134,6 +134,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     (void)text_copy(member->saves_slot, sizeof(member->saves_slot),
                     json_string_or_empty(reader.object, "pgvigil_saves_slot"));
     member->log_blocked = json_true_at(reader.object, "pgvigil_log_blocked");
+    (void)text_copy(member->backup, sizeof(member->backup),
+                    json_string_or_empty(reader.object, "pgvigil_backup"));
     member->warming = json_true_at(reader.object, "pgvigil_warming");
     member->searched = json_int_at(reader.object, "pgvigil_searched");
     member->checked = json_int_at(reader.object, "pgvigil_checked");
@@ -250,6 +252,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_set_nonempty(object, "pgvigil_lacks_slot", member->lacks_slot);
     json_set_nonempty(object, "pgvigil_saves_slot", member->saves_slot);
     put_flag_if_true(object, "pgvigil_log_blocked", member->log_blocked);
+    json_set_nonempty(object, "pgvigil_backup", member->backup);
     put_flag_if_true(object, "pgvigil_warming", member->warming);
     upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)

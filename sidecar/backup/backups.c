@@ -16,6 +16,10 @@
 #include "sidecar/postgres/storage/archive_conflict.h"
 #include "json/json.h"
 
+#define AGENT_ABSENT                                                                               \
+    "pgvigil-backup is not running on this member; check the container \"backup\", or run "        \
+    "\"systemctl enable --now pgvigil-backup.timer\""
+
 enum { STUCK_S = 10 }; /* at this archive lag, pgvigil-backup checks the repository more often */
 
 struct backups {
@@ -32,8 +36,10 @@ struct backups {
     int64_t searched_for_s; /* the start of the last backup that began a search for damage */
     uint64_t demand;        /* for that search */
     lsn_t archived_since;
-    json_t *request;           /* the pending backup request; NULL: none */
-    const char *misconfigured; /* why the primary does not archive with pgBackRest; static */
+    uint64_t archived_before;        /* the oldest segment that has yet to be archived */
+    char primary_backup[LIMIT_NAME]; /* the newest backup of another member that leads */
+    json_t *request;                 /* the pending backup request; NULL: none */
+    const char *misconfigured;       /* why the primary does not archive with pgBackRest; static */
     struct archive_clock clock;
     char unwritten[WAL_NAME_MAX]; /* an archived segment that this primary has yet to complete */
 
@@ -58,19 +64,21 @@ static bool is_primary(const struct backups *backups)
 
 /* ---- the report ---- */
 
+static bool agent_is_absent(const struct backups *backups)
+{
+    int64_t updated_s = json_int_at_path(mailbox_status(backups->mailbox), "updated");
+    return now_s() - (updated_s > backups->role_since_s ? updated_s : backups->role_since_s) >
+           BACKUP_STATUS_MAX_AGE_S;
+}
+
 /* Returns why this primary cannot take a backup, or NULL if it can. */
 static const char *backup_blocker(const struct backups *backups)
 {
-    int64_t updated_s = json_int_at_path(mailbox_status(backups->mailbox), "updated");
     if (backups->misconfigured != NULL || !is_primary(backups))
         return backups->misconfigured;
     if (mailbox_error(backups->mailbox) != NULL)
         return mailbox_error(backups->mailbox);
-    if (now_s() - (updated_s > backups->role_since_s ? updated_s : backups->role_since_s) >
-        BACKUP_STATUS_MAX_AGE_S)
-        return "pgvigil-backup is not running on this member; check the container \"backup\", or "
-               "run \"systemctl enable --now pgvigil-backup.timer\"";
-    return NULL;
+    return agent_is_absent(backups) ? AGENT_ABSENT : NULL;
 }
 
 static const char *failure_message(const struct backups *backups, json_t *current)
@@ -98,6 +106,13 @@ static void add_recovery_window(const struct backups *backups, json_t *report)
         json_object_set(report, "last", last);
     if (is_primary(backups) && backups->clock.archived_until_s > until_s)
         until_s = backups->clock.archived_until_s;
+    /* The window begins after a gap, or ends before it until a later backup exists. */
+    if (json_int_at_path(report, "gap.until") != 0)
+        json_object_set(report, "recoverable_from", json_at_path(report, "gap.until"));
+    else if (json_int_at_path(report, "gap.from") != 0)
+        until_s = json_int_at_path(report, "gap.from");
+    else if (json_object_get(report, "gap") != NULL)
+        json_object_del(report, "recoverable_from");
     int64_t from_s = json_int_at(report, "recoverable_from");
     if (from_s != 0)
         json_object_set_new(report, "recoverable_until",
@@ -148,6 +163,39 @@ static void make_report(struct backups *backups)
 json_t *backups_report(const struct backups *backups)
 {
     return backups->report;
+}
+
+const char *backups_newest_label(const struct backups *backups)
+{
+    return json_text_at_path(backups->report, "last.label");
+}
+
+static void add_sharing_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    if (backups->role == NULL)
+        return;
+    const json_t *missing = json_object_get(mailbox_status(backups->mailbox), "missing_backup");
+    const char *label = json_string_or_empty(missing, "label");
+    const char *error = json_string_at(missing, "error");
+    bool may_succeed = backups->primary_backup[0] != '\0' && !backups->view->tags.nofailover;
+    if (is_primary(backups) && json_true_at(missing, "successor"))
+        alarm_raise(
+            alarms, ALARM_BACKUP_NOT_SHARED,
+            "this primary's repository lacks backup %s of its predecessor, so earlier times "
+            "cannot be recovered from here. Give every member the same repository. To "
+            "continue without those backups, run \"pgvigilctl backup\"",
+            label);
+    else if (may_succeed && agent_is_absent(backups))
+        alarm_raise(
+            alarms, ALARM_BACKUP_NOT_SHARED,
+            "it is not known whether this standby sees the primary's backups: " AGENT_ABSENT);
+    else if (may_succeed && missing != NULL)
+        alarm_raise(alarms, ALARM_BACKUP_NOT_SHARED,
+                    "this standby does not see the primary's backup %s, so a failover to it would "
+                    "leave the backups behind. Give every member the same repository, and check "
+                    "that it is mounted%s%s",
+                    label, error != NULL ? ". Reading it failed: " : "",
+                    error != NULL ? error : "");
 }
 
 static void add_isolated_copy_alarm(const struct backups *backups, struct alarms *alarms)
@@ -235,6 +283,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     add_timeline_alarm(backups, alarms);
     add_damage_alarm(backups, alarms);
     add_expiry_alarm(backups, alarms);
+    add_sharing_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
     else
@@ -347,6 +396,17 @@ static json_t *search_json(struct backups *backups)
                      backups->view->pg.search_obstacle);
 }
 
+/* True if a standby sees this primary's newest backup. */
+static bool repository_is_shared(const struct backups *backups)
+{
+    const struct dcs_view *dcs = &backups->view->dcs;
+    const char *label = backups_newest_label(backups);
+    for (size_t i = 0; i < dcs->n_peers && label[0] != '\0'; i++)
+        if (dcs->peers[i].has_key && text_equal(dcs->peers[i].member.backup, label))
+            return is_primary(backups);
+    return false;
+}
+
 static void send_instructions(struct backups *backups)
 {
     const struct pg_paths *paths = &backups->server->paths;
@@ -354,15 +414,19 @@ static void send_instructions(struct backups *backups)
         return;
     mailbox_set_instructions(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*,s:o*}",
-                  "archive_stuck", archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S,
-                  "role", backups->role, "archived_since", (json_int_t)backups->archived_since,
-                  "data_dir", paths->data, "host", paths->local_host, "port", paths->port, "pgpass",
-                  paths->pgpass, "user", backups->server->config->postgresql.superuser.username,
-                  "request", backups->request, "history", timeline_history_json(backups), "cluster",
-                  identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
-                  backups->view->pg.damage[0] != '\0', "restore", restore_json(backups), "search",
-                  search_json(backups)));
+        json_pack(
+            "{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*,s:o*,s:I,s:I,s:s*,s:b}",
+            "archive_stuck", archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role",
+            backups->role, "archived_since", (json_int_t)backups->archived_since, "data_dir",
+            paths->data, "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass,
+            "user", backups->server->config->postgresql.superuser.username, "request",
+            backups->request, "history", timeline_history_json(backups), "cluster",
+            identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
+            backups->view->pg.damage[0] != '\0', "restore", restore_json(backups), "search",
+            search_json(backups), "segment_size", (json_int_t)postgres_segment_size(backups->pg),
+            "archived_before", (json_int_t)backups->archived_before, "primary_backup",
+            backups->primary_backup[0] != '\0' ? backups->primary_backup : NULL, "shared",
+            repository_is_shared(backups)));
 }
 
 static void on_status_polled(void *arg)
@@ -407,7 +471,7 @@ static void set_role(struct backups *backups, bool primary)
     json_decref(backups->role);
     backups->role = take(role);
     backups->role_since_s = now_s();
-    backups->unwritten[0] = '\0';
+    backups->unwritten[0] = backups->primary_backup[0] = '\0';
     backups->clock = (struct archive_clock){ .archived_until_s = 0 };
     send_instructions(backups);
     make_report(backups);
@@ -461,7 +525,9 @@ static void update_archive_progress(struct backups *backups, const struct archiv
     compare_end_of_archive(backups, size, (clock_wall().ms - age_ms) / 1000);
     if (now.segment < backups->clock.writing.segment) /* a restore has taken the cluster back */
         backups->clock = (struct archive_clock){ .archived_until_s = 0 };
-    archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
+    uint64_t needed = ledger_oldest_needed(ledger);
+    backups->archived_before = needed < now.segment ? needed : now.segment;
+    archive_clock_update(&backups->clock, now, needed);
 }
 
 /* Tells pgvigil-backup whether this member is the primary. While that is uncertain, as after a
@@ -504,6 +570,10 @@ void backups_update(struct backups *backups)
     } else if (follows || backups->misconfigured != NULL) {
         set_role(backups, false);
     }
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    if (view_leader_is_primary(view) && leader->member.role == MEMBER_ROLE_PRIMARY)
+        (void)text_copy(backups->primary_backup, sizeof(backups->primary_backup),
+                        leader->member.backup);
 }
 
 /* ---- POST /pgvigil/backup ---- */

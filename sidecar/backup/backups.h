@@ -19,4 +19,6 @@ void backups_update(struct backups *backups);
 /* The body of GET /pgvigil/backup, valid until control returns to the event loop. NULL if backups
  * are not enabled. */
 json_t *backups_report(const struct backups *backups);
+/* The newest backup that this member has seen in its repository, or "". */
+const char *backups_newest_label(const struct backups *backups);
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms);

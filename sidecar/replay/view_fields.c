@@ -138,6 +138,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
     FIELD(bool, log_blocked)                                                                       \
+    TEXT(backup, LIMIT_NAME)                                                                       \
     TEXT(lacks_slot, LIMIT_NAME)                                                                   \
     TEXT(saves_slot, LIMIT_NAME)                                                                   \
     FIELD(bool, warming)                                                                           \

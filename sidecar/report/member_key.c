@@ -112,7 +112,7 @@ static bool may_pace_positions(const struct view *view)
 
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
-                        const char *scheduled)
+                        const char *scheduled, const char *backup)
 {
     struct member member = member_key_self(config);
     member.state = facts->state;
@@ -122,6 +122,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     memcpy(member.lacks_slot, facts->lacks_slot, sizeof(member.lacks_slot));
     memcpy(member.saves_slot, facts->saves_slot, sizeof(member.saves_slot));
     member.log_blocked = machine->view->guard.log_blocked;
+    (void)text_copy(member.backup, sizeof(member.backup), backup);
     member.warming = facts->warming;
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);

@@ -13,7 +13,7 @@ struct member member_key_self(const struct config *config);
 /* Publishes members/<name>. `scheduled` is the JSON of a scheduled restart, or NULL. */
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
-                        const char *scheduled);
+                        const char *scheduled, const char *backup);
 void member_key_publish_witness(struct publish *publish, const struct config *config);
 
 void member_key_fill_positions(const struct pg_facts *facts, struct member *member);
