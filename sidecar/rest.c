@@ -119,6 +119,7 @@ static void create_control_handlers(struct sidecar *sidecar)
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
     sidecar->wal_offer = wal_offer_new(sidecar->postgres, &sidecar->control);
+    sidecar->installation = installation_new(postgres_server(sidecar->postgres), &sidecar->control);
     backups_register_api(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
     const struct control_accept_spec accept = {
@@ -190,6 +191,7 @@ void sidecar_rest_free(struct sidecar *sidecar)
     sidecar->control.ops[API_POOLER_RECONNECT].run = NULL;
     sidecar->pooler_logins = pooler_logins_free(sidecar->pooler_logins);
     pooler_polls_free(sidecar->pooler_polls);
+    installation_free(sidecar->installation);
     wal_offer_free(sidecar->wal_offer);
     control_accept_free(sidecar->control_accept);
     control_local_free(sidecar->control_local);

@@ -25,6 +25,7 @@
 #include "sidecar/guard_client/supervisor.h"
 #include "sidecar/guard_client/watchdog_link.h"
 #include "sidecar/hooks/callbacks.h"
+#include "sidecar/installation/installation.h"
 #include "sidecar/observe/cluster.h"
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/peers.h"
@@ -110,6 +111,7 @@ struct sidecar {
     struct pooler_logins *pooler_logins;
     struct pooler_role *pooler_role;
     struct wal_offer *wal_offer;
+    struct installation *installation;
 };
 
 /* reload.c */

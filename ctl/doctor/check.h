@@ -59,6 +59,7 @@ check_fn check_quorum;                                                    /* che
 check_fn check_sync_standby, check_lag;                                   /* check_replication.c */
 check_fn check_disk, check_archive, check_slots;                          /* check_storage.c */
 check_fn check_backup;                                                    /* check_backup.c */
+check_fn check_installation;                                              /* check_installation.c */
 check_fn check_certificates;                                              /* check_certificates.c */
 check_fn check_other_alarms;                                              /* check_alarms.c */
 /* Adds the active alarms that belong to the check `id`. */

@@ -11,7 +11,7 @@
 #include "cluster/problems.h"
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
-#include "ctl/doctor/doctor.h"
+#include "ctl/doctor/check.h"
 #include "etcd/kv.h"
 #include "etcd/members.h"
 #include "settings/config.h"
@@ -96,6 +96,44 @@ static void query_new_members(struct collector *collector)
         if (url != NULL)
             start_get(collector, member, json_string_value(url), on_member_status);
     }
+}
+
+static void on_installation(void *arg, const struct http_result *result)
+{
+    const struct request *request = arg;
+    bool answered = result->code == ERR_OK;
+    json_t *reply = answered && result->status == 200
+                        ? json_parse_or_null(result->body, result->body_len)
+                        : NULL;
+    if (reply == NULL) {
+        reply = json_pack("{s:i}", "code", answered ? result->status : 0);
+        roster_set_error(reply, answered && result->body != NULL ? result->body : result->error);
+    }
+    json_object_set_new(request->target, "installation", reply);
+    request_done(request);
+}
+
+static void query_installations(struct collector *collector)
+{
+    struct ctl *ctl = collector->ctl;
+    size_t i;
+    json_t *member;
+    json_array_foreach (collector->members, i, member) {
+        if (!is_running(member))
+            continue;
+        auto_free char *url =
+            ctl_url_with_path(json_string_or_empty(member, "api_url"), REST_INSTALLATION);
+        const struct http_request http = { .url = url,
+                                           .member = name_of(member),
+                                           .timeout_ms =
+                                               collector->timeout_ms + REST_INSTALLATION_MS,
+                                           .tls = ctl->tls,
+                                           .user = ctl->username,
+                                           .password = ctl->password };
+        struct request *request = request_new(collector, member);
+        request->http = http_start(ctl->http, &http, on_installation, request);
+    }
+    wait_for_requests(collector);
 }
 
 static void merge_member_and_decref(json_t *members, json_t *entry)
@@ -319,6 +357,7 @@ json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
     }
     roster_merge_aliases(members);
     cluster_sort_members(members);
+    query_installations(&collector);
 
     doctor_collect_certificates(survey, ctl->config, timeout_ms);
     json_object_set_new(survey, "scope", json_string(ctl->scope != NULL ? ctl->scope : ""));

@@ -3,7 +3,8 @@
  *
  * The survey is a JSON object:
  *   scope, now     the cluster's name; seconds since 1970
- *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`
+ *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`. A running
+ *                  one has `installation`: its reply to that request, or {code, error}
  *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else
  *                  `leader`, `pause`, `pause_unreadable`, `stopped` and `controller` (cluster/problems.h);
  *                  `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]
@@ -14,7 +15,7 @@
 
 enum { DOCTOR_EXIT_WARNING = 3, DOCTOR_EXIT_UNKNOWN = 4 };
 
-/* Queries etcd and the members in three parallel rounds of `timeout_ms` each. New reference. */
+/* Queries etcd and the members in four parallel rounds of `timeout_ms` each. New reference. */
 json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms);
 /* Adds the validity of the servers' and `config`'s certificates. `config` may be NULL. */
 void doctor_collect_certificates(json_t *survey, const struct config *config, int64_t timeout_ms);

@@ -16,6 +16,7 @@ static const struct {
     { "archive", check_archive },
     { "backup", check_backup },
     { "slots", check_slots },
+    { "installation", check_installation },
     { "certificates", check_certificates },
     { "pending-restart", check_pending_restart },
     { "pause", check_pause },

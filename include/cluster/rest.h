@@ -28,6 +28,7 @@
 #define REST_BACKUP REST_PGVIGIL "/backup"
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
+#define REST_INSTALLATION REST_PGVIGIL "/installation"
 #define REST_MEMBERS REST_PGVIGIL "/members/"      /* + member name */
 #define REST_OPERATIONS REST_PGVIGIL "/operations" /* + "/" and an ID, for one record */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
@@ -40,6 +41,8 @@
 /* A client's time for a request that begins a major upgrade or a restore. The members first read the
  * repository, or each database. */
 enum { REST_SURVEY_MS = 270000 };
+/* How long a member reads its databases before it responds to REST_INSTALLATION. */
+enum { REST_INSTALLATION_MS = 2000 };
 
 /* Query arguments of PATCH /config: the mod revisions that pgvigil/values and /config must have. */
 #define ARG_VALUES_REVISION "values_revision"

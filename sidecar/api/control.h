@@ -34,6 +34,7 @@
     X(BACKUP, "backup")               /* POST /pgvigil/backup */                                   \
     X(DETAILS, "details")             /* GET /patroni?details=1 */                                 \
     X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \
+    X(INSTALLATION, "installation")   /* GET /pgvigil/installation */                              \
     X(POOLER, "pooler poll")          /* GET /pgvigil/pooler */                                    \
     X(UNSENT_WAL, "unsent WAL")       /* POST /pgvigil/wal (W1) */                                 \
     X(UPGRADE, "upgrade")                                                                          \

@@ -68,7 +68,7 @@ void exchange_respond(struct exchange *exchange, struct reply *reply)
 bool control_is_logged(enum api_control_kind kind)
 {
     return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
-           kind != API_POOLER && kind != API_UNSENT_WAL;
+           kind != API_POOLER && kind != API_UNSENT_WAL && kind != API_INSTALLATION;
 }
 
 static void dispatch_control_request(struct exchange *exchange, struct reply *reply)

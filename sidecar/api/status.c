@@ -354,6 +354,8 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
         return reply_with_control_request(API_OVERVIEW);
     if (strcmp(request->path, REST_POOLER) == 0)
         return parse_pooler_poll(request);
+    if (strcmp(request->path, REST_INSTALLATION) == 0)
+        return reply_with_control_request(API_INSTALLATION);
     if (strcmp(request->path, REST_VIEWS) == 0)
         return reply_with_recorded_views(state);
     if (strcmp(request->path, REST_ETCD) == 0) {

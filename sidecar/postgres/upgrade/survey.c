@@ -10,10 +10,11 @@
 #include "pgbackrest/version.h"
 #include "postgres/carry.h"
 #include "settings/slots.h"
+#include "sidecar/postgres/installation/database_walk.h"
+#include "sidecar/postgres/installation/used_files.h"
 #include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/upgrade/files.h"
-#include "sidecar/postgres/upgrade/used_files.h"
 #include "json/json.h"
 
 enum { LOOKUP_MS = 10000, RESTORE_CHECK_MS = 240000 };
@@ -213,7 +214,9 @@ static void check_files(struct upgrade_survey *survey)
 {
     /* A member that is down does not hold up the upgrade, like one that is absent. */
     if (survey->major != 0 && survey->server->state == PG_UP)
-        survey->files = used_files_list(survey->server, on_files_listed, survey);
+        survey->files = database_walk_start(
+            survey->server, &(struct database_walk_spec){
+                                .sql = USED_FILES_SQL, .done = on_files_listed, .arg = survey });
     else
         inspect_directories(survey);
 }
@@ -304,7 +307,7 @@ static void cancel_survey(struct upgrade_survey *survey)
 {
     survey->tool = tool_call_free(survey->tool);
     survey->work = source_free(survey->work);
-    survey->files = used_files_free(survey->files);
+    survey->files = database_walk_free(survey->files);
     survey->session = session_free(survey->session);
 }
 

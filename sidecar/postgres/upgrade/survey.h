@@ -26,7 +26,7 @@ struct upgrade_survey {
     struct installation programs; /* of `major` */
     struct tool_call *tool;
     struct source *work;
-    struct used_files *files;
+    struct database_walk *files;
 
     bool restores;                   /* the survey is for a restore */
     bool runs_restore;               /* which this member would run */

@@ -68,7 +68,7 @@ def foreign_names(context):
 
 @case("encoding-declared-names")
 def declared_names(context):
-    """In a LATIN1 cluster, extensions, slots and compare find a database by the name that the settings have in UTF-8."""
+    """In a LATIN1 cluster, extensions, slots and compare find a database by its name in UTF-8."""
     cluster, old, new = up(context, "LATIN1", {"databases": [{"name": "café", "extensions": ["hstore"]}]})
     wait_for("the extension", lambda: raw(old, "select 1 from pg_extension where extname = 'hstore'", CAFE), 30, 0.5)
     patch(cluster, {"slots": {"cdc": {**CDC, "database": "café"}}})

@@ -90,7 +90,8 @@ def replacement_interrupted(context):
     context.settle(sync=False)
     wait_for("every slot and no spare", lambda: set(slots_of(old)) - {new.name, "mine"} == set(names), 30, 0.2)
     assert "slot-failing" not in old.alarms()
-    return [check_stream(context, old, consume(old, name)) for name in names][0]
+    for name in names:
+        check_stream(context, old, consume(old, name))
 
 
 def keeps_row_or_alarms(leader, name, row):

@@ -72,7 +72,7 @@ static const struct {
     { "members: {a: " SILENT "}", 1,
       "members=warning(unreachable) leader=critical(leader-unreachable) "
       "sync-standby=unknown(blocked) lag=unknown(blocked) disk=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) certificates=unknown(blocked) "
+      "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) installation=unknown(blocked) certificates=unknown(blocked) "
       "pending-restart=unknown(blocked) alarms=unknown(blocked)" },
     { STATUS("b", "state: stopped"), 3,
       "members=warning(postgres-down) slots=unknown(blocked) pending-restart=unknown(blocked)" },
@@ -122,10 +122,10 @@ static const struct {
 
     { STATUS("a", "role: replica"), 1,
       "leader=critical(no-primary) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked)" },
     { STATUS("b", "role: primary"), 1,
       "leader=critical(multiple-primaries) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked)" },
     { STATUS("a", "pgvigil: {lease_left_ms: 0}"), 3, "leader=warning(no-lease)" },
     { STATUS("b", "tags: {nofailover: true}"), 3, "leader=warning(no-candidate)" },
     { STATUS("b", "tags: {failover_priority: 0}"), 3, "leader=warning(no-candidate)" },
@@ -258,7 +258,7 @@ START_TEST(nothing_is_ok_without_answers)
     json_t *check;
     json_array_foreach (json_at_path(report, "checks"), i, check)
         ck_assert_str_eq(json_text_at_path(check, "status"), i == 0 ? "critical" : "unknown");
-    ck_assert_uint_eq(i, 13);
+    ck_assert_uint_eq(i, 14);
 }
 END_TEST
 
