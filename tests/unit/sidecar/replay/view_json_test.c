@@ -25,6 +25,7 @@ static void fill_member(struct member *member, const char *name)
     memset(member->lost, 0, LIMIT_REASON);
     memset(member->unsearched, 0, LIMIT_REASON);
     memset(member->lacks_slot, 0, LIMIT_NAME);
+    memset(member->backup, 0, LIMIT_NAME);
     memset(member->saves_slot, 0, LIMIT_NAME);
     memset(member->stall, 0, MEMBER_STALL_MAX);
     memset(member->upgrade.detail, 0, UPGRADE_DETAIL_MAX);

@@ -147,12 +147,12 @@ END_TEST
 
 START_TEST(slots_from_before_the_upgrade_are_forgotten)
 {
-    struct status seen = { .n_slots = 1 };
+    struct status seen = { .n_slots = 1 }, announced = seen;
     view_of_lost_postmaster(&view);
     view.upgrade.files.stage = _i ? STAGE_LINKING : STAGE_PREPARED;
-    slot_tracking_update(&(struct slot_records){ .seen = &seen },
+    slot_tracking_update(&(struct slot_records){ .seen = &seen, .announced = &announced },
                          &(struct slot_input){ .view = &view });
-    ck_assert(seen.n_slots == !_i);
+    ck_assert(seen.n_slots == !_i && announced.n_slots == !_i);
 }
 END_TEST
 
