@@ -1,6 +1,7 @@
 """The faults that deploy/pgbouncer patches, each provoked on a pooler of the test's own."""
 import base64
 import contextlib
+import os
 import signal
 import socket
 import struct
@@ -8,7 +9,7 @@ import threading
 
 from lab.cluster import Timeout, wait_for
 from lab.docker import docker
-from lab.pooler import APP, APP_PASSWORD, PGBOUNCER, start_pooler
+from lab.pooler import APP, APP_PASSWORD, DEBIANS, PGBOUNCER, start_pooler
 from scenarios.pooler import set_up, trust
 
 from . import case
@@ -73,11 +74,16 @@ def auth_connection(pooler):
 def partial_packet(pooler):
     """PostgreSQL ignores CopyData outside of COPY, so no response keeps the server with its client."""
     data = message(b"d", b"x" * 100)
+
+    def active():
+        return [row for row in pooler.show("SERVERS") if row[1] == APP and row[4] == "active"]
+
     with logged_in(pooler) as client:
-        backend = client.until(b"Z", query("select pg_backend_pid()") + data[:5])[b"D"][6:].decode()
-        assert ["active"] == [row[4] for row in pooler.show("SERVERS") if backend in row[15:]]
-        assert client.until(b"Z", data[5:] + query("select pg_backend_pid()"))[b"D"][6:].decode() == backend
-        assert not [row for row in pooler.show("SERVERS") if row[1] == APP and row[4] == "active"]
+        client.until(b"Z", query("select 1") + data[:5])
+        assert active()
+        client.socket.sendall(data[5:])
+        wait_for("the server's release", lambda: not active(), 5, 0.1)
+        assert b"D" in client.until(b"Z", query("select 1"))
 
 
 def killed_pool(pooler):
@@ -92,7 +98,15 @@ def killed_pool(pooler):
 def long_password(pooler):
     with Client(pooler, startup(APP)) as client:
         client.until(b"R")
-        assert b"authentication failed" in client.until(b"E", password("a" * 30_000_000)).get(b"E", b"")
+        assert b"authentication failed" in client.until(b"E", password("a" * 65_000)).get(b"E", b"")
+
+
+def huge_message(pooler):
+    """The header is enough for the refusal."""
+    for size in (1 << 16, 1 << 30):
+        with Client(pooler, startup(APP)) as client:
+            client.until(b"R")
+            assert b"the limit is" in client.until(b"E", b"p" + struct.pack("!I", size) + b"a" * 100).get(b"E", b"")
 
 
 def long_user_name(pooler):
@@ -133,8 +147,9 @@ def server_nonce(pooler):
         ini = (f"[databases]\npostgres = host={gateway} port={server.getsockname()[1]} user=u password=p\n[pgbouncer]\n"
                f"listen_addr = *\nlisten_port = {pooler.bare_port}\nauth_type = any\nserver_tls_sslmode = disable\n")
         pooler.exec("sh", "-c", "cat >/tmp/bare.ini", stdin=ini)
+        folder = os.path.dirname(os.readlink(f"/proc/{pooler.pids(PGBOUNCER)[0]}/exe"))
         docker("exec", "-d", pooler.container, "timeout", "-sKILL", "30",
-               "sh", "-c", "cd /usr/sbin && PATH=. pgbouncer /tmp/bare.ini")
+               "sh", "-c", f"cd {folder} && PATH=. pgbouncer /tmp/bare.ini")
         thread = threading.Thread(target=serve)
         thread.start()
         with wait_for("the second PgBouncer", lambda: Client(pooler, startup("u"), pooler.bare_port), 20):
@@ -151,8 +166,8 @@ def idle_databases(pooler):
     wait_for("the unused databases to be dropped", lambda: len(pooler.show("POOLS")) < 1050, 5, 0.5)
 
 
-PROBES = (auth_connection, partial_packet, killed_pool, long_password, long_user_name, parse_out_of_memory,
-          server_nonce, idle_databases)
+PROBES = (auth_connection, partial_packet, killed_pool, long_password, huge_message, long_user_name,
+          parse_out_of_memory, server_nonce, idle_databases)
 
 
 def survives(pooler, probe):
@@ -167,8 +182,8 @@ def advisories(context):
     (cluster,) = set_up(context, poolers=0)
     cluster.leader().sql(f"set scram_iterations = 4096; alter role {APP} password '{APP_PASSWORD}'")
     cluster.docker_options = ("-e", "MALLOC_PERTURB_=165")  # overwrites what is freed
-    debian = start_pooler(cluster, pgbouncer=CONFIG)
-    shipped = start_pooler(cluster, 2, shipped=True, pgbouncer=CONFIG)
+    debian = start_pooler(cluster, pgbouncer=CONFIG | DEBIANS)
+    shipped = start_pooler(cluster, 2, pgbouncer=CONFIG)
     context.others += [debian, shipped]
     trust(cluster.leader(), debian, shipped)
     failing = []

@@ -1,0 +1,163 @@
+"""Through a pooler, each message of the protocol gets the reply of a direct connection."""
+import contextlib
+import os
+import tempfile
+
+from lab import wire
+from lab.cluster import wait_for
+from lab.docker import docker, run
+from lab.pooler import APP, PGBOUNCER
+from lab.released import REPOSITORY
+from lab.wire import COPY_DONE, FLUSH, SYNC, Wire, bind, close, execute, kinds, parse, query, rows_of
+from scenarios.judge import judge
+from scenarios.pooler import login_at, set_up_with_tls
+
+from . import case
+
+ROUNDS = 40
+SMALL_POOL = {"default_pool_size": 2}
+
+
+def wait_released(pooler):
+    wait_for("every server's release",
+             lambda: not [row for row in pooler.show("SERVERS") if row[1] == APP and row[4] == "active"], 5, 0.1)
+
+
+def run_judge(context, seeds, program=None):
+    def prepare(pooler):
+        docker("cp", program, f"{pooler.container}:/usr/local/lib/pgvigil/pgbouncer")
+
+    cluster, *poolers = set_up_with_tls(
+        context, ({**SMALL_POOL, "max_prepared_statements": 4}, None), (SMALL_POOL, None), ({}, "session"),
+        prepare=prepare if program else None)
+    direct, replies = login_at(cluster.leader()), 0
+    for number, pooler in enumerate(poolers):
+        process, stateful = pooler.pids(PGBOUNCER), pooler.mode == "session"
+        for seed in seeds:
+            replies += judge(direct, login_at(pooler), seed * len(poolers) + number, ROUNDS, stateful,
+                             lambda p=pooler, s=stateful: s or wait_released(p))
+        assert pooler.pids(PGBOUNCER) == process, "PgBouncer has crashed"
+    context.settle()
+    return f"{replies} replies"
+
+
+@case("pooler-judge")
+def random_messages(context):
+    """Six clients send seeded random messages, with and without TLS, in both modes."""
+    return run_judge(context, range(2))
+
+
+@case("pooler-judge-sanitized", soak=True)
+def random_messages_sanitized(context):
+    """The same with 30 seeds from SEED on, and a PgBouncer that is built with the sanitizers."""
+    flags = "-fsanitize=address,undefined -fno-sanitize=nonnull-attribute -fno-sanitize-recover=all"
+    first = int(os.environ.get("SEED") or 100)
+    with tempfile.TemporaryDirectory() as folder:
+        run("env", f"DEB_CFLAGS_APPEND={flags}", f"DEB_LDFLAGS_APPEND={flags} -static-libasan -static-libubsan",
+            str(REPOSITORY / "deploy/pgbouncer/build.sh"), f"{folder}/pgbouncer", timeout=900)
+        return run_judge(context, range(first, first + 30), f"{folder}/pgbouncer")
+
+
+def run_statement(client, name, *values):
+    return rows_of(client.ask(bind(name, *values), execute(), SYNC))
+
+
+def unnamed_statement(pooler, connect):
+    one, other = connect(), connect()
+    for size in (0, 4090, 300_000):
+        for client, name in ((one, "one"), (other, "other")):
+            assert kinds(client.ask(parse("", f"select '{name}' || $1 --{'c' * size}"), SYNC)) == "1Z"
+        wait_released(pooler)
+        assert [run_statement(client, "", "!") for client in (one, other, one)] == [
+            [["one!"]],
+            [["other!"]],
+            [["one!"]],
+        ]
+    assert connect().ask(bind("", "!"), execute(), SYNC)[0].fields["C"] == "26000"
+
+
+def unnamed_statement_too_large_to_keep(pooler, connect):
+    one, other = connect(), connect()
+    one.ask(parse("", f"select 'one' --{'c' * 40_000_000}"), SYNC)
+    other.send(parse("", "select 'other'"), SYNC)
+    assert run_statement(one, "") == [["one"]]
+    other.ask()
+    assert run_statement(other, "") == [["other"]]
+    wait_released(pooler)
+
+
+def deallocate(_, connect):
+    client = connect()
+    client.value("create table kept (n int)")
+    for command in ([query("DEALLOCATE pdo_1")], [parse("", 'deallocate prepare "pdo_1";'), bind(""), execute(), SYNC]):
+        client.value("begin")
+        rows_of(client.ask(parse("pdo_1", "insert into kept values (1)"), bind("pdo_1"), execute(), SYNC))
+        assert wire.Reply("C", b"DEALLOCATE\0") in client.ask(*command)
+        assert client.ask(query("commit"))[0].body == b"COMMIT\0"
+    assert client.value("select count(*) from kept") == "2"
+
+
+def statement_settings(_, connect):
+    clients = {"+09": connect(TimeZone="Asia/Tokyo"), "-05": connect(TimeZone="America/Lima")}
+    for client in clients.values():
+        client.ask(parse("noon", "select '2020-01-01 12:00'::timestamptz"), SYNC)
+    for offset, client in (*clients.items(), *clients.items()):
+        assert run_statement(client, "noon") == [[f"2020-01-01 12:00:00{offset}"]]
+
+
+def failed_copy(pooler, connect):
+    client, row = connect(), wire.copy_data("1\n" * 30_000)
+    client.value("create table copied (n int)")
+    client.ask(query("copy copied from stdin"), until="G")
+    assert kinds(client.ask(wire.copy_data("x\n"), row[:100])) == "EZ"
+    client.send(row[100:], *[row] * 30, COPY_DONE, FLUSH)
+    wait_released(pooler)
+    assert client.value("select count(*) from copied") == "0"
+
+
+def tls_pending(_, connect):
+    client = connect()
+    for size in (*range(600, 1400, 37), *range(4000, 4110, 3)):
+        batch = [parse(f"{size}/{number}", f"select {number} --{'c' * size}") for number in range(6)]
+        assert kinds(client.ask(*batch, SYNC)) == "111111Z"
+
+
+def statement_replies(_, connect):
+    client = connect()
+    client.ask(parse("known", "select 1"), SYNC)
+    assert kinds(client.ask(parse("again", "select 1"), close("known"), parse("new", "select 2"), SYNC)) == "131Z"
+    assert kinds(client.ask(parse("wrong", "selec"), close("again"), SYNC)) == "EZ"
+    assert run_statement(client, "again") == [["1"]]
+    assert kinds(client.ask(parse("wrong", "select 3"), SYNC)) == "1Z"
+
+
+def negotiate_once(pooler, connect):
+    pooler.console("RECONNECT")
+    assert kinds(connect(2).welcome).count("v") == 1
+
+
+def default_parameters(_, connect):
+    """A partial DateStyle keeps the order of the fields that was in effect."""
+    connect(DateStyle="German, DMY").value("select 1")
+    assert connect(DateStyle="ISO").value("show datestyle") == "ISO, MDY"
+
+
+PROBES = (unnamed_statement, unnamed_statement_too_large_to_keep, deallocate, statement_settings, failed_copy,
+          tls_pending, statement_replies, negotiate_once, default_parameters)
+
+
+@case("pooler-protocol")
+def protocol(context):
+    """One exchange for each patch of transaction mode, between clients that share one server connection."""
+    _, pooler = set_up_with_tls(context, ({"default_pool_size": 1}, None))
+    failures = {}
+    for probe in PROBES:
+        with contextlib.ExitStack() as clients:
+            def connect(minor=0, **settings):
+                return clients.enter_context(Wire(login_at(pooler), tls=True)).log_in(minor, **settings)
+            try:
+                probe(pooler, connect)
+            except Exception as error:  # noqa: BLE001 - the result names every patch that is missing
+                failures[probe.__name__] = repr(error)[:80]
+    assert not failures, failures
+    context.settle()
