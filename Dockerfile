@@ -114,9 +114,9 @@ ENV PATH=$PATH:/opt/pgbackrest/bin
 RUN apt-get update \
     && apt-get install -y libcares2 libevent-2.1-7t64 libpam0g libsystemd0 \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/sbin/
+COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/local/lib/pgvigil/
 COPY --from=pgbouncer /unpacked/usr/share/doc/pgbouncer/copyright /usr/share/doc/pgbouncer/
-RUN pgbouncer --version
+RUN ln -s /usr/local/lib/pgvigil/pgbouncer /usr/sbin/ && pgbouncer --version
 # Scanners find programs that dpkg did not install by these records, as in distroless images.
 COPY --from=pgbouncer /unpacked/status /var/lib/dpkg/status.d/pgbouncer
 COPY --from=pgbackrest /records/ /var/lib/dpkg/status.d/
@@ -164,7 +164,7 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 WORKDIR /src
 COPY . /src
-RUN make -j"$(nproc)" all && make install DESTDIR=/install PREFIX=/usr/local
+RUN make -j"$(nproc)" all && make install-programs DESTDIR=/install PREFIX=/usr/local
 
 FROM tools AS sidecar
 COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pgvigil-sidecar \
@@ -176,11 +176,8 @@ EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]
 CMD ["/etc/pgvigil/pgvigil.yml"]
 
-# The tests' nodes skip this stage, and keep Debian's PgBouncer like a plain machine.
-FROM node-base AS node-patched
-COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/sbin/
-
-FROM node-patched AS node
+FROM node-base AS node
+COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/local/lib/pgvigil/
 COPY --from=build /install/usr/local/bin/ /usr/local/bin/
 
 FROM runtime AS controller

@@ -41,7 +41,7 @@ INNER     = $(PORTABLE) images
 OUTER    := help clean push release helm docs pgbouncer-source
 # The variables that are passed on to the container.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
-HANDED_ON += PGBOUNCER_SHA256 PGBOUNCER_SKIP
+HANDED_ON += PGBOUNCER_SHA256 PGBOUNCER_SKIP PGBOUNCER_REFRESH
 
 # SNAPSHOT=1 accepts an expired package index. The name is common, so it counts only on the command line.
 ifeq ($(origin SNAPSHOT),command line)
@@ -216,8 +216,34 @@ endif
 
 UNITS := $(wildcard deploy/systemd/*.service deploy/systemd/*.timer)
 
-## install: install the programs and systemd units (PREFIX=/usr/local, DESTDIR)
-install: $(PROGRAMS)
+# PgBouncer with the patches in deploy/pgbouncer. The dev container takes that of the images.
+PGBOUNCER := $(BUILD)/pgbouncer
+.PHONY: pgbouncer
+ifeq ($(PGVIGIL_DEV)$(PGVIGIL_NATIVE),1)
+pgbouncer:
+	@mkdir -p $(BUILD) && REFRESH=$(PGBOUNCER_REFRESH) scripts/setup/images.sh pgbouncer
+	@docker run --rm --network none pgvigil/pgbouncer$(if $(PGBOUNCER_REFRESH),:release) cat /unpacked/usr/sbin/pgbouncer >$(PGBOUNCER).new
+	@chmod 0755 $(PGBOUNCER).new && mv $(PGBOUNCER).new $(PGBOUNCER)
+else
+pgbouncer: $(PGBOUNCER)
+$(PGBOUNCER): $(wildcard deploy/pgbouncer/*) $(FLAGS_STAMP)
+	$(call progress,BUILD   $@)
+	$(Q)deploy/pgbouncer/build.sh $@ >$@.log 2>&1 || { tail -n 5 $@.log >&2; false; }
+endif
+
+## install: install the programs, PgBouncer and the systemd units (PREFIX=/usr/local, DESTDIR)
+# Only a pooler needs PgBouncer, so a system that cannot build it gets the rest.
+install: install-programs
+	+@$(MAKE) --no-print-directory install-pgbouncer || echo "pgvigil: installed without PgBouncer. For a pooler, correct" \
+		"the error above and repeat this, or set pgbouncer.bin to a PgBouncer 1.24 or later." >&2
+
+## install-programs: the same without PgBouncer, whose source is downloaded from Debian
+.PHONY: install-programs install-pgbouncer
+install-pgbouncer: pgbouncer
+	install -D -m 0755 $(PGBOUNCER) $(DESTDIR)$(PREFIX)/lib/pgvigil/pgbouncer
+	install -D -m 0644 deploy/pgbouncer/COPYRIGHT $(DESTDIR)$(PREFIX)/share/doc/pgvigil/copyright.pgbouncer
+
+install-programs: $(PROGRAMS)
 	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system
 	install -m 0755 $(PROGRAMS) $(wildcard deploy/kubectl/kubectl-pgvigil) $(DESTDIR)$(PREFIX)/bin/
 	$(if $(wildcard deploy/kubectl),ln -sf kubectl-pgvigil $(DESTDIR)$(PREFIX)/bin/kubectl_complete-pgvigil)
@@ -251,7 +277,7 @@ push release:
 	+@BUILD=$(BUILD) VERSION=$(VERSION) scripts/release/release.sh $@
 
 # The archive may be anywhere on this machine, so it is copied before a container starts.
-images push release: $(if $(PGBOUNCER_SOURCE)$(PGBOUNCER_SHA256),pgbouncer-source)
+deb images push release: $(if $(PGBOUNCER_SOURCE)$(PGBOUNCER_SHA256),pgbouncer-source)
 pgbouncer-source:
 	@deploy/pgbouncer/source.sh --keep
 

@@ -29,7 +29,7 @@ nodes="$build node-image"
 demo_nodes="export NODE_IMAGE=${NODE_IMAGE:-pgvigil/node:demo} && $build demo-image"
 short_cases="partition-primary-from-all node-crashed sidecar-restarted postmaster-killed standby-killed switchover"
 deb="$build deb"
-[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all" demo_nodes="$build all" deb=true
+[ "${PGVIGIL_NATIVE:-}" != 1 ] || nodes="$build all pgbouncer" demo_nodes="$build all" deb=true
 sanitized="SANITIZE=address,undefined"
 
 # name | flags | command. A stage counts by its last line 'N passed, N failed, N skipped'. It counts as one test if it
@@ -87,7 +87,7 @@ rest=(
 	"mutations||make $jobs mutations QUICK=1"
 	"images|engine|tests/images/run"
 	"$package"
-	"processes|cases|$build all && tests/integration/run --resume --processes"
+	"processes|cases|$build all pgbouncer && tests/integration/run --resume --processes"
 	"integration|engine cases|$nodes && tests/integration/run --resume --elastic"
 	"timed|engine cases|$nodes && tests/integration/run --resume --timed"
 	"integration-sanitized|engine cases|export NODE_IMAGE=pgvigil/node:sanitized && $nodes $sanitized && tests/integration/run --resume --sanitized"

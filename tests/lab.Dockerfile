@@ -56,7 +56,7 @@ WORKDIR /src
 
 FROM runtime AS deb
 RUN apt-get update \
-    && apt-get install -y debhelper python3 \
+    && apt-get install -y debhelper python3 libcares2 libevent-2.1-7t64 \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 WORKDIR /build/pgvigil
 

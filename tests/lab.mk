@@ -148,7 +148,7 @@ check check-quick check-long check-all check-kube check-features check-ci check-
 	@STAGES='$(STAGES)' tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).
-NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all,node-image)
+NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all pgbouncer,node-image)
 
 # Shards that start together in one tree build one after the other.
 MAKE_IN_TURN = mkdir -p $(PLAIN_BUILD) && flock -o $(PLAIN_BUILD)/lock $(MAKE) --no-print-directory BUILD=$(PLAIN_BUILD)
@@ -175,16 +175,17 @@ bench-backups: node-image
 	tests/bench/backups $(CASE)
 
 $(if $(filter demo,$(MAKECMDGOALS)),$(info pgvigil: compiling the programs, which takes a few minutes the first time ...))
-# Unless a version is asked for, the demo's containers have Debian's etcd and a tag of their own.
+# Unless a version is asked for, the demo's containers have Debian's etcd and PgBouncer, and a tag of their own.
 DEMO_IMAGE := $(or $(NODE_IMAGE),pgvigil/node:demo)
 demo-image: all
 	@scripts/setup/images.sh demo-base
-	@scripts/setup/stage_image.sh node pgvigil/demo-base $(DEMO_IMAGE) $(PROGRAMS)
+	@WITHOUT_PGBOUNCER=1 scripts/setup/stage_image.sh node pgvigil/demo-base $(DEMO_IMAGE) $(PROGRAMS)
 ifeq ($(filter 1,$(PGVIGIL_NATIVE))$(PG)$(ETCD),)
 demo: demo-image
 	@BUILD=$(BUILD) NODE_IMAGE=$(DEMO_IMAGE) scripts/demo/demo.sh
 else
-demo: $(NODES)
+# Debian 12's PgBouncer is too old.
+demo: $(if $(filter 17,$(PG)),$(filter-out pgbouncer,$(NODES)),$(NODES))
 	@BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) scripts/demo/demo.sh
 endif
 

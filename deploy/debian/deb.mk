@@ -6,7 +6,7 @@ DEB_SOURCE  := $(BUILD)/deb/pgvigil
 
 deb: $(PROGRAMS)
 	@rm -rf $(BUILD)/deb $(BUILD)/pgvigil_*.deb
-	@$(MAKE) --no-print-directory -s install PREFIX=/usr DESTDIR=$(DEB_SOURCE)/root
+	@$(MAKE) --no-print-directory -s install-programs install-pgbouncer PREFIX=/usr DESTDIR=$(DEB_SOURCE)/root
 	@deploy/debian/build $(DEB_SOURCE) '$(DEB_VERSION)'
 	@mv $(BUILD)/deb/pgvigil_*.deb $(BUILD)/
 	@ls $(BUILD)/pgvigil_*.deb

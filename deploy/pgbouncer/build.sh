@@ -1,5 +1,5 @@
 #!/bin/sh
-# build.sh FILE: compiles PgBouncer with the patches in "series" into FILE. Run it as root; it installs a compiler.
+# build.sh FILE: compiles PgBouncer with the patches in "series" into FILE. As root, it installs the packages that it lacks.
 #
 #   PGBOUNCER_SOURCE, PGBOUNCER_SHA256   the makers' archive and its checksum, in place of Debian's source
 #   PGBOUNCER_SKIP="a b"                 patches to leave out
@@ -22,18 +22,29 @@ for name in ${PGBOUNCER_SKIP:-}; do
 	grep -qxF -- "$name" "$here/series" || fail "PGBOUNCER_SKIP names $name, which is not in deploy/pgbouncer/series"
 done
 
-apt-get update
-apt-get install -y --no-install-recommends dpkg-dev gcc make pkg-config libc6-dev \
-	libc-ares-dev libevent-dev libpam0g-dev libssl-dev libsystemd-dev
-
-# Fetches the source with Debian's security patches, and leaves the machine's lists alone.
-mkdir -p sources lists/partial
-for list in /etc/apt/sources.list /etc/apt/sources.list.d/*; do
-	[ ! -f "$list" ] || sed -E 's/^deb /deb-src /; s/^Types:.*/Types: deb-src/' "$list" >"sources/${list##*/}"
+command -v apt-get >/dev/null || fail "PgBouncer is built from Debian's source, which needs Debian 12 or 13"
+missing=
+for package in dpkg-dev gcc make pkg-config libc6-dev libc-ares-dev libevent-dev libpam0g-dev libssl-dev libsystemd-dev; do
+	dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing="$missing $package"
 done
-set -- -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/sources" -o "Dir::State::Lists=$work/lists"
-apt-get "$@" update
-apt-get "$@" source pgbouncer
+if [ -n "$missing" ]; then
+	[ "$(id -u)" = 0 ] || fail "packages are missing; run: sudo apt-get install --no-install-recommends$missing"
+	apt-get update
+	# shellcheck disable=SC2086 # a list of names
+	apt-get install -y --no-install-recommends $missing
+fi
+
+# Fetches Debian 13's source with its security patches, and leaves the machine's lists alone.
+mkdir -p sources lists/partial cache
+for list in /etc/apt/sources.list /etc/apt/sources.list.d/*; do
+	[ ! -f "$list" ] || sed -E 's/^deb /deb-src /; s/^Types:.*/Types: deb-src/; s/ bookworm/ trixie/g' "$list" >"sources/${list##*/}"
+done
+set -- -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/sources" -o "Dir::State::Lists=$work/lists" \
+	-o "Dir::Cache=$work/cache"
+# Other repositories may have no sources, or a release that the patches do not fit.
+apt-get "$@" update || true
+wanted=$(apt-cache "$@" showsrc pgbouncer | sed -n '/^Version: .*pgdg/d; s/^Version: \(1\.24\.\)/\1/p' | sort -V | tail -n 1)
+apt-get "$@" source "pgbouncer${wanted:+=$wanted}"
 cd pgbouncer-*/
 debian=$PWD
 version=${debian##*/pgbouncer-}
@@ -85,5 +96,5 @@ done <"$here/series"
 
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_STRIP=-g dpkg-buildflags --export=sh)"
 ./configure --disable-debug --with-cares --with-pam --with-systemd
-make -j"$(nproc)" pgbouncer
+MAKEFLAGS='' make -j"$(nproc)" pgbouncer
 install -D -s pgbouncer "$output"

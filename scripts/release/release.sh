@@ -16,7 +16,7 @@ newer=sidecar-newer-pgbackrest
 parts=$defaults
 [ "$suite" = none ] || parts="$parts $newer"
 out=$BUILD/release
-# Only the shipped images are refreshed, not those that the package is built in.
+# The shipped images and PgBouncer are refreshed, but not the images that the package is built in.
 refresh=${REFRESH:-$(date +%s)}
 unset REFRESH
 # Nothing goes to the public transparency log, which would disclose the names of private images.
@@ -105,7 +105,7 @@ report_omission() {
 }
 
 write_files() {
-	make --no-print-directory deb REFRESH=
+	make --no-print-directory deb REFRESH= PGBOUNCER_REFRESH="$refresh"
 	# The build directory may belong to the container's root.
 	PGVIGIL_STAGE=demo scripts/setup/dev.sh sh -c "rm -rf '$out' && install -d -o $(id -u) '$out'"
 	cp "$BUILD"/pgvigil_*.deb deploy/kubectl/kubectl-pgvigil "$out/"

@@ -29,6 +29,10 @@ if [ "$target" != demo ] && [ "$target" != deb ]; then
 	packages="$packages check ccache curl file openssl procps git tini
 		python3-pytest python3-pytest-xdist python3-pytest-timeout"
 fi
+case $target$debian in
+demo13 | check1? | unit1?) ;;
+*) packages="$packages dpkg-dev libc-ares-dev libevent-dev libpam0g-dev libsystemd-dev" ;; # for our PgBouncer
+esac
 case "$target: ${STAGES:-} " in
 check:*" lint "*) all_tools=1 ;;
 demo:* | deb:* | check:* | check-long:* | results:*) all_tools= ;;

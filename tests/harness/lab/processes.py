@@ -183,7 +183,7 @@ class ProcessCluster(Cluster):
             directory.chmod(0o755)
         build = REPOSITORY / (os.environ.get("BUILD") or "build")
         for name in (*PROGRAMS, "etcd", "etcdctl", "pgbouncer"):
-            source = shutil.which(name, path=str(build) if name in PROGRAMS else None)
+            source = shutil.which(name, path=str(build) if name in PROGRAMS or (build / name).exists() else None)
             if source is None:
                 raise CommandFailed(f"could not find {name}; start this through make, which builds it")
             shutil.copyfile(source, programs / name).chmod(0o755)

@@ -23,6 +23,9 @@ def install_from_git(context):
         run("env", "-i", f"PATH={os.environ['PATH']}", f"CCACHE_DIR={os.environ.get('CCACHE_DIR', folder)}",
             "CCACHE_NOHASHDIR=1", "make", "-C", f"{folder}/source", f"-j{os.cpu_count()}", "install",
             f"PREFIX={folder}/prefix", timeout=900)
+        with open(f"{folder}/pooler.yml", "w", encoding="ascii") as file:
+            file.write("{scope: demo, mode: session, members: ['http://n1:8008'], password: secret}")
+        run(f"{folder}/prefix/bin/pgvigil-pooler", "--check-config", file.name)  # finds its PgBouncer
         context.cluster = cluster = ProcessCluster(context.name, context.lane)
         with mock.patch.dict(os.environ, BUILD=f"{folder}/prefix/bin"):
             cluster.make()
