@@ -89,6 +89,7 @@ configs:
     content: |
       scope: trial
       name: pooler
+      mode: session
       members: [http://n1:8008, http://n2:8008]
       password: trial-pooler
       run_dir: /run/pgvigil/pooler

@@ -245,9 +245,8 @@ static enum err_code start_components(struct agent *agent, struct err *err)
         return code;
     const struct target former = files_read_target(agent->config);
     agent->follow = follow_initial_state(&former, loop_now(agent->loop));
-    agent->bouncer =
-        bouncer_new(&(struct bouncer_spec){ agent->loop, &agent->config, &agent->follow,
-                                            agent->build.version, on_state_change, agent });
+    agent->bouncer = bouncer_new(&(struct bouncer_spec){
+        agent->loop, &agent->config, &agent->follow, agent->build, on_state_change, agent });
     agent->test_login = test_login_new(agent->loop);
     agent->stop_delay = loop_timer(agent->loop, on_stop_delay, agent);
     agent->tick = loop_timer(agent->loop, on_tick, agent);

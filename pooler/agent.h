@@ -2,15 +2,9 @@
 /* The pooler agent. It applies the members' reports to PgBouncer, reloads the configuration and
  * shuts down gracefully. */
 #include "loop/loop.h"
-#include "pooler/config.h"
+#include "pooler/files.h"
 
 struct agent;
-
-/* What "pgbouncer --version" shows. */
-struct pgbouncer_build {
-    int version;           /* as in pooler/files.h */
-    bool exact_parameters; /* it has deploy/pgbouncer/exact-parameters.patch */
-};
 
 /* Creates and starts the agent. Takes ownership of `config`, even on failure. `path` is borrowed. */
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,

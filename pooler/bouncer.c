@@ -59,6 +59,7 @@ struct bouncer {
     struct trial trial;
     bool trial_due; /* with the next RELOAD */
     bool releasing, stopping;
+    bool other_mode;   /* of an adopted PgBouncer, whose clients must not change over */
     unsigned restores; /* as in struct follow, when this PgBouncer was started */
     struct mono start_at, connect_at, totals_at, resize_at, remaining_at, close_idle_at;
     struct source *timer;      /* runs reconcile_pgbouncer() */
@@ -152,8 +153,7 @@ static void on_row(void *arg, const PGresult *row)
         add_remaining_client(&bouncer->remaining, row);
     if (bouncer->task == TASK_TOTALS)
         read_totals_row(&bouncer->status, row);
-    if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0' ||
-        bouncer->spec.version < PGBOUNCER_SUPPORTED)
+    if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0')
         return;
     if (bouncer->n_evictions < EVICT_MAX)
         bouncer->evictions[bouncer->n_evictions++] = column_int(row, "id");
@@ -161,21 +161,32 @@ static void on_row(void *arg, const PGresult *row)
         bouncer->drive.evict = true;
 }
 
+static void resend_adapted(struct bouncer *bouncer)
+{
+    bouncer->drive.unsent = files_count_adapted(config_of(bouncer), bouncer->spec.build);
+}
+
+/* Returns 0 if the user has chosen the pool sizes. */
+static int64_t share_to_divide(const struct bouncer *bouncer)
+{
+    bool fixed = pooler_config_setting(config_of(bouncer), "default_pool_size") != NULL ||
+                 pooler_config_setting(config_of(bouncer), "reserve_pool_size") != NULL;
+    return fixed ? 0 : bouncer->spec.follow->share;
+}
+
 static void resize_pools(struct bouncer *bouncer)
 {
     enum intent intent = bouncer->drive.intent;
-    if (intent == INTENT_UNDECIDED)
+    if (intent == INTENT_UNDECIDED || config_of(bouncer)->mode == POOL_MODE_SESSION)
         return;
-    bool fixed = pooler_config_setting(config_of(bouncer), "default_pool_size") != NULL ||
-                 pooler_config_setting(config_of(bouncer), "reserve_pool_size") != NULL;
-    int64_t share = fixed ? 0 : bouncer->spec.follow->share;
+    int64_t share = share_to_divide(bouncer);
     if (adapt_idle_limits(&bouncer->adapted, &bouncer->demand, share))
-        bouncer->drive.unsent = FILES_ADAPTED;
+        resend_adapted(bouncer);
     if (intent == INTENT_SERVE && mono_before(now_of(bouncer), bouncer->resize_at))
         return;
     bouncer->resize_at = mono_add(now_of(bouncer), RESIZE_MS);
     if (adapt_pool_size(&bouncer->adapted, &bouncer->demand, share))
-        bouncer->drive.unsent = FILES_ADAPTED;
+        resend_adapted(bouncer);
 }
 
 static void review_remaining_clients(struct bouncer *bouncer)
@@ -183,7 +194,7 @@ static void review_remaining_clients(struct bouncer *bouncer)
     bool close_idle = adapt_may_close_idle(&bouncer->close_idle_at,
                                            bouncer->remaining.oldest_statement_s, now_of(bouncer));
     if (close_idle != bouncer->adapted.close_idle)
-        bouncer->drive.unsent = FILES_ADAPTED;
+        resend_adapted(bouncer);
     bouncer->adapted.close_idle = close_idle;
     bouncer->status.deserted = bouncer->remaining.clients == 0;
     source_trigger(bouncer->changed);
@@ -205,8 +216,8 @@ static void finish_command(struct bouncer *bouncer, bool succeeded, const char *
         source_trigger(bouncer->changed);
     }
     if (bouncer->task == TASK_CLIENTS && bouncer->n_evictions > 0)
-        log_warn("pgbouncer: disconnecting %zu clients whose transactions were running on the "
-                 "former primary",
+        log_warn("pgbouncer: disconnecting %zu clients whose sessions or transactions were on "
+                 "the former primary",
                  bouncer->n_evictions);
     if (bouncer->task == TASK_KILL && succeeded)
         bouncer->status.evicted++;
@@ -278,7 +289,7 @@ static bool write_pgbouncer_files(const struct bouncer *bouncer)
 {
     struct err err;
     if (files_write(config_of(bouncer), &bouncer->spec.follow->target, &bouncer->adapted,
-                    bouncer->spec.version, &err) == ERR_OK)
+                    bouncer->spec.build, &err) == ERR_OK)
         return true;
     log_error("pgbouncer: %s; retrying", err.text);
     return false;
@@ -398,12 +409,15 @@ static void on_exited(void *arg)
     struct bouncer *bouncer = arg;
     if (bouncer->restores != bouncer->spec.follow->restores)
         log_warn("pgbouncer: disconnected all clients, because the database is being restored");
+    else if (bouncer->other_mode)
+        log_warn("pgbouncer: disconnected all clients, because the mode has changed");
     else if (!bouncer->stopping)
         log_error("pgbouncer: exited, which disconnects its clients; its own log lines give the "
                   "cause; starting it again");
     close_consoles(bouncer);
     source_disarm(bouncer->kill_timer);
     bouncer->child = pooler_child_free(bouncer->child);
+    bouncer->other_mode = false;
     bouncer->status.pools = (struct pool_counts){ 0 };
     source_trigger(bouncer->changed);
     reconcile_pgbouncer(bouncer);
@@ -426,6 +440,7 @@ static bool adopt_pgbouncer(struct bouncer *bouncer)
     if (bouncer->child == NULL)
         return false;
     bouncer->trial_due = true;
+    bouncer->other_mode = files_have_other_mode(config_of(bouncer));
     log_info("pgbouncer: adopted the running process %d", pooler_child_pid(bouncer->child));
     drive_on_connection_lost(&bouncer->drive);
     return true;
@@ -460,12 +475,15 @@ static void reconcile_pgbouncer(void *arg)
         start_pgbouncer(bouncer);
     if (bouncer->child == NULL)
         return;
-    if (bouncer->restores != bouncer->spec.follow->restores) {
+    if (bouncer->other_mode || bouncer->restores != bouncer->spec.follow->restores) {
         pooler_child_signal(bouncer->child, SIGKILL);
         return;
     }
     bouncer->drive.intent = bouncer->spec.follow->intent;
     bouncer->drive.planned = follow_pause_to_acknowledge(bouncer->spec.follow) != 0;
+    if (config_of(bouncer)->mode == POOL_MODE_SESSION &&
+        adapt_sessions(&bouncer->adapted, share_to_divide(bouncer), bouncer->drive.planned))
+        resend_adapted(bouncer);
     int64_t reconnect = bouncer->spec.follow->reconnect;
     bouncer->drive.reconnect = reconnect != 0 && reconnect != bouncer->reconnecting;
     if (bouncer->commands != NULL) {
@@ -539,6 +557,7 @@ void bouncer_stop(struct bouncer *bouncer)
 struct bouncer_status bouncer_status(const struct bouncer *bouncer)
 {
     struct bouncer_status status = bouncer->status;
+    status.sessions = bouncer->adapted.sessions;
     status.rejected = bouncer->trial.rejected;
     status.running = bouncer->child != NULL;
     status.drained |= !status.running;

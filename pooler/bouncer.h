@@ -2,8 +2,7 @@
 /* Keeps one PgBouncer running and brings it to the state that pooler/core/follow.h asks for. It is
  * first started when a primary is known. */
 #include "loop/loop.h"
-#include "pooler/config.h"
-#include "pooler/core/follow.h"
+#include "pooler/files.h"
 
 struct bouncer;
 
@@ -21,6 +20,7 @@ struct bouncer_status {
     bool drained;        /* no transaction is running, and none can begin */
     bool deserted;       /* it is releasing its clients, and none is left */
     int64_t reconnected; /* the last request to reconnect that it carried out */
+    int64_t sessions;    /* session mode: the most clients; 0: no such limit */
     struct pool_counts pools;
     int64_t transactions, queries, wait_us; /* since PgBouncer started */
     uint64_t starts, evicted;
@@ -30,7 +30,7 @@ struct bouncer_spec {
     struct loop *loop;
     struct pooler_config *const *config; /* read at each use: a reload replaces it */
     const struct follow *follow;
-    int version;      /* PgBouncer's version, as major * 100 + minor */
+    struct pgbouncer_build build;
     loop_fn *changed; /* called from the loop when there is news in the status */
     void *arg;
 };

@@ -1,5 +1,7 @@
 #include "pooler/config.h"
 
+#include <errno.h>
+#include <libgen.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,8 +25,15 @@
       .where = OPTION_FILE,                                                                        \
       __VA_ARGS__ }
 
+#define HOW_TO_CHOOSE                                                                              \
+    "Set it to session, which suits every application but reconnects clients in a switchover. "    \
+    "Set it to transaction, as releases before 1.2.0 behaved, only if no client keeps state "      \
+    "between transactions, such as SET, temporary tables or LISTEN"
+
 static const struct option rows[] = {
     ROW("scope", OPTION_TEXT, scope, .required = true, .help = "cluster name"),
+    ROW("mode", OPTION_CHOICE, mode, .choices = "session|transaction", .required = true,
+        .help = "session or transaction; PGVIGIL_POOLER_MODE overrides it"),
     ROW("members", OPTION_LIST, members, .required = true, .max = LIMIT_MEMBERS,
         .help = "REST API URLs of data members; further ones are discovered"),
     ROW("password", OPTION_SECRET, password, .help = "the members' pooler.password"),
@@ -47,8 +56,8 @@ static const struct option rows[] = {
     ROW("rest.certfile", OPTION_TEXT, certfile,
         .help = "client certificate, for members with verify_client: required"),
     ROW("rest.keyfile", OPTION_TEXT, keyfile, .help = "its private key"),
-    ROW("pgbouncer.bin", OPTION_TEXT, bin, .fallback = "/usr/sbin/pgbouncer",
-        .help = "path of the executable"),
+    ROW("pgbouncer.bin", OPTION_TEXT, bin,
+        .help = "path of the executable; default: pgvigil's build, in lib/pgvigil"),
     ROW("pgbouncer.settings", OPTION_TREE, settings, .shape = OPTION_OBJECT,
         .help = "entries for the [pgbouncer] section of pgbouncer.ini"),
     ROW("pgbouncer.hba", OPTION_LIST, hba, .shape = OPTION_TEXTS, .max = LIMIT_HBA_LINES,
@@ -61,14 +70,26 @@ static const struct option rows[] = {
 
 /* PgBouncer settings that the agent manages and the user cannot set. */
 static const char *const reserved[] = {
-    "auth_dbname", "auth_file",       "auth_hba_file",    "auth_user",
-    "conffile",    "listen_addr",     "listen_port",      "pidfile",
-    "pool_mode",   "unix_socket_dir", "unix_socket_mode", "user",
+    "auth_dbname",  "auth_file",       "auth_hba_file",    "auth_user",
+    "conffile",     "listen_addr",     "listen_port",      "pidfile",
+    "max_sessions", "unix_socket_dir", "unix_socket_mode", "user",
 };
 
 struct option_table pooler_config_options(void)
 {
     return (struct option_table){ rows, sizeof(rows) / sizeof(rows[0]) };
+}
+
+const char *pooler_config_mode_name(const struct pooler_config *config)
+{
+    return config->mode == POOL_MODE_SESSION ? "session" : "transaction";
+}
+
+static void override_from_environment(json_t *tree, const char *key, const char *variable)
+{
+    const char *value = getenv(variable);
+    if (value != NULL)
+        json_object_set_new(tree, key, json_string(value));
 }
 
 static enum err_code read_options(json_t *tree, const char *path, struct pooler_config *config,
@@ -85,9 +106,11 @@ static enum err_code read_options(json_t *tree, const char *path, struct pooler_
                        (int)strcspn(key, ":"), key);
     }
     /* The chart cannot use the file, which the agents of earlier releases would then refuse. */
-    const char *drain_timeout = getenv("PGVIGIL_POOLER_DRAIN_TIMEOUT");
-    if (drain_timeout != NULL)
-        json_object_set_new(tree, "drain_timeout", json_string(drain_timeout));
+    override_from_environment(tree, "drain_timeout", "PGVIGIL_POOLER_DRAIN_TIMEOUT");
+    override_from_environment(tree, "mode", "PGVIGIL_POOLER_MODE");
+    const json_t *mode = json_object_get(tree, "mode");
+    if (mode == NULL || json_is_null(mode))
+        return err_set(err, ERR_INVALID, "%s: mode is missing. " HOW_TO_CHOOSE, path);
     for (size_t i = 0; i < table.n; i++) {
         const json_t *value = json_at_path(tree, rows[i].path);
         if (rows[i].required && (value == NULL || json_is_null(value)))
@@ -126,6 +149,9 @@ static enum err_code check_settings(struct pooler_config *config, struct err *er
         if (name[0] == '\0' || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] != '\0')
             return err_set(err, ERR_INVALID, "pgbouncer.settings: \"%s\" is not a setting's name",
                            name);
+        if (strcmp(name, "pool_mode") == 0)
+            return err_set(err, ERR_INVALID,
+                           "pgbouncer.settings.pool_mode: remove it, and set mode");
         for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
             if (strcmp(name, reserved[i]) == 0)
                 return err_set(err, ERR_INVALID,
@@ -201,6 +227,18 @@ static enum err_code check_name_dir_and_log_level(struct pooler_config *config, 
     return ERR_OK;
 }
 
+/* The path of the running program is absolute. Its directory outlasts an upgrade of the package. */
+static enum err_code find_own_pgbouncer(struct pooler_config *config, struct err *err)
+{
+    char self[LIMIT_PATH] = "";
+    if (readlink("/proc/self/exe", self, sizeof(self) - 1) <= 0)
+        return err_errno(err, errno, "set pgbouncer.bin, because /proc/self/exe is unreadable");
+    const char *prefix = dirname(dirname(self));
+    auto_text struct text bin = text_newf(LIMIT_FILE, "%s/lib/pgvigil/pgbouncer", prefix);
+    config->bin = text_take(&bin);
+    return ERR_OK;
+}
+
 static enum err_code append_file_content(struct text *inputs, const char *key, const char *path,
                                          struct err *err)
 {
@@ -239,6 +277,8 @@ static enum err_code validate_config(struct pooler_config *config, struct text *
         code = read_listen("status_listen", config->status_listen, &config->status, err);
     if (code == ERR_OK)
         code = check_name_dir_and_log_level(config, err);
+    if (code == ERR_OK && config->bin == NULL)
+        code = find_own_pgbouncer(config, err);
     if (code == ERR_OK)
         code = check_members(config, err);
     if (code == ERR_OK)
@@ -283,6 +323,7 @@ const char *pooler_config_needs_restart(const struct pooler_config *former,
         const char *key, *former, *now;
     } fixed[] = {
         { "scope", former->scope, config->scope },
+        { "mode", pooler_config_mode_name(former), pooler_config_mode_name(config) },
         { "listen", former->listen, config->listen },
         { "name", former->name, config->name },
         { "status_listen", former->status_listen, config->status_listen },

@@ -13,8 +13,11 @@ struct listen_at {
     int port;
 };
 
+enum pool_mode { POOL_MODE_SESSION, POOL_MODE_TRANSACTION };
+
 struct pooler_config {
     char *scope;
+    int mode; /* enum pool_mode */
     char *name;
     struct text_list members;
     char *password; /* read from password_file, if that is set */
@@ -48,4 +51,6 @@ const char *pooler_config_needs_restart(const struct pooler_config *former,
                                         const struct pooler_config *config);
 /* A value of pgbouncer.settings; NULL if it is not set. */
 const char *pooler_config_setting(const struct pooler_config *config, const char *name);
+/* The mode's name in the file, which is also PgBouncer's. */
+const char *pooler_config_mode_name(const struct pooler_config *config);
 struct option_table pooler_config_options(void);

@@ -14,9 +14,12 @@
 
 #define FILES_USERS "users.txt"
 #define FILES_HBA "pg_hba.conf"
+#define LOOKUP_DATABASE "pgvigil_lookup" /* session mode: an alias whose connections are reused */
 #define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
 
 enum { SERVER_LIFETIME_S = 3600, SERVER_IDLE_S = 600 }; /* PgBouncer's defaults */
+
+enum { ADAPTED_MAX = 7 };
 
 enum { AFTER_HOLD_S = 30 }; /* for the queue of held clients to drain */
 
@@ -45,11 +48,10 @@ static const char auth_query[] =
 /* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {
     const char *name, *value;
-    int since, before; /* range of PgBouncer versions; 0: no limit */
 } defaults[] = {
     { "auth_query", auth_query },
     { "max_client_conn", FILES_MAX_CLIENT_CONN },
-    { "max_prepared_statements", "200", .since = 121 },
+    { "max_prepared_statements", "200" },
     { "ignore_startup_parameters", "extra_float_digits" },
     { "listen_backlog", "1024" },
     /* Logins that the former primary refused must not delay those on its successor. */
@@ -59,8 +61,6 @@ static const struct {
     { "tcp_keepidle", "10" },
     { "tcp_keepintvl", "5" },
     { "tcp_keepcnt", "4" },
-    /* Without KILL_CLIENT, only a TCP timeout ends a transaction on a lost node. */
-    { "tcp_user_timeout", "10000", .before = PGBOUNCER_SUPPORTED },
     { "log_connections", "0" },
     { "log_disconnections", "0" },
     { "log_stats", "0" },
@@ -82,15 +82,15 @@ enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd
 }
 
 static void add_managed_settings(const struct pooler_config *config, const struct target *target,
-                                 int version, struct text *to)
+                                 struct text *to)
 {
     text_addf(to,
               "listen_addr = %s\nlisten_port = %d\nunix_socket_dir = %s\nunix_socket_mode = 0700\n"
-              "pool_mode = transaction\nauth_user = " POOLER_ROLE "\nauth_file = %s/" FILES_USERS
-              "\n",
-              config->clients.host, config->clients.port, config->run_dir, config->run_dir);
-    if (version >= 120)
-        text_addf(to, "auth_dbname = %s\n", target->database);
+              "pool_mode = %s\nauth_user = " POOLER_ROLE "\nauth_file = %s/" FILES_USERS "\n",
+              config->clients.host, config->clients.port, config->run_dir,
+              pooler_config_mode_name(config), config->run_dir);
+    text_addf(to, "auth_dbname = %s\n",
+              config->mode == POOL_MODE_SESSION ? LOOKUP_DATABASE : target->database);
     if (target->verified_tls && pooler_config_setting(config, "server_tls_ca_file") != NULL &&
         pooler_config_setting(config, "server_tls_sslmode") == NULL)
         text_add(to, "server_tls_sslmode = verify-ca\n");
@@ -115,7 +115,7 @@ static bool is_listed(const char *list, const char *parameter)
 /* Only what the server reports can be tracked. With another parameter in the list, PgBouncer would
  * accept it at login and silently ignore it. PgBouncer reads the list only when it starts. */
 static void add_tracked_parameters(const struct pooler_config *config, const struct target *target,
-                                   int version, struct text *to)
+                                   struct text *to)
 {
     const struct {
         const char *name;
@@ -123,9 +123,9 @@ static void add_tracked_parameters(const struct pooler_config *config, const str
     } rows[] = {
         { "default_transaction_read_only", true },
         { "scram_iterations", target->major >= 16 },
-        { "search_path", target->major >= 18 && version >= PGBOUNCER_SUPPORTED },
+        { "search_path", target->major >= 18 },
     };
-    if (!target->track_parameters || version < 120 ||
+    if (!target->track_parameters ||
         pooler_config_setting(config, "track_extra_parameters") != NULL)
         return;
     const char *ignored = pooler_config_setting(config, "ignore_startup_parameters");
@@ -140,19 +140,20 @@ bool files_track_search_path(const struct pooler_config *config, const struct ta
                              int version)
 {
     auto_text struct text ours = text_new(LIMIT_LOG_LINE);
-    add_tracked_parameters(config, target, version, &ours);
+    add_tracked_parameters(config, target, &ours);
     return target->major >= 18 &&
            (version >= PGBOUNCER_TRACKS_ALL || strstr(text_str(&ours), "search_path") != NULL ||
             is_listed(pooler_config_setting(config, "track_extra_parameters"), "search_path"));
 }
 
-/* The short lifetime makes each test log in to the server again. */
-static void add_test_database(const struct target *target, int version, struct text *to)
+/* Another name for the database of the look-up, with a lifetime of its own for server connections. */
+static void add_alias(const char *name, const struct target *target, int lifetime_s,
+                      struct text *to)
 {
-    text_addf(to, FILES_TEST_DATABASE " = host=%s port=%d dbname='", target->host, target->port);
+    text_addf(to, "%s = host=%s port=%d dbname='", name, target->host, target->port);
     for (const char *at = target->database; *at != '\0'; at++)
         text_addf(to, "%c%s", *at, *at == '\'' ? "'" : "");
-    text_add(to, version >= PGBOUNCER_SUPPORTED ? "' server_lifetime=1\n" : "'\n");
+    text_addf(to, "' server_lifetime=%d\n", lifetime_s);
 }
 
 /* PgBouncer's default limits must not end the wait of a client that is being held. */
@@ -167,20 +168,27 @@ static void add_wait_limit(const struct pooler_config *config, const char *name,
 void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
                                size_t index, const char *quote, struct text *to)
 {
+    bool session = config->mode == POOL_MODE_SESSION;
+    int pool_size = adapted->pool_size > 0 ? adapted->pool_size : ADAPT_POOL_SIZE_MAX;
+    int lifetime_s = adapted->recycle ? 1 : SERVER_LIFETIME_S;
     const struct {
         const char *name;
         double value;
         bool overrides; /* the user's value */
-    } rows[FILES_ADAPTED] = {
-        { "default_pool_size", adapted->pool_size > 0 ? adapted->pool_size : ADAPT_POOL_SIZE_MAX },
+    } rows[ADAPTED_MAX] = {
+        { "default_pool_size", session ? (double)adapted->sessions : pool_size },
         /* Holds back a burst until the pool size follows. Alone, it would let busy pools starve
          * others. */
         { "max_db_connections", (double)adapted->per_database },
         { "server_idle_timeout",
           adapted->crowded ? (double)ADAPT_CROWDED_IDLE_MS / 1000 : (double)SERVER_IDLE_S,
           adapted->crowded },
-        { "server_lifetime", adapted->recycle ? 1 : SERVER_LIFETIME_S, adapted->recycle },
+        /* A reset would keep traces of the last session, such as its custom settings. */
+        { "server_lifetime", session ? 0 : lifetime_s, session || adapted->recycle },
         { "client_idle_timeout", adapted->close_idle ? ADAPT_IDLE_S : 0, adapted->close_idle },
+        /* If it stayed on, every RECONNECT and renewed certificate would close the sessions. */
+        { "server_fast_close", adapted->end_sessions, session },
+        { "max_sessions", (double)adapted->sessions },
     };
     const char *configured = pooler_config_setting(config, rows[index].name);
     if (configured != NULL && !rows[index].overrides)
@@ -189,10 +197,15 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
         text_addf(to, "%s = %s%.15g%s", rows[index].name, quote, rows[index].value, quote);
 }
 
-static void add_adapted_settings(const struct pooler_config *config, const struct adapted *adapted,
-                                 struct text *to)
+size_t files_count_adapted(const struct pooler_config *config, struct pgbouncer_build build)
 {
-    for (size_t i = 0; i < FILES_ADAPTED; i++) {
+    return config->mode == POOL_MODE_SESSION && build.own_sessions ? ADAPTED_MAX : ADAPTED_MAX - 1;
+}
+
+static void add_adapted_settings(const struct pooler_config *config, const struct adapted *adapted,
+                                 struct pgbouncer_build build, struct text *to)
+{
+    for (size_t i = 0; i < files_count_adapted(config, build); i++) {
         files_add_adapted_setting(config, adapted, i, "", to);
         text_add(to, "\n");
     }
@@ -201,7 +214,7 @@ static void add_adapted_settings(const struct pooler_config *config, const struc
 /* Appends the text of pgbouncer.ini. The user's settings come last: PgBouncer stops reading at an
  * invalid one, and must have seen the primary's address by then. */
 void files_render_ini(const struct pooler_config *config, const struct target *target,
-                      const struct adapted *adapted, int version, struct text *to)
+                      const struct adapted *adapted, struct pgbouncer_build build, struct text *to)
 {
     auto_json json_t *record =
         json_pack(TARGET_FORMAT, "member", target->member, "revision", (json_int_t)target->revision,
@@ -211,32 +224,35 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
     json_write(to, record);
     text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
               target->host, target->port);
-    add_test_database(target, version, to);
+    /* The short lifetime makes each test log in to the server again. */
+    add_alias(FILES_TEST_DATABASE, target, 1, to);
+    if (config->mode == POOL_MODE_SESSION)
+        add_alias(LOOKUP_DATABASE, target, SERVER_LIFETIME_S, to);
     /* Set query_timeout, as KILL_CLIENT misses a client whose auth_query hangs on a lost node. */
-    text_addf(to, "[users]\n" POOLER_ROLE " = %s=%d%s\n[pgbouncer]\n",
-              version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
-              ADAPT_LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
-    add_managed_settings(config, target, version, to);
-    add_tracked_parameters(config, target, version, to);
+    text_addf(to,
+              "[users]\n" POOLER_ROLE
+              " = pool_mode=transaction pool_size=%d query_timeout=2\n[pgbouncer]\n",
+              ADAPT_LOOKUP_POOL_SIZE);
+    add_managed_settings(config, target, to);
+    add_tracked_parameters(config, target, to);
     add_wait_limit(config, "query_wait_timeout", 120, to);
     add_wait_limit(config, "client_login_timeout", 60, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
-        if (version >= defaults[i].since &&
-            (defaults[i].before == 0 || version < defaults[i].before) &&
-            pooler_config_setting(config, defaults[i].name) == NULL)
+        if (pooler_config_setting(config, defaults[i].name) == NULL)
             text_addf(to, "%s = %s\n", defaults[i].name, defaults[i].value);
-    add_adapted_settings(config, adapted, to);
+    add_adapted_settings(config, adapted, build, to);
     const char *name;
     json_t *value;
     json_object_foreach (config->settings, name, value)
         text_addf(to, "%s = %s\n", name, json_string_value(value));
     /* Again, because of two lines for one setting PgBouncer takes the later. */
-    add_adapted_settings(config, adapted, to);
+    add_adapted_settings(config, adapted, build, to);
 }
 
 /* Replaces PgBouncer's files atomically, because it rereads the password file by itself. */
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
-                          const struct adapted *adapted, int version, struct err *err)
+                          const struct adapted *adapted, struct pgbouncer_build build,
+                          struct err *err)
 {
     auto_text struct text users = text_new(LIMIT_FILE);
     auto_text struct text hba = text_new(LIMIT_FILE);
@@ -246,16 +262,25 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
         text_addf(&users, "%c%s", *at, *at == '"' ? "\"" : "");
     text_add(&users, "\"\n");
     text_add(&hba, "local " FILES_TEST_DATABASE " " POOLER_ROLE " scram-sha-256\n");
-    /* The alias would evade the user's rules for its database. Older versions lack the address "all". */
-    text_add(&hba, "host " FILES_TEST_DATABASE " all 0.0.0.0/0 reject\n"
-                   "host " FILES_TEST_DATABASE " all ::/0 reject\n");
+    /* The aliases would evade the user's rules for their database. */
+    text_add(&hba, "host " FILES_TEST_DATABASE "," LOOKUP_DATABASE " all all reject\n");
     for (size_t i = 0; i < config->hba.n; i++)
         text_addf(&hba, "%s\n", config->hba.item[i]);
-    files_render_ini(config, target, adapted, version, &ini);
+    files_render_ini(config, target, adapted, build, &ini);
     enum err_code code = file_replace_in_directory(config->run_dir, FILES_USERS, &users, err);
     if (code == ERR_OK && config->hba.n > 0)
         code = file_replace_in_directory(config->run_dir, FILES_HBA, &hba, err);
     return code == ERR_OK ? file_replace_in_directory(config->run_dir, FILES_INI, &ini, err) : code;
+}
+
+bool files_have_other_mode(const struct pooler_config *config)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    auto_text struct text line =
+        text_newf(LIMIT_NAME, "\npool_mode = %s\n", pooler_config_mode_name(config));
+    return file_read(path_join(path, config->run_dir, FILES_INI), &ini, NULL) == ERR_OK &&
+           strstr(text_str(&ini), text_str(&line)) == NULL;
 }
 
 struct target files_read_target(const struct pooler_config *config)

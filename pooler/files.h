@@ -9,26 +9,37 @@
 #define FILES_INI "pgbouncer.ini"
 #define FILES_TEST_DATABASE "pgvigil_test_login" /* an alias with a pool of its own */
 
-/* PgBouncer versions are encoded as major * 100 + minor. This is the oldest version with every
- * feature that the agent uses. */
-enum { PGBOUNCER_SUPPORTED = 124 };
+/* PgBouncer versions are encoded as major * 100 + minor. */
+enum { PGBOUNCER_OLDEST = 124 };
 enum { PGBOUNCER_TRACKS_ALL = 126 }; /* tracks search_path whatever its settings say */
+
+/* What "pgbouncer --version" shows. */
+struct pgbouncer_build {
+    int version;
+    bool exact_parameters; /* it has deploy/pgbouncer/exact-parameters.patch */
+    bool own_sessions;     /* it has own-sessions.patch, and so the setting max_sessions */
+};
 
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
 
 /* Appends "name = value" of one of the settings that follow the load. `quote` surrounds the value. */
-enum { FILES_ADAPTED = 5 };
 void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
                                size_t index, const char *quote, struct text *to);
+
+/* The number of those settings. */
+size_t files_count_adapted(const struct pooler_config *config, struct pgbouncer_build build);
 
 /* True if a PgBouncer that starts with these files restores each client's search_path. */
 bool files_track_search_path(const struct pooler_config *config, const struct target *target,
                              int version);
 
 void files_render_ini(const struct pooler_config *config, const struct target *target,
-                      const struct adapted *adapted, int version, struct text *to);
+                      const struct adapted *adapted, struct pgbouncer_build build, struct text *to);
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
-                          const struct adapted *adapted, int version, struct err *err);
+                          const struct adapted *adapted, struct pgbouncer_build build,
+                          struct err *err);
+/* True if pgbouncer.ini was written for the other mode. */
+bool files_have_other_mode(const struct pooler_config *config);
 /* Returns the primary saved in pgbouncer.ini, or an empty target if there is none. */
 struct target files_read_target(const struct pooler_config *config);

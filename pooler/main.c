@@ -46,6 +46,7 @@ static void on_version(void *arg, const struct process_result *result)
         query->build.version = *end == '.' ? (int)(major * 100 + strtol(end + 1, NULL, 10)) : 0;
     }
     query->build.exact_parameters = strstr(result->output, "exact parameters: yes") != NULL;
+    query->build.own_sessions = strstr(result->output, "own sessions: yes") != NULL;
     loop_stop(query->loop);
 }
 
@@ -66,8 +67,12 @@ static enum err_code query_pgbouncer_build(const char *bin, struct pgbouncer_bui
     loop_free(query.loop);
     if (code == ERR_OK && query.build.version == 0)
         code = err_set(err, ERR_INVALID, "%s did not report a PgBouncer version", bin);
+    if (code == ERR_OK && query.build.version < PGBOUNCER_OLDEST)
+        code = err_set(err, ERR_INVALID, "%s is PgBouncer %d.%d, and 1.24 or later is required",
+                       bin, query.build.version / 100, query.build.version % 100);
     if (code != ERR_OK)
-        return err_wrap(err, "install the package pgbouncer or set pgbouncer.bin");
+        return err_wrap(err, "remove pgbouncer.bin to use the PgBouncer that the package and "
+                             "\"make install\" provide, or set it to another");
     *ret_build = query.build;
     return ERR_OK;
 }
@@ -85,11 +90,8 @@ static int run_agent(const char *path, struct pooler_config *config, struct pgbo
 {
     struct agent *agent;
     struct err err;
-    log_info("start: pgvigil-pooler " PGVIGIL_VERSION " for cluster %s", config->scope);
-    if (build.version < PGBOUNCER_SUPPORTED)
-        log_warn("start: PgBouncer %d.%d is older than 1.24, so some features are missing; see "
-                 "docs/configure/pooler.md",
-                 build.version / 100, build.version % 100);
+    log_info("start: pgvigil-pooler " PGVIGIL_VERSION " for cluster %s, in %s mode", config->scope,
+             pooler_config_mode_name(config));
     struct loop *loop = loop_new();
     if (agent_new(loop, path, config, build, &agent, &err) != ERR_OK) {
         log_error("start: %s; exiting", err.text);

@@ -26,10 +26,12 @@ static void add_labels(const struct pooler_config *config, struct text *to)
     text_addf(to, "\",name=\"%s\"", config->name);
 }
 
-static double max_clients(const struct pooler_config *config)
+static double max_clients(const struct pooler_status *status)
 {
-    const char *configured = pooler_config_setting(config, "max_client_conn");
-    return strtod(configured != NULL ? configured : FILES_MAX_CLIENT_CONN, NULL);
+    const char *configured = pooler_config_setting(status->config, "max_client_conn");
+    double most = strtod(configured != NULL ? configured : FILES_MAX_CLIENT_CONN, NULL);
+    double sessions = (double)status->bouncer.sessions;
+    return sessions > 0 && sessions < most ? sessions : most;
 }
 
 static void add_metrics(const struct pooler_status *status, struct text *to)
@@ -57,8 +59,9 @@ static void add_metrics(const struct pooler_status *status, struct text *to)
           (double)pools->clients_active },
         { "pgvigil_pooler_clients_waiting", "Clients that wait for a server connection.",
           (double)pools->clients_waiting },
-        { "pgvigil_pooler_clients_max", "The limit on client connections, max_client_conn.",
-          max_clients(status->config) },
+        { "pgvigil_pooler_clients_max",
+          "The limit on client connections: max_client_conn, or the share of sessions.",
+          max_clients(status) },
         { "pgvigil_pooler_servers_active", "Server connections in use.",
           (double)pools->servers_active },
         { "pgvigil_pooler_servers_idle", "Server connections not in use.",
@@ -100,7 +103,9 @@ int status_handle_request(const struct pooler_status *status, const char *path, 
         add_metrics(status, to);
         return 200;
     }
-    if (strcmp(path, "/readiness") == 0) {
+    /* With the second path, an image that knows only transaction mode never gets ready. */
+    if (strcmp(path, "/readiness") == 0 ||
+        (strcmp(path, "/readiness/session") == 0 && status->config->mode == POOL_MODE_SESSION)) {
         const char *why = why_not_ready(status);
         if (why != NULL)
             text_addf(to, "not ready: %s\n", why);

@@ -2,7 +2,7 @@
 #
 #   kubectl create secret generic s3-login --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #   helm install db charts/pgvigil -f charts/pgvigil/values-production.yaml --set backup.s3.bucket=BUCKET \
-#     --set localImages=true --wait
+#     --set pooler.mode=session --set localImages=true --wait
 
 postgres:
   resources:
@@ -19,6 +19,8 @@ spreadOver: topology.kubernetes.io/zone
 # spreadRequired: true
 # spreadMinDomains: 3
 
+# A pooler needs a choice: session suits every application; transaction keeps clients connected in a switchover, but
+# only suits those that keep no state between transactions. With this file, also pass --set pooler.mode=MODE.
 pooler:
   enabled: true
 

@@ -203,6 +203,9 @@ routing: label
 pooler:
   # A change replaces the data pods.
   enabled: false
+  # Required. session suits every application, and reconnects clients in a switchover. transaction keeps them connected,
+  # and is only for applications that keep no state between transactions. A change replaces the pooler pods.
+  mode: ""
   replicas: 2
   # Seconds that a planned stop of the primary waits for running transactions, from 1 to 20. Longer ones are aborted.
   pauseTimeout: 2

@@ -59,6 +59,14 @@ bool adapt_idle_limits(struct adapted *adapted, const struct pool_demand *demand
     return adapted->per_database != former.per_database || adapted->crowded != former.crowded;
 }
 
+bool adapt_sessions(struct adapted *adapted, int64_t share, bool planned_stop)
+{
+    bool changed = adapted->sessions != share || adapted->end_sessions != planned_stop;
+    adapted->sessions = adapted->per_database = share;
+    adapted->end_sessions = planned_stop;
+    return changed;
+}
+
 /* PgBouncer counts idle time from a client's last request. It would close a connection right after
  * a slow statement, when the application's pool reuses it without a test. */
 bool adapt_may_close_idle(struct mono *not_before, int64_t oldest_statement_s, struct mono now)

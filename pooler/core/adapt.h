@@ -20,8 +20,10 @@ struct adapted {
     int64_t per_database; /* server connections; 0: no limit */
     bool crowded;         /* close server connections after ADAPT_CROWDED_IDLE_MS without use */
     int pool_size;        /* 0: ADAPT_POOL_SIZE_MAX */
-    bool recycle;    /* a pool is too large, and PgBouncer trims only idle server connections */
-    bool close_idle; /* disconnect clients after ADAPT_IDLE_S without a request */
+    bool recycle;      /* a pool is too large, and PgBouncer trims only idle server connections */
+    bool close_idle;   /* disconnect clients after ADAPT_IDLE_S without a request */
+    int64_t sessions;  /* session mode: the most clients; 0: no limit */
+    bool end_sessions; /* session mode: close each when it is next idle */
 };
 
 struct pool_demand {
@@ -38,6 +40,11 @@ bool adapt_pool_size(struct adapted *adapted, const struct pool_demand *demand, 
 /* Makes idle server connections give way when `share` runs out. Until then they stay, which saves
  * logins. Returns true if the settings changed. */
 bool adapt_idle_limits(struct adapted *adapted, const struct pool_demand *demand, int64_t share);
+
+/* In place of those two in session mode, where every client has a server connection. Only a planned
+ * stop ends sessions: any other hold can end with the same primary. Returns true if the settings
+ * changed. */
+bool adapt_sessions(struct adapted *adapted, int64_t share, bool planned_stop);
 
 /* Returns whether idle clients can be closed, given the age of the oldest running statement.
  * `not_before` is state between the calls, which come every ADAPT_CLIENTS_POLL_MS. */

@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from lab.cluster import Cluster, Timeout, wait_for  # noqa: E402
 from lab.docker import CommandFailed, docker  # noqa: E402
-from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, create_app, new_pooler  # noqa: E402
+from lab.pooler import APP, APP_PASSWORD, DEBIANS, Clients, accept_poolers, create_app, new_pooler  # noqa: E402
 from lab.processes import ProcessCluster  # noqa: E402
 from lab.writer import Writer  # noqa: E402
 
@@ -116,7 +116,7 @@ def switchover(cluster, pooler):
     head("Switchover: planned maintenance behind the pooler")
     old = cluster.wait_leader()
     with Clients(pooler, 8) as clients:
-        line("8 clients run transactions through PgBouncer.")
+        line("8 clients run transactions through PgBouncer, in transaction mode.")
         with Progress("pause the pooler, switch over and resume", lambda: doing(cluster)):
             old.rest("/switchover", "POST", {"leader": old.name}, timeout=60)
             new = cluster.wait_leader(60, other_than=old)
@@ -142,6 +142,7 @@ def up(cluster, pooler):
         cluster.make()
         cluster.start()
         pooler.create()
+        pooler.configure({"pgbouncer": DEBIANS, **pooler.default_config()})  # compiling ours would take a minute
         pooler.start()
     with Progress("bootstrap etcd and the primary", lambda: doing(cluster)):
         cluster.wait_leader(180)
@@ -205,6 +206,7 @@ def main():
     cluster = (ProcessCluster if NATIVE else Cluster)(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")),
                                                       edit=accept_poolers)
     pooler = new_pooler(cluster)
+    pooler.mode = "transaction"
     try:
         return cluster.destroy() if sys.argv[1:] == ["down"] else play(cluster, pooler)
     except (Timeout, TimeoutError, CommandFailed) as error:

@@ -17,7 +17,7 @@ ALL = {
     **EVERYTHING,
     "backup": {**BACKUP, "verify": {"schedule": "0 6 * * 0"}},
     "restore": {"enabled": True, "source": {**S3, "path": "/old"}, "target": {"name": "before"}},
-    "pooler": {"enabled": True},
+    "pooler": {"enabled": True, "mode": "transaction"},
     "roles": ROLES,
     "databases": [{"name": "shop", "owner": "shop", "extensions": ["pg_trgm"]}],
     "existingSecret": "passwords",

@@ -71,10 +71,16 @@ def test_features_that_collide(release):
     for path in ("/etc/pgbackrest", "/opt/pgbackrest/"):
         refused(release, {"backup": BACKUP, "extraVolumes": [{"name": "own", "emptyDir": {}}],
                           "postgres": {"extraVolumeMounts": [{"name": "own", "mountPath": path}]}}, "extraVolumeMounts")
-    refused(release, {"pooler": {"enabled": True, "image": "pgvigil/sidecar:latest"}}, "exact tag")
+    refused(
+        release, {"pooler": {"enabled": True, "mode": "transaction", "image": "pgvigil/sidecar:latest"}}, "exact tag"
+    )
     refused(release, {**ALL, "postgresql": {"owner": "pgvigil_pooler"}}, "reserved")
     service = {"type": "NodePort", "loadBalancerSourceRanges": ["10.0.0.0/8"]}
-    refused(release, {"pooler": {"enabled": True, "service": service}}, "pooler.service.type=LoadBalancer")
+    refused(
+        release,
+        {"pooler": {"enabled": True, "mode": "transaction", "service": service}},
+        "pooler.service.type=LoadBalancer",
+    )
 
 
 def test_examples_in_the_manual(release):

@@ -7,7 +7,7 @@ from rendering import INSTANCE, chart_copy, mock_lookup, one, pods, refused, ren
 
 
 def test_a_chart_version_alone_replaces_no_pod(release):
-    values = {"pooler": {"enabled": True}}
+    values = {"pooler": {"enabled": True, "mode": "transaction"}}
     with chart_copy() as chart:
         file = chart / "Chart.yaml"
         file.write_text(re.sub(r"(?m)^version: .*", "version: 9.9.9+abc123", file.read_text()))

@@ -4,7 +4,7 @@ import yaml
 
 from rendering import EVERYTHING, NODES, PREFERRED, chart_copy, one, pods, refused, render, settings
 
-ON = {"pooler": {"enabled": True}}
+ON = {"pooler": {"enabled": True, "mode": "transaction"}}
 
 
 def agent_config(objects):
@@ -45,7 +45,7 @@ def test_pooler_pods_outlast_changes(release):
     before = render(release, ON)
     after = render(release, {
         "postgres": {"image": "postgres:17.99-trixie"}, "postgresql": {"parameters": {"max_connections": 300}},
-        "replicas": 3, "pooler": {"enabled": True, "pauseTimeout": 9, "holdTimeout": 60,
+        "replicas": 3, "pooler": {**ON["pooler"], "pauseTimeout": 9, "holdTimeout": 60,
                                   "hba": ["host all all all md5"],
                                   "parameters": {"default_pool_size": 1000000, "auth_query": "select 'a: #b'"}}})
     assert pods(before)["pooler"] == pods(after)["pooler"]
@@ -54,7 +54,7 @@ def test_pooler_pods_outlast_changes(release):
 
 
 def test_pooler_placement(release):
-    affinity = pods(render(release, {"pooler": {"enabled": True, "affinity": NODES}}))["pooler"]["spec"]["affinity"]
+    affinity = pods(render(release, {"pooler": {**ON["pooler"], "affinity": NODES}}))["pooler"]["spec"]["affinity"]
     assert affinity["nodeAffinity"] == NODES["nodeAffinity"]
     strongest = max(affinity["podAntiAffinity"][PREFERRED], key=lambda term: term["weight"])
     assert strongest["podAffinityTerm"]["labelSelector"]["matchExpressions"][0]["values"] == ["pooler"]
@@ -76,9 +76,29 @@ def test_pooler_with_reused_values(release):
 
 
 def test_pooler_mistakes(release):
-    refused(release, {"pooler": {"enabled": True, "parameters": {"pool_mode": "session"}}}, "pool_mode")
-    refused(release, {"pooler": {"enabled": True, "parameters": {"verbose": "1\n[users]"}}}, "verbose")
-    refused(release, {"pooler": {"enabled": True, "pauseTimeout": 0}}, "pauseTimeout")
+    refused(release, {"pooler": {**ON["pooler"], "parameters": {"pool_mode": "session"}}}, "pool_mode")
+    refused(release, {"pooler": {**ON["pooler"], "parameters": {"verbose": "1\n[users]"}}}, "verbose")
+    refused(release, {"pooler": {**ON["pooler"], "pauseTimeout": 0}}, "pauseTimeout")
+
+
+def test_the_mode_must_be_chosen_and_stays_out_of_the_shared_file(release):
+    refused(release, {"pooler": {"enabled": True}}, "pooler.mode is missing")
+    refused(release, {"pooler": {"enabled": True, "mode": "statement"}}, "mode")
+    for mode, path in (("session", "/readiness/session"), ("transaction", "/readiness")):
+        objects = render(release, {"pooler": {"enabled": True, "mode": mode}})
+        (container,) = pods(objects)["pooler"]["spec"]["containers"]
+        assert {"name": "PGVIGIL_POOLER_MODE", "value": mode} in container["env"]
+        assert container["readinessProbe"]["httpGet"]["path"] == path
+        assert agent_config(objects) == agent_config(render(release, ON)) and "mode" not in agent_config(objects)
+
+
+def test_an_older_image_has_no_session_mode(release):
+    session = {"enabled": True, "mode": "session"}
+    for image in ("pgvigil/sidecar:1.1.0", "pgvigil/sidecar:0.7.0", f"example.org/sidecar:1.0.0-x@sha256:{'0' * 64}"):
+        refused(release, {"pooler": {**session, "image": image}}, "Set pooler.image")
+        refused(release, {"pooler": session, "sidecar": {"image": image}}, "Set sidecar.image")
+        render(release, {"pooler": {**ON["pooler"], "image": image}})
+    render(release, {"pooler": {**session, "image": "example.org/sidecar:1.10.0"}})
 
 
 def test_the_primary_and_the_controller_reach_the_poolers(release):

@@ -37,7 +37,7 @@ def test_service_fields(release):
     objects = render(release, {
         "service": {"type": "LoadBalancer", "loadBalancerClass": "a/b", "externalTrafficPolicy": "Local",
                     "nodePort": 30001, "labels": {"pool": "x"}, "replicas": {"allocateLoadBalancerNodePorts": False}},
-        "pooler": {"enabled": True, "service": {"type": "NodePort", "nodePort": 30002}}})
+        "pooler": {"enabled": True, "mode": "transaction", "service": {"type": "NodePort", "nodePort": 30002}}})
     specs = [one(objects, "Service", f"shop-{name}")["spec"] for name in ("primary", "replicas", "pooler")]
     assert [spec["ports"][0].get("nodePort") for spec in specs] == [30001, None, 30002]
     assert [spec.get("loadBalancerClass") for spec in specs] == ["a/b", "a/b", None]
@@ -51,8 +51,17 @@ def test_pods_stay_out_of_meshes_unless_asked(release):
         both = pod["metadata"]["labels"] | pod["metadata"]["annotations"]
         return [both[key] for key in ("sidecar.istio.io/inject", "istio.io/dataplane-mode", "linkerd.io/inject")]
 
-    for pod in pods(render(release, {**EVERYTHING, "pooler": {"enabled": True}, "podLabels": None,
-                                     "podAnnotations": None})).values():
+    for pod in pods(
+        render(
+            release,
+            {
+                **EVERYTHING,
+                "pooler": {"enabled": True, "mode": "transaction"},
+                "podLabels": None,
+                "podAnnotations": None,
+            },
+        )
+    ).values():
         assert marks(pod) == ["false", "none", "disabled"]
     asked = {"podLabels": {"sidecar.istio.io/inject": "true"}, "podAnnotations": {"linkerd.io/inject": "enabled"}}
     assert marks(pods(render(release, asked))["data"]) == ["true", "none", "enabled"]

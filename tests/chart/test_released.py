@@ -8,7 +8,7 @@ from rendering import chart_copy, refused
 from soundness import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0")
-FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
+FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True, "mode": "transaction"}}, {"roles": ROLES}, VOLUME,
             {"restore": ALL["restore"]}, ALL)
 
 
@@ -33,7 +33,7 @@ def test_features_with_released_values(release):
 
 
 def test_released_values_keep_their_images_until_they_are_set(release):
-    values = {**VOLUME, "pooler": {"enabled": True}, "rolloutHook": {"enabled": True}}
+    values = {**VOLUME, "pooler": {"enabled": True, "mode": "transaction"}, "rolloutHook": {"enabled": True}}
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
     for version in RELEASES:
         with with_defaults_of(version) as chart:

@@ -69,7 +69,7 @@ def test_major_upgrade(release):
     old, new = "postgres:17.12-trixie", "postgres:18.6-trixie"
 
     def request(**upgrade):
-        objects = render(release, {"postgres": {"image": new}, "pooler": {"enabled": True},
+        objects = render(release, {"postgres": {"image": new}, "pooler": {"enabled": True, "mode": "transaction"},
                                    "global": {"imageRegistry": "mirror.test"}, "upgrade": {"from": old, **upgrade}})
         pods = one(objects, "StatefulSet", "shop")
         assert pods["spec"]["template"]["metadata"]["annotations"]["pgvigil/upgrade-from"] == f"mirror.test/{old}"

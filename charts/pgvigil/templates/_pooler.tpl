@@ -4,6 +4,17 @@
 {{ if (.Values.pooler).enabled }}true{{ end }}
 {{- end }}
 
+{{/* It has no default, because either value would harm some installation. */}}
+{{- define "pgvigil.poolerMode" -}}
+{{- $image := .Values.pooler.image | default .Values.sidecar.image }}
+{{- if not .Values.pooler.mode }}
+{{- fail "pooler.mode is missing. Set it to session, which suits every application but reconnects clients in a switchover. Set it to transaction, as releases before 1.2.0 behaved, only if no client keeps state between transactions, such as SET, temporary tables or LISTEN" }}
+{{- else if and (eq .Values.pooler.mode "session") (regexMatch `:v?(0\.[0-9]+|1\.[01])\.[0-9]+[^/]*$` $image) }}
+{{- fail (printf "pooler.mode: the image %s has only transaction mode. Set %s to that of release 1.2.0 or later" $image (ternary "sidecar.image" "pooler.image" (empty .Values.pooler.image))) }}
+{{- end }}
+{{- .Values.pooler.mode }}
+{{- end }}
+
 {{/* PgBouncer's settings. With tls.mode auto, a cluster may not have TLS yet; the agent then verifies the primary once
      that reports its certificate in use. A certificate of the user's cannot be verified with the release's CA.
      Without client_tls_ca_file, PgBouncer parses the system's CAs at every reload, which lengthens each handover. */}}
@@ -19,7 +30,9 @@
 {{- $_ := set $settings "server_tls_sslmode" "prefer" }}
 {{- end }}
 {{- range $name, $value := .Values.pooler.parameters }}
-{{- if regexMatch "^(auth_(dbname|file|hba_file|user)|conffile|listen_(addr|port)|pidfile|pool_mode|unix_socket_(dir|mode)|user)$" $name }}
+{{- if eq $name "pool_mode" }}
+{{- fail "pooler.parameters.pool_mode: remove it, and set pooler.mode" }}
+{{- else if regexMatch "^(auth_(dbname|file|hba_file|user)|conffile|listen_(addr|port)|max_sessions|pidfile|unix_socket_(dir|mode)|user)$" $name }}
 {{- fail (printf "pooler.parameters.%s: this setting is managed by pgvigil; remove it" $name) }}
 {{- end }}
 {{- if not (kindIs "invalid" $value) }}{{ $_ := set $settings $name $value }}{{ end }}

@@ -90,6 +90,7 @@ spec:
           command: [pgvigil-guard, --supervise, --grace, {{ quote $grace }}, --, pgvigil-pooler, /etc/pgvigil/pooler/pooler.yml]
           env:
             - {name: PGVIGIL_POOLER_DRAIN_TIMEOUT, value: {{ quote $drain }}}
+            - {name: PGVIGIL_POOLER_MODE, value: {{ include "pgvigil.poolerMode" . }}}
           ports:
             - {name: postgres, containerPort: 6432}
             - {name: status, containerPort: 8009}
@@ -99,7 +100,8 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readiness, port: status}
+            {{- /* An older image, which its name need not reveal, lacks the second path. */}}
+            httpGet: {path: {{ ternary "/readiness/session" "/readiness" (eq $pooler.mode "session") }}, port: status}
             periodSeconds: 1
             timeoutSeconds: 2
             failureThreshold: 3

@@ -10,7 +10,6 @@
 
 `pooler.start_bare()` runs a PgBouncer without an agent, with the same settings, for comparisons."""
 import contextlib
-import fcntl
 import itertools
 import os
 import re
@@ -27,10 +26,10 @@ import psycopg2
 from .cluster import BIN, Node, wait_for
 from .docker import docker, run
 from .processes import ProcessCluster, ProcessNode
-from .released import REPOSITORY
 
 PASSWORD = "demo-pooler"
 APP, APP_PASSWORD = "app", "demo-app"
+DEBIANS = {"bin": "/usr/sbin/pgbouncer"}  # for the key "pgbouncer"
 AGENT, PGBOUNCER = r"^\S*pgvigil-pooler ", r"^\S*/pgbouncer "
 
 
@@ -50,6 +49,8 @@ class Pooler(Node):
 
     pg_port, rest_port, bare_port = 6432, 8009, 6433
     run_dir = "/run/pgvigil/pooler"
+    # Without a mode for its file, it gets "transaction" as from the chart, which poolers of earlier releases ignore.
+    mode: str | None = None
 
     def __init__(self, cluster: Any, number: int = 1) -> None:
         super().__init__(cluster, f"p{number}", 20 + number, False)
@@ -57,11 +58,13 @@ class Pooler(Node):
     def default_config(self) -> dict[str, Any]:
         return {"scope": "demo", "name": self.name, "password": PASSWORD, "run_dir": self.run_dir,
                 "members": [f"http://{node.ip}:{node.rest_port}" for node in self.cluster.data[:2]],
-                "listen": f"{self.ip}:{self.pg_port}", "status_listen": f"{self.ip}:{self.rest_port}"}
+                "listen": f"{self.ip}:{self.pg_port}", "status_listen": f"{self.ip}:{self.rest_port}",
+                **({"mode": self.mode} if self.mode else {})}
 
     def create(self) -> None:
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", *self.cluster.docker_options,
+               *([] if self.mode else ["--env=PGVIGIL_POOLER_MODE=transaction"]),
                self.cluster.image, "pgvigil-pooler", self.config_path)
         self.configure(self.default_config())
 
@@ -92,17 +95,19 @@ class Pooler(Node):
         rollup = Path(f"/proc/{self.pids(AGENT)[0]}/smaps_rollup").read_text()
         return sum(int(size) for size in re.findall(r"^Private_Dirty: +(\d+)", rollup, re.MULTILINE))
 
-    def start_bare(self) -> int:
+    def start_bare(self, program: str = "/usr/local/lib/pgvigil/pgbouncer") -> int:
         """Starts a second PgBouncer in the container, for the present primary. Returns its port."""
         docker("exec", "-d", self.container, "sh", "-c",
                f"sed 's/^listen_port.*/listen_port = {self.bare_port}/' {self.run_dir}/pgbouncer.ini >/tmp/bare.ini"
-               " && exec /usr/sbin/pgbouncer /tmp/bare.ini")
+               f" && exec {program} /tmp/bare.ini")
         wait_for("the bare PgBouncer", lambda: run(f"{BIN}/pg_isready", "-h", self.ip, "-p", str(self.bare_port)), 20)
         return self.bare_port
 
 
 class ProcessPooler(ProcessNode, Pooler):
     """The same as processes. Constructing it makes ProcessCluster.destroy stop it."""
+
+    mode = "transaction"
 
     def __init__(self, cluster: ProcessCluster, number: int = 1) -> None:
         Node.__init__(self, cluster, f"p{number}", 0, False)
@@ -124,23 +129,11 @@ def new_pooler(cluster: Any, number: int = 1) -> Pooler:
     return ProcessPooler(cluster, number) if isinstance(cluster, ProcessCluster) else Pooler(cluster, number)
 
 
-def install_shipped_pgbouncer(pooler: Pooler) -> None:
-    """Replaces Debian's PgBouncer, which the nodes have, with that of the chart's image."""
-    with open(f"{tempfile.gettempdir()}/pgvigil-pgbouncer.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        run(str(REPOSITORY / "scripts/setup/images.sh"), "pgbouncer", timeout=900)
-    source = docker("create", f"--label=pgvigil={pooler.cluster.name}", "pgvigil/pgbouncer", "true")
-    with tempfile.TemporaryDirectory() as directory:
-        docker("cp", f"{source}:/unpacked/usr/sbin/pgbouncer", directory)
-        docker("cp", f"{directory}/pgbouncer", f"{pooler.container}:/usr/sbin/")
-
-
-def start_pooler(cluster: Any, number: int = 1, shipped: bool = False, **config: Any) -> Pooler:
+def start_pooler(cluster: Any, number: int = 1, **config: Any) -> Pooler:
     """A pooler that is ready. `config` replaces keys of its configuration. It is destroyed with the cluster."""
     pooler = new_pooler(cluster, number)
+    pooler.mode = config.get("mode", pooler.mode)
     pooler.create()
-    if shipped:
-        install_shipped_pgbouncer(pooler)
     if config:
         pooler.configure({**pooler.default_config(), **config})
     pooler.start()

@@ -1,11 +1,16 @@
 """A cluster with poolers."""
 import contextlib
 import threading
+from collections.abc import Callable
 from typing import Any
 
 from lab.cluster import Cluster, Node
-from lab.pooler import APP_PASSWORD, Pooler, accept_poolers, create_app, start_pooler
+from lab.pooler import APP, APP_PASSWORD, Pooler, accept_poolers, create_app, new_pooler, start_pooler
+from lab.tls import FILES, POOLER_TLS, put_files
+from lab.wire import Login
 from scenarios import Config, Context
+from scenarios.certificates import Authority
+from scenarios.settings import set_parameters
 
 CHART_LIMITS = {"postgresql": {"parameters": {"max_connections": 100, "reserved_connections": 4}}}
 
@@ -17,6 +22,37 @@ def set_up(context: Context, poolers: int = 1, config: Config | None = None, **o
     started = [start_pooler(cluster, number + 1, **(config or {})) for number in range(poolers)]
     context.others += started
     return cluster, *started
+
+
+def set_up_with_tls(
+    context: Context,
+    *wanted: tuple[Config, str | None],
+    prepare: Callable[[Pooler], None] | None = None,
+    **options: Any,
+) -> Any:
+    """A pooler for each pair of PgBouncer's settings and mode. It offers TLS, and uses it to PostgreSQL."""
+    (cluster,) = set_up(context, poolers=0, **options)
+    authority, poolers = Authority(context), [new_pooler(cluster, number + 1) for number in range(len(wanted))]
+    for node in cluster.data:
+        put_files(node.container, authority.issue(f"IP:{node.ip}"))
+    set_parameters(cluster, ssl="on", ssl_cert_file=FILES["cert"], ssl_key_file=FILES["key"])
+    for pooler, (settings, mode) in zip(poolers, wanted, strict=True):
+        pooler.mode = mode
+        pooler.create()
+        context.others.append(pooler)
+        put_files(pooler.container, authority.issue(f"IP:{pooler.ip}"))
+        pooler.configure({**pooler.default_config(),
+                          "pgbouncer": {"settings": {**POOLER_TLS, "client_tls_sslmode": "prefer", **settings}}})
+        if prepare:
+            prepare(pooler)
+        pooler.start()
+    for pooler in poolers:
+        pooler.wait_ready()
+    return cluster, *poolers
+
+
+def login_at(server: Node) -> Login:
+    return Login(server.ip, server.pg_port, APP, APP_PASSWORD)
 
 
 def trust(primary: Node, *poolers: Pooler) -> None:

@@ -10,6 +10,7 @@ import yaml
 
 from lab.cluster import Cluster, Node, wait_for
 from lab.docker import CommandFailed, docker, run
+from lab.pooler import APP, APP_PASSWORD, PASSWORD, accept_poolers, create_app
 from lab.proc import SIDECAR
 
 from . import case, now, unharmed
@@ -63,6 +64,7 @@ def with_package(context, name, base, script):
 
 
 def as_in_the_manual(node, config):
+    accept_poolers(node, config)
     del config["pgvigil"]["state_dir"]
     if not node.witness:
         for key in ("bin_dir", "pg_hba", "parameters"):
@@ -105,6 +107,26 @@ def check_help(node):
         assert offers(node, "pgvigil-restore", "") == ["verify", "restore"]
 
 
+def check_pooler(machine, primary):
+    """Its unit runs the package's PgBouncer, once the file names a mode."""
+    def configure(**more):
+        members = [f"http://{node.ip}:8008" for node in machine.cluster.data]
+        machine.shell("install -o postgres -m 600 /dev/stdin /etc/pgvigil/pooler.yml",
+                      stdin=yaml.safe_dump({"scope": "demo", "members": members, "password": PASSWORD, **more}))
+        return machine.shell("pgvigil-pooler --check-config /etc/pgvigil/pooler.yml 2>&1 || :")
+
+    create_app(primary)
+    assert "mode is missing" in configure()
+    machine.shell("printf '#!/bin/sh\\necho PgBouncer 1.23.1\\n' >/tmp/older && chmod +x /tmp/older")
+    assert "1.24 or later" in configure(mode="session", pgbouncer={"bin": "/tmp/older"})
+    assert not configure(mode="session")
+    machine.shell("systemctl start pgvigil-pooler")
+    log_in = f"PGPASSWORD={APP_PASSWORD} psql -h localhost -p 6432 -Atc 'select 1' postgres {APP}"
+    wait_for("a login", lambda: machine.shell(log_in), 30, 0.5)
+    assert machine.pids("^/usr/lib/pgvigil/pgbouncer ")
+    machine.shell("systemctl stop pgvigil-pooler")
+
+
 def check_upgrade_and_removal(writer, primary):
     """Neither disturbs the primary, and a sidecar from the new package takes over under the old guard."""
     postmaster, began = primary.postmaster(), now()
@@ -128,7 +150,8 @@ def check_upgrade_and_removal(writer, primary):
 def debian_package(context):
     """The package installs on a bare Debian 13. Its units fail over under load, and it stops and deletes nothing."""
     versions = " && ".join(f"{program} --version" for program in PROGRAMS)
-    with_package(context, "debian-bare", "debian:trixie-slim", f"{INSTALL} && {versions}")
+    with_package(context, "debian-bare", "debian:trixie-slim",
+                 f"{INSTALL} && {versions} && runuser -u postgres -- /usr/lib/pgvigil/pgbouncer --version")
     build(REPOSITORY / "tests/package", "-t", MACHINE)
     image = with_package(context, "debian-downloaded", MACHINE, f"{INSTALL} --download-only")
 
@@ -142,6 +165,7 @@ def debian_package(context):
     check_help(cluster.witness)
     first = cluster.wait_healthy()
     assert "Sync Standby" in first.shell("pgvigilctl list")
+    check_pooler(cluster.witness, first)
     writer = context.load()
     check_upgrade_and_removal(writer, first)
 

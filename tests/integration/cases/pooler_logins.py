@@ -4,7 +4,7 @@ import ssl
 
 from lab import released
 from lab.cluster import IMAGE, PG, wait_for
-from lab.pooler import APP, APP_PASSWORD, start_pooler
+from lab.pooler import APP, APP_PASSWORD, DEBIANS, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.certificates import Authority
 from scenarios.in_place import findings
@@ -69,8 +69,8 @@ def judge(primary, poolers, changes, prefix, reconnect=False):
 @case("pooler-logins")
 def logins(context):
     """After any change to a role, both builds of PgBouncer accept the passwords that PostgreSQL accepts alone."""
-    cluster, debian = set_up(context)
-    shipped = start_pooler(cluster, 2, shipped=True)
+    cluster, debian = set_up(context, config={"pgbouncer": DEBIANS})
+    shipped = start_pooler(cluster, 2)
     context.others.append(shipped)
     primary = cluster.wait_leader()
     primary.sql("create database closed", timeout=60)
@@ -152,7 +152,7 @@ def without_password(context):
             assert not log_in() and not log_in(), (line, lock)
             primary.sql(f"alter role member {unlock}")
 
-    shipped = start_pooler(cluster, 2, shipped=True, pgbouncer={"hba": ["host all all 0.0.0.0/0 trust"]})
+    shipped = start_pooler(cluster, 2, pgbouncer={"hba": ["host all all 0.0.0.0/0 trust"]})
     context.others.append(shipped)
     trust(primary, shipped)
     former = wait_for("a login", lambda: identity(shipped, "member", None), 20, 0.2)
@@ -171,7 +171,7 @@ def own_auth_query(context):
                 " language sql as $$ select rolname, case when rolvaliduntil < now() then null else rolpassword end"
                 " from pg_authid where rolname = login and rolcanlogin and not rolsuper $$")
     settings = {"auth_query": "select * from public.lookup($1)"}
-    pooler = start_pooler(cluster, shipped=True, pgbouncer={"settings": settings})
+    pooler = start_pooler(cluster, pgbouncer={"settings": settings})
     context.others.append(pooler)
     assert not judge(primary, (pooler,), LOCKS, "locked")
     assert "pooler-auth-query" in findings(cluster.witness)

@@ -1,6 +1,6 @@
 """Our PgBouncer gives each client its own parameters back, exactly and as data."""
 from lab.cluster import PG, wait_for
-from lab.pooler import APP, APP_PASSWORD, install_shipped_pgbouncer, new_pooler, start_pooler
+from lab.pooler import APP, APP_PASSWORD, DEBIANS, new_pooler, start_pooler
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority
 from scenarios.in_place import findings
@@ -62,7 +62,6 @@ def parameters(context):
     set_parameters(cluster, ssl="on", ssl_cert_file=FILES["cert"], ssl_key_file=FILES["key"])
     pooler.create()
     context.others.append(pooler)
-    install_shipped_pgbouncer(pooler)
     pooler.configure({**pooler.default_config(),
                       "pgbouncer": {"settings": {"default_pool_size": 1, "server_tls_sslmode": "require"}}})
     pooler.start()
@@ -86,7 +85,7 @@ def parameters(context):
     assert not primary.sql(f"select * from {APP}.t")
 
     assert "pooler-search-path" not in findings(primary)
-    debian = start_pooler(cluster, 2)
+    debian = start_pooler(cluster, 2, pgbouncer=DEBIANS)
     context.others.append(debian)
     wait_for("doctor's verdict on another build",
              lambda: ("pooler-search-path" in findings(primary)) == (int(PG) >= 18), 20, 1)

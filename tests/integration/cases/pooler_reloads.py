@@ -5,7 +5,7 @@ import signal
 from pathlib import Path
 
 from lab.cluster import wait_for
-from lab.pooler import AGENT, Clients, install_shipped_pgbouncer, new_pooler, start_pooler
+from lab.pooler import AGENT, Clients, new_pooler, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios import evidence
 from scenarios.certificates import Authority
@@ -25,7 +25,6 @@ def reloads(context):
     authority, pooler = Authority(context), new_pooler(cluster)
     pooler.create()
     context.others.append(pooler)
-    install_shipped_pgbouncer(pooler)
     for node in (*cluster.data, pooler):
         put_files(node.container, authority.issue(f"IP:{node.ip}"))
     set_parameters(cluster, ssl="on", ssl_cert_file=FILES["cert"], ssl_key_file=FILES["key"])

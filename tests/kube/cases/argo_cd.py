@@ -73,7 +73,12 @@ def everyday(context):
     with application(context) as (app, release), SizedVolumes(release) as volumes:
         secret(release, "passwords", **{"app-password": "demo-first"})
         data = {"size": "500Mi", "storageClass": volumes.expandable}
-        app.create(routing="slice", existingSecret="passwords", pooler={"enabled": True}, storage={"data": data})
+        app.create(
+            routing="slice",
+            existingSecret="passwords",
+            pooler={"enabled": True, "mode": "transaction"},
+            storage={"data": data},
+        )
         assert release.primary(), "Argo CD did not wait for the database"
         fail_over_and_rotate(context, app)
         with under_load(context, moves=0):

@@ -24,7 +24,7 @@ VARIANTS = (
      "postgresql.initdb": [], "storage.wal.size": "1Gi", "postgresql.parameters.wal_level": "logical",
      "controller.labels": {"key": "example.org/primary", "primary": "true", "replica": "false"}},
     {"service.replicas": None},  # as `--reuse-values` of a release from before it has them
-    {"pooler.enabled": True, "pooler.service.type": "LoadBalancer", "commonLabels": {"team": "007"},
+    {"pooler.enabled": True, "pooler.mode": "transaction", "pooler.service.type": "LoadBalancer", "commonLabels": {"team": "007"},
      "podLabels": {"a": "b"}, "networkPolicy.clients": [{"namespaceSelector": {}}], "monitoring.podMonitor": True},
     {"monitoring.podMonitor": True, "monitoring.serviceMonitor": True, "monitoring.prometheusRule": True,
      "monitoring.dashboard": True},

@@ -10,7 +10,7 @@ from lab.docker import docker
 from . import case
 
 TABLES = "select relname from pg_class where relname ~ '^pgvigil_drill' and relkind = 'r' and pg_relation_size(oid) > 0"
-POOLER = {"pooler.enabled": True}
+POOLER = {"pooler.enabled": True, "pooler.mode": "transaction"}
 
 
 def assert_failed_over(report, primary):

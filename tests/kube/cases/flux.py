@@ -69,7 +69,13 @@ def flux(context):
         release.wait_healthy()
         context.begin_watch()
         began, before = context.load().now(), release.uids()
-        deploy(release, url, podLabels={"revision": "2"}, pooler={"enabled": True}, postgresql={"tuning": "auto"})
+        deploy(
+            release,
+            url,
+            podLabels={"revision": "2"},
+            pooler={"enabled": True, "mode": "transaction"},
+            postgresql={"tuning": "auto"},
+        )
         assert not release.uids() & before, "Flux did not wait for the rollout"
         words = context.settle(began)
         assert not (drift := detects_drift(release, "first")), drift

@@ -66,7 +66,9 @@ def server_side_apply(context):
     release = context.release
     context.tear_down()
     release.make_namespace()
-    text = release.helm("template", release.name, CHART, "--skip-tests", "--set=pooler.enabled=true")
+    text = release.helm(
+        "template", release.name, CHART, "--skip-tests", "--set=pooler.enabled=true,pooler.mode=transaction"
+    )
     release.kubectl("apply", "--server-side", "-f", "-", stdin=text)
     release.kubectl("wait", "--for=condition=Available", "deployments", "--all", "--timeout=240s", timeout=250)
     assert release.kubectl("diff", "--server-side", "-f", "-", stdin=text) == ""

@@ -133,7 +133,7 @@ def production(context):
         cleanup.callback(s3.remove)
         secret(release, "s3-login", AWS_ACCESS_KEY_ID=s3.key, AWS_SECRET_ACCESS_KEY=s3.secret)
         secret(release, "s3-ca", **{"ca.crt": s3.certificate})
-        chart = (release.name, CHART, "-f", f"{CHART}/values-production.yaml",
+        chart = (release.name, CHART, "-f", f"{CHART}/values-production.yaml", "--set=pooler.mode=transaction",
                  f"--set=backup.s3.bucket={s3.bucket},backup.s3.endpoint={s3.endpoint},backup.s3.caSecret=s3-ca",
                  "--set=monitoring.podMonitor=false,monitoring.prometheusRule=false,storage.wal.size=10Gi",
                  "--set=pooler.holdTimeout=120")

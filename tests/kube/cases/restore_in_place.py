@@ -48,9 +48,17 @@ def restore_in_place(context):
     release = context.release
     s3 = s3_server.start(release)
     context.values = {
-        "networkPolicy.egress": [{"ports": [{"port": s3.port}]}], "pooler.enabled": True, "storage.wal.size": "1Gi",
-        "backup": {"enabled": True, "encryption": {"secret": "key"}, "verify": {"schedule": "0 0 29 2 *"},
-                   "s3": {"bucket": s3.bucket, "endpoint": s3.endpoint, "secret": "s3", "caSecret": "s3"}}}
+        "networkPolicy.egress": [{"ports": [{"port": s3.port}]}],
+        "pooler.enabled": True,
+        "pooler.mode": "transaction",
+        "storage.wal.size": "1Gi",
+        "backup": {
+            "enabled": True,
+            "encryption": {"secret": "key"},
+            "verify": {"schedule": "0 0 29 2 *"},
+            "s3": {"bucket": s3.bucket, "endpoint": s3.endpoint, "secret": "s3", "caSecret": "s3"},
+        },
+    }
     try:
         context.up(lambda _: give_credentials(release, s3))
         wait_backup(release)

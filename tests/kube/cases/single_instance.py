@@ -28,8 +28,14 @@ def memory_mib(release):
     return found
 
 
-@case("single-instance", own=True, singleInstance=True, pooler={"enabled": True}, podLabels={"stage": "ci"},
-      backup={"enabled": True, "volume": {"size": "1Gi"}})
+@case(
+    "single-instance",
+    own=True,
+    singleInstance=True,
+    pooler={"enabled": True, "mode": "transaction"},
+    podLabels={"stage": "ci"},
+    backup={"enabled": True, "volume": {"size": "1Gi"}},
+)
 def everyday(context):
     """helm test, the pooler, doctor, a drain, a restore, and the manual's commands for etcd and the repository."""
     release, pod = context.up()

@@ -115,7 +115,7 @@ def upgrade_with_features(context, version, roll_back=False):
     old_label = output(release, "backup").split()[-1]
     received, before = consume(release), lasting_state(release)
 
-    words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    words = [f"--set={part}.image={image}" for part, image in images.own().items()] + ["--set=pooler.mode=transaction"]
     release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, timeout=660)
     wait_rollout(release)
     wait_for("every pod to be replaced",

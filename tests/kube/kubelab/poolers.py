@@ -13,7 +13,7 @@ from lab.docker import CommandFailed
 from lab.drivers import TABLE, Pools
 from lab.pooler import read_pgbench
 
-POOLER = {"pooler.enabled": True}
+POOLER = {"pooler.enabled": True, "pooler.mode": "transaction"}
 *NODES, CLIENT_NODE = layout.WORKERS
 
 

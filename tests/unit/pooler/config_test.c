@@ -8,10 +8,12 @@
 #include "pooler/files.h"
 #include "tests/unit/support/suite.h"
 
-#define BASE "scope: db\nmembers: [http://a:8008]\n"
+#define BASE "mode: transaction\nscope: db\nmembers: [http://a:8008]\n"
+#define NO_MODE "scope: db\nmembers: [http://a:8008]\npassword: x\n"
 #define VALID BASE "password: 'se\"cret'\n"
 
 static const struct target target = { "a b", 12, "10.0.0.1", 5433, "postgres" };
+static const struct pgbouncer_build ours = { PGBOUNCER_OLDEST, true, true };
 static char dir[LIMIT_NAME], path[LIMIT_PATH];
 static struct pooler_config *config;
 static struct err err;
@@ -42,9 +44,12 @@ static enum err_code load(const char *yaml)
 static const struct {
     const char *yaml, *key;
 } mistakes[] = {
-    { "members: [http://a:8008]\npassword: x\n", "scope" },
-    { "scope: db\nmembers: []\npassword: x\n", "members" },
-    { "scope: db\nmembers: ['a:8008']\npassword: x\n", "members" },
+    { "mode: session\nmembers: [http://a:8008]\npassword: x\n", "scope" },
+    { NO_MODE, "mode is missing" },
+    { NO_MODE "mode:\n", "mode is missing" },
+    { NO_MODE "mode: statement\n", "mode" },
+    { "mode: session\nscope: db\nmembers: []\npassword: x\n", "members" },
+    { "mode: session\nscope: db\nmembers: ['a:8008']\npassword: x\n", "members" },
     { BASE, "password" },
     { VALID "password_file: /nonexistent\n", "password_file" },
     { BASE "password_file: /nonexistent\n", "password_file" },
@@ -67,10 +72,10 @@ START_TEST(a_mistake_names_its_key)
 }
 END_TEST
 
-static bool ini_has(int version, const char *text)
+static bool ini_has(const char *text)
 {
     auto_text struct text ini = text_new(LIMIT_FILE);
-    files_render_ini(config, &target, &(struct adapted){ 0 }, version, &ini);
+    files_render_ini(config, &target, &(struct adapted){ 0 }, ours, &ini);
     return strstr(text_str(&ini), text) != NULL;
 }
 
@@ -79,11 +84,40 @@ START_TEST(settings_replace_defaults)
     ck_assert_int_eq(load(VALID "pgbouncer: {settings: {default_pool_size: 7, log_stats: true, "
                                 "query_wait_timeout: 1.5}}\n"),
                      ERR_OK);
-    ck_assert(ini_has(124, "\n* = host=10.0.0.1 port=5433\n"));
-    ck_assert(ini_has(124, "\ndefault_pool_size = 7\nlog_stats = 1\nquery_wait_timeout = 1.5\n"));
-    ck_assert(!ini_has(124, "default_pool_size = 20"));
-    ck_assert(ini_has(124, "max_prepared_statements") && !ini_has(118, "max_prepared_statements"));
-    ck_assert(ini_has(124, "auth_dbname") && !ini_has(118, "auth_dbname"));
+    ck_assert(ini_has("\n* = host=10.0.0.1 port=5433\n"));
+    ck_assert(ini_has("\ndefault_pool_size = 7\nlog_stats = 1\nquery_wait_timeout = 1.5\n"));
+    ck_assert(!ini_has("default_pool_size = 20"));
+}
+END_TEST
+
+START_TEST(sessions_get_a_fresh_backend_whatever_the_user_sets)
+{
+    ck_assert_int_eq(
+        load(
+            NO_MODE
+            "mode: session\npgbouncer: {settings: {server_lifetime: 60, server_fast_close: true}}"),
+        ERR_OK);
+    ck_assert(ini_has("\npool_mode = session\n"));
+    ck_assert(ini_has(
+        "server_lifetime = 0\nclient_idle_timeout = 0\nserver_fast_close = 0\nmax_sessions"));
+    ck_assert_uint_lt(files_count_adapted(config, (struct pgbouncer_build){ 0 }),
+                      files_count_adapted(config, ours));
+}
+END_TEST
+
+START_TEST(the_environment_sets_the_mode_and_a_change_is_noticed)
+{
+    ck_assert_int_eq(load(VALID), ERR_OK);
+    ck_assert(!files_have_other_mode(config));
+    ck_assert_int_eq(files_write(config, &target, &(struct adapted){ 0 }, ours, &err), ERR_OK);
+    ck_assert(!files_have_other_mode(config));
+    struct pooler_config *former = take(config);
+    ck_assert_int_eq(setenv("PGVIGIL_POOLER_MODE", "session", 1), 0);
+    ck_assert_int_eq(load(VALID), ERR_OK);
+    ck_assert_int_eq(unsetenv("PGVIGIL_POOLER_MODE"), 0);
+    ck_assert_str_eq(pooler_config_needs_restart(former, config), "mode");
+    ck_assert(files_have_other_mode(config));
+    pooler_config_free(former);
 }
 END_TEST
 
@@ -92,7 +126,7 @@ START_TEST(the_next_agent_reads_the_target)
     auto_text struct text users = text_new(LIMIT_FILE);
     ck_assert_int_eq(load(VALID), ERR_OK);
     ck_assert_str_eq(files_read_target(config).member, "");
-    ck_assert_int_eq(files_write(config, &target, &(struct adapted){ 0 }, 124, &err), ERR_OK);
+    ck_assert_int_eq(files_write(config, &target, &(struct adapted){ 0 }, ours, &err), ERR_OK);
     const struct target read = files_read_target(config);
     ck_assert_str_eq(read.member, target.member);
     ck_assert_str_eq(read.host, target.host);
@@ -138,13 +172,13 @@ START_TEST(tracking_follows_the_cluster_unless_the_user_decides)
         text_newf(LIMIT_FILE, VALID "pgbouncer: {settings: {%s}}", tracking[_i].settings);
     auto_text struct text ini = text_new(LIMIT_FILE);
     ck_assert_int_eq(load(text_str(&yaml)), ERR_OK);
-    files_render_ini(config, &primary, &(struct adapted){ 0 }, PGBOUNCER_SUPPORTED, &ini);
+    files_render_ini(config, &primary, &(struct adapted){ 0 }, ours, &ini);
     const char *line = strstr(text_str(&ini), "track_extra_parameters");
     if (tracking[_i].line == NULL)
         ck_assert_ptr_null(line);
     else
         ck_assert(line != NULL && text_starts_with(line, tracking[_i].line));
-    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_SUPPORTED),
+    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_OLDEST),
                      tracking[_i].line != NULL && strstr(tracking[_i].line, "search_path") != NULL);
     ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_TRACKS_ALL),
                      primary.major >= 18);
@@ -161,6 +195,8 @@ int main(void)
     tcase_add_loop_test(tests, tracking_follows_the_cluster_unless_the_user_decides, 0,
                         sizeof(tracking) / sizeof(tracking[0]));
     tcase_add_test(tests, the_next_agent_reads_the_target);
+    tcase_add_test(tests, sessions_get_a_fresh_backend_whatever_the_user_sets);
+    tcase_add_test(tests, the_environment_sets_the_mode_and_a_change_is_noticed);
     tcase_add_test(tests, one_agent_per_run_dir);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
