@@ -1,7 +1,6 @@
 <?php
 // Commits 20 rows through PDO, freeing each statement inside its transaction.
-$options = in_array('switch', $argv) ? [PDO::ATTR_EMULATE_PREPARES => true] : [];
-$db = new PDO('pgsql:', null, null, $options);
+$db = new PDO('pgsql:');
 for ($i = 0; $i < 20; $i++) {
     $id = uniqid('', true);
     try {

@@ -2,8 +2,7 @@
 require "active_record"
 require "securerandom"
 
-ActiveRecord::Base.establish_connection(adapter: "postgresql", statement_limit: 5,
-                                        prepared_statements: !ARGV.include?("switch"))
+ActiveRecord::Base.establish_connection(adapter: "postgresql", statement_limit: 5)
 
 class Row < ActiveRecord::Base
   self.table_name = "driven"

@@ -23,7 +23,6 @@ class Application(ABC):
     image = "pgvigil/applications"
     install: ClassVar[str]
     serve: ClassVar[str]
-    pooled_parameters = ""  # of the URI, as in the manual
     stored: ClassVar[str]  # a query for the names that were written
 
     def __init__(self, address: str) -> None:
@@ -75,7 +74,6 @@ class Redmine(Application):
         Setting.rest_api_enabled = "1"; Setting.notified_events = []
         Project.create!(name: "Trial", identifier: "trial")'"""
     serve = "puma --port $PORT"
-    pooled_parameters = "&prepared_statements=false"
     stored = "select subject from issues"
 
     def log_in(self) -> bool:
@@ -88,7 +86,6 @@ class Redmine(Application):
 class Miniflux(Application):
     install = "miniflux -migrate"
     serve = f"env CREATE_ADMIN=1 ADMIN_USERNAME=admin ADMIN_PASSWORD={ADMIN_PASSWORD} miniflux"
-    pooled_parameters = "&binary_parameters=yes"
     stored = "select title from categories"
 
     def log_in(self) -> bool:

@@ -76,7 +76,7 @@ def live_through(context, kind):
 
     run(direct_uri, kind.install, "--rm")
     with contextlib.ExitStack() as stack:
-        direct, *pooled = users = serve(direct_uri, 8001, 1) + serve(pooled_uri + kind.pooled_parameters, 8002, 2)
+        direct, *pooled = users = serve(direct_uri, 8001, 1) + serve(pooled_uri, 8002, 2)
         assert not missing(confirmed()) and not direct.failures, direct.failures
         primary = switch_over(cluster)
         assert not missing(confirmed())

@@ -11,7 +11,7 @@ from lab.cluster import BIN, wait_for
 from lab.docker import docker, in_network_of, is_running
 from lab.drivers import TABLE, Pools, lines_of, run_application
 from lab.pooler import AGENT, APP, APP_PASSWORD, Pgbench, accept_poolers
-from scenarios.pooler import open_transaction, set_up, switch_over, works
+from scenarios.pooler import open_transaction, set_up, set_up_with_tls, switch_over, works
 from scenarios.roles import FILE, logs_in, use_file, write
 
 from . import case, within
@@ -103,23 +103,27 @@ def password_rotation(context):
     assert pools.acknowledged <= stored(context.settle())
 
 
-@case("drivers-deallocate")
-def deallocate(context):
-    """PHP's PDO and Rails commit every row with the switches that the manual names."""
-    cluster, pooler = set_up(context)
-    execute(pooler, TABLE)
+PROGRAMS = {
+    ("php", "pdo.php"): 20,
+    ("ruby", "rails.rb"): 20,
+    ("./defaults", "lib/pq"): 400,
+    ("./defaults", "pgx"): 2400,
+    ("node", "defaults.mjs"): 320,
+}
 
-    def outcome(*argv):
-        acknowledged = set(lines_of("A", run_application(pooler.container, login(pooler), *argv)))
-        return {"acknowledged": len(acknowledged), "stored": len(acknowledged & stored(cluster.leader()))}
 
-    programs = (("php", "pdo.php"), ("ruby", "rails.rb"))
-    for argv in programs:
-        assert outcome(*argv, "switch") == {"acknowledged": 20, "stored": 20}, argv
-    without = {argv[1]: outcome(*argv) for argv in programs}
-    assert without["rails.rb"]["stored"] < 20, "this version of Rails no longer needs the switch"
+@case("drivers-defaults")
+def defaults(context):
+    """PDO, Rails, lib/pq, pgx and Postgres.js store exactly what they report, with their defaults in both modes."""
+    cluster, *poolers = set_up_with_tls(context, ({"default_pool_size": 3}, None), ({}, "session"))
+    execute(poolers[0], TABLE)
+    for pooler in poolers:
+        for argv, rows in PROGRAMS.items():
+            execute(pooler, "truncate driven")
+            output = run_application(pooler.container, {**login(pooler), "PGSSL": "require"}, *argv)
+            acknowledged = set(lines_of("A", output))
+            assert len(acknowledged) == rows and acknowledged == stored(cluster.leader()), (argv, lines_of("E", output))
     context.settle()
-    return f"of 20 rows without the switch: {without}"
 
 
 @contextlib.contextmanager
@@ -131,7 +135,7 @@ def script(sql):
 
 @case("pooler-reconnect")
 def reconnect(context):
-    """After ALTER TABLE a prepared statement fails for new clients too, until pgvigilctl reconnect."""
+    """After ALTER TABLE new clients can prepare a statement again, and pgvigilctl reconnect renews the connections."""
     cluster, *poolers = set_up(context, poolers=2)
     execute(poolers[0], "create table changing(a int)")
 
@@ -140,12 +144,17 @@ def reconnect(context):
                                input=b"select * from changing", env=login(pooler), capture_output=True,
                                timeout=60).returncode == 0 for pooler in poolers]
 
+    def backends():
+        return set(cluster.leader().sql("select pid from pg_stat_activity where usename = %s", APP))
+
     assert all(succeeding())
     for column in ("b", "c"):
         cluster.leader().sql(f"alter table {APP}.changing add {column} int")
-        assert not any(succeeding())
+        assert all(succeeding())
+        before = backends()
         cluster.witness.ctl("reconnect")
         assert all(succeeding())
+        wait_for("new backends", lambda old=before: not old & backends(), 10, 0.1)
     assert cluster.leader().rest("/pgvigil/pooler/reconnect", "POST", {}, auth=False)[0] == 401
     for pooler in poolers:
         pooler.stop()

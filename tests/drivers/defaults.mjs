@@ -1,0 +1,12 @@
+// Runs Postgres.js with its default settings. It prints "A ID" for each row that it has committed.
+import postgres from './package/src/index.js'
+
+const sql = postgres()
+for (let round = 0; round < 20; round++) {
+  const ids = Array.from({ length: 8 }, (_, number) => `js-${round}-${number}`)
+  const insert = (db, id) => db.unsafe(`insert into driven values ('${id}') -- ${'c'.repeat(900)}`, [], { prepare: true, simple: false })
+  await sql.begin(db => ids.map(id => insert(db, id)))
+  await Promise.all(ids.map(id => sql`insert into driven values (${id + '+'})`))
+  ids.forEach(id => console.log(`A ${id}\nA ${id}+`))
+}
+await sql.end()
