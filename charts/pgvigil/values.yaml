@@ -205,7 +205,7 @@ pooler:
   enabled: false
   # Required. session suits every application, and reconnects clients in a switchover. transaction keeps them connected,
   # and is only for applications that keep no state between transactions. A change replaces the pooler pods.
-  mode: ""
+  # mode: session
   replicas: 2
   # Seconds that a planned stop of the primary waits for running transactions, from 1 to 20. Longer ones are aborted.
   pauseTimeout: 2

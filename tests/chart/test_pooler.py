@@ -24,7 +24,8 @@ def test_pooler_objects(release):
 def test_pooler_has_no_cluster_credentials(release):
     spec = pods(render(release, {**EVERYTHING, **ON}))["pooler"]["spec"]
     assert spec["automountServiceAccountToken"] is False
-    assert [variable["name"] for variable in spec["containers"][0]["env"]] == ["PGVIGIL_POOLER_DRAIN_TIMEOUT"]
+    assert [variable["name"] for variable in spec["containers"][0]["env"]] == [
+        "PGVIGIL_POOLER_DRAIN_TIMEOUT", "PGVIGIL_POOLER_MODE"]
     sources = [source["secret"] for volume in spec["volumes"]
                for source in volume.get("projected", {}).get("sources", [volume]) if "secret" in source]
     mounted = {s.get("name") or s["secretName"]: [item["key"] for item in s.get("items", [])] for s in sources}
