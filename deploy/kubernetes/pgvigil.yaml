@@ -428,7 +428,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "e71f0d7c25cf82ca"
+    pgvigil/revision: "9bc0e1da030a6513"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -485,7 +485,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"e71f0d7c25cf82ca\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"9bc0e1da030a6513\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -848,7 +848,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout e71f0d7c25cf82ca --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 9bc0e1da030a6513 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           securityContext: 
@@ -910,7 +910,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "e71f0d7c25cf82ca"
+    pgvigil/revision: "9bc0e1da030a6513"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1096,7 +1096,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "e71f0d7c25cf82ca"
+    pgvigil/revision: "9bc0e1da030a6513"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
