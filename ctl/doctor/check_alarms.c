@@ -54,6 +54,8 @@ static const struct known_alarm {
     { "promotion-blocked", "alarms", LEVEL_CRITICAL,
       "Unless the message names another way, repair the source of WAL, or run \"pgvigilctl promote-cluster --accept-loss\"" },
     { "no-primary", "alarms", LEVEL_CRITICAL, "Correct the cause that the message names" },
+    { "standby-name-taken", "sync-standby", LEVEL_WARNING,
+      "Stop or rename the client that the message names" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,
       "Repair or stop the standby that commits wait for" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },

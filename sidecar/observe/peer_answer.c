@@ -14,15 +14,14 @@ static enum err_code get_position(struct json_reader reader, const char *key, ls
     return code;
 }
 
-static enum err_code get_standby_position(struct json_reader xlog, lsn_t *ret_lsn, struct err *err)
+static enum err_code get_standby_position(struct json_reader xlog, struct peer_answer *answer, struct err *err)
 {
     lsn_t received = LSN_NONE;
-    lsn_t replayed = LSN_NONE;
     enum err_code code = get_position(xlog, "received_location", &received, err);
     if (code == ERR_OK)
-        code = get_position(xlog, "replayed_location", &replayed, err);
+        code = get_position(xlog, "replayed_location", &answer->replayed, err);
     if (code == ERR_OK)
-        *ret_lsn = received > replayed ? received : replayed;
+        answer->position = received > answer->replayed ? received : answer->replayed;
     return code;
 }
 
@@ -66,7 +65,7 @@ enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answe
         .streaming = text_equal(json_string_at(json, "replication_state"), "streaming"),
         .timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0,
     };
-    code = answer.in_recovery ? get_standby_position(positions, &answer.position, err)
+    code = answer.in_recovery ? get_standby_position(positions, &answer, err)
                               : get_position(positions, "location", &answer.position, err);
     read_vote(json, &answer);
     if (code == ERR_OK)

@@ -209,6 +209,7 @@ static struct probe_fingerprint compute_fingerprint(const struct probe_state *pr
         const struct walsender *sender = &view->walsenders[i];
         fingerprint.senders[i] = (sender->streaming ? 1u : 0) | (sender->only_one ? 2u : 0) |
                                  (sender->holds_slot ? 4u : 0) | (sender->sync ? 8u : 0) |
+                                 (sender->stranger_confirms ? 16u : 0) |
                                  (unsigned)sender->sync_priority << 8;
     }
     return fingerprint;

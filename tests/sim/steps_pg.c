@@ -311,16 +311,14 @@ static enum outcome read_wal(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
     struct node *node = &sim->node[i];
-    (void)step;
     if (pg_tree_alive(pg))
         return REFUSED;
     enum reading reading = source_read(sim, i, SOURCE_WAL_FILES);
     if (reading == READING_LATE)
         return AGAIN;
-    lsn_t confirmed = node->view.dcs.confirmed_lsn;
     node->wal_read = true;
     node->wal_read_of_us = pg->since_us;
-    node->wal_whole = reading == READING_FRESH && pg->flush >= confirmed ? confirmed : LSN_NONE;
+    node->wal_whole = reading == READING_FRESH && pg->flush >= step->lsn ? step->lsn : LSN_NONE;
     return DONE;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
@@ -321,25 +322,13 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     return NULL;
 }
 
-/* A leader of an earlier release may have named such a voter. One that merely lags in replay also
- * reports an earlier timeline, but can have received the latest commits. */
-static bool has_discarded_wal(const struct view *view, const struct peer *peer)
-{
-    uint32_t tli = peer->timeline.tli;
-    if (tli == 0 || tli >= view->pg.timeline.tli || !history_is_latest(view))
-        return false;
-    lsn_t replayed = peer->member.replay_lsn;
-    return peer->member.timeline == tli &&
-           replayed > view_position_in_history(view, tli, UINT64_MAX);
-}
-
 /* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
 static const struct peer *find_voter_with_more_wal(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
-        if (peer->answered && !has_discarded_wal(view, peer) &&
+        if (peer->answered && !vote_has_discarded_wal(view, peer) &&
             sync_lists_member(&view->dcs.sync, peer->member.name) &&
             vote_is_ahead(view, peer, position))
             return peer;
@@ -395,6 +384,10 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
             decision, ACT_WAIT,
             "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
             "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
+    /* This comes first, because the other refusals would advise a loss. */
+    bool named = is_requested_candidate(view);
+    if (!named && last_leader_decide_wait(view, decision))
+        return true;
     if (!candidate_is_eligible(view, why)) {
         decision->race_blocked = !view->dcs.recording;
         return set_decision(decision, ACT_WAIT, "no leader: %s", why);
@@ -407,7 +400,6 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     decision->race_blocked = refused != NULL;
     if (refused != NULL)
         return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
-    bool named = is_requested_candidate(view);
     const struct peer *other = requested_other_candidate(view);
     if (other != NULL)
         return set_decision(decision, ACT_WAIT,

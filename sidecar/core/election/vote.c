@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "sidecar/core/rejoin/history.h"
+
 /*
  * Identifies a leader race. Acquiring the key or changing the voters changes this number, and the
  * acquiring transaction compares both revisions, so a vote cannot be used after its race.
@@ -31,6 +33,18 @@ struct vote vote_own_final_position(const struct view *view)
 bool vote_is_ahead(const struct view *view, const struct peer *peer, lsn_t position)
 {
     return peer->timeline.tli > view->pg.timeline.tli || position > view->pg.position;
+}
+
+/* Patroni may have named such a voter. One that merely lags in replay also
+ * reports an earlier timeline, but can have received the latest commits. */
+bool vote_has_discarded_wal(const struct view *view, const struct peer *peer)
+{
+    uint32_t tli = peer->timeline.tli;
+    if (tli == 0 || tli >= view->pg.timeline.tli || !history_is_latest(view))
+        return false;
+    lsn_t replayed = peer->member.replay_lsn;
+    return peer->member.timeline == tli &&
+           replayed > view_position_in_history(view, tli, UINT64_MAX);
 }
 
 static bool peer_reported_no_more_wal(const struct view *view, const struct peer *peer)

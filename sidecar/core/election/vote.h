@@ -22,3 +22,6 @@ bool vote_enough_voters_running(const struct view *view);
 
 /* May a peer that has responded with this position have WAL that this member lacks? */
 bool vote_is_ahead(const struct view *view, const struct peer *peer, lsn_t position);
+
+/* Has this member of /sync replayed WAL past the end of a timeline that the cluster has left? */
+bool vote_has_discarded_wal(const struct view *view, const struct peer *peer);

@@ -9,6 +9,7 @@
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/conflict.h"
+#include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
 
@@ -41,6 +42,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);
     replay_raise_alarm(alarms, view, decision);
     no_primary_raise_alarm(alarms, view, decision);
+    stranger_raise_alarm(alarms, view);
     if (stalled == NULL)
         return;
     if (stalled->replay_owed)

@@ -134,7 +134,7 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     }
     if (pg->standby.replayed != memory->seen || memory->since.ms == 0)
         restart_stall_timer(memory, view);
-    if (!memory->has_record && pg->position > pg->standby.replayed && received_ends_record(pg)) {
+    if (!memory->has_record && pg->position > pg->standby.replayed && lsn_ends_record(pg->position)) {
         memory->has_record = true;
         if (standby_streams_steadily(view))
             memory->since = view->now;

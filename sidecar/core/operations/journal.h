@@ -42,6 +42,7 @@ struct journal_entry {
     struct mono since;    /* the start of ENTRY_CHECKING, or of signs of failure */
     uint64_t ended;       /* journal.changes when this process set the outcome; else 0 */
     unsigned start_failures, failed_starts; /* reinit: as last seen, and since the copy */
+    lsn_t position; /* restart of the last leader: as last seen, while it waits for the key */
     struct restart_options restart;
 };
 

@@ -254,7 +254,7 @@ bool pause_decide_failover_request(const struct view *view, struct decision *dec
                         view->pg.state == PG_STARTING ? "starting" : "down", request->candidate);
 }
 
-/* Was the last leader asked to restart? No other member has led since, so it has every commit. */
+/* Was the last leader asked to restart? No other member has led since, so it may lead again (V4). */
 static bool restarts_as_last_leader(const struct view *view)
 {
     return view->requests.restart && view->pg.down.was_primary &&
@@ -272,7 +272,7 @@ void pause_update_memory(struct view *view)
     memory->leaderless = !view->dcs.leader_exists && (memory->leaderless || paused);
     memory->stays_down &= paused && down;
     memory->reclaims =
-        paused && !view->dcs.leader_exists && (memory->reclaims || restarts_as_last_leader(view));
+        paused && !view_other_leads(view) && !view->lease.owns_key && (memory->reclaims || restarts_as_last_leader(view));
     if (unmanaged_primary_seen(view))
         memory->restart_until = mono_add(view->now, RESTART_IN_PLACE_MS);
     else if (!down)

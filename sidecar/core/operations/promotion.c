@@ -183,7 +183,7 @@ bool promotion_is_pending(const struct view *view)
 
 /* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
  * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
- * there in an interrupted promotion (S4). */
+ * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. */
 static bool sync_guarantees_commits(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -191,7 +191,8 @@ static bool sync_guarantees_commits(const struct view *view)
                      strcmp(dcs->failover.candidate, view->self) == 0;
     bool self_appointed =
         strcmp(dcs->sync.leader, view->self) == 0 && !view_is_intact_last_primary(view);
-    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
+    bool has_lost_wal = view->memory.promotion.last_primary && !view_is_intact_last_primary(view);
+    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) && !has_lost_wal &&
            (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }
 

@@ -191,6 +191,21 @@ static void judge_server(const struct operation_cycle *cycle, struct journal_ent
                                                     "PostgreSQL was not restarted; see the log")));
 }
 
+/* In a pause, the last leader starts as a standby and then acquires the leader key. A refusal can
+ * end while it still fetches WAL from the archive. */
+static void await_leader_key(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    struct journal *journal = cycle->journal;
+    lsn_t position = cycle->view->pg.position;
+    mono_track_since(&entry->since, cycle->decision->race_blocked && position == entry->position,
+                     journal->now);
+    entry->position = position;
+    journal_set_phase(journal, entry, "waiting", cycle->decision->reason);
+    if (mono_true_for(entry->since, journal->now, CHECK_MS))
+        journal_end(journal, entry, OPERATION_FAILED, "PostgreSQL runs as a standby; %s",
+                    cycle->decision->reason);
+}
+
 /* The rules restart no server that needs a new clone or is to stay stopped, so the request would wait
  * until it expires. */
 static void refuse_if_rules_ignore(const struct operation_cycle *cycle, struct journal_entry *entry)
@@ -222,6 +237,8 @@ static void await_restart(const struct operation_cycle *cycle, struct journal_en
         journal_set_phase(journal, entry, "waiting", cycle->decision->reason);
     if (view->requests.restart)
         refuse_if_rules_ignore(cycle, entry);
+    else if (view->memory.pause.reclaims && view->pg.state == PG_UP)
+        await_leader_key(cycle, entry);
     else
         judge_server(cycle, entry);
     if (entry->record.outcome != OPERATION_PENDING || !journal_has_expired(journal, entry))

@@ -75,7 +75,7 @@ static enum await check_sync_standbys_caught_up(const struct view *view, const s
         return check_quorum_caught_up(view, step, memory->flush);
     for (size_t i = 0; i < step->names.n; i++) {
         const struct walsender *sender = view_walsender(view, step->names.name[i]);
-        if (sender == NULL || !sender->only_one)
+        if (sender == NULL || !sender->only_one || sender->stranger_confirms)
             return AWAIT_FAILED;
         if (!sender->streaming || !sender->holds_slot || !sender->sync ||
             sender->flush < memory->flush)

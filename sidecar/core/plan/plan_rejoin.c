@@ -1,4 +1,5 @@
 /* Plans that bring a member back as a standby (docs/internals/design/rejoin.md). */
+#include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/archive_start.h"
@@ -145,7 +146,7 @@ void plan_read_wal(struct plan_builder *plan)
         add_stop_for_repair(plan, !view->pg.held || admission_of(view) == ADMISSION_DIVERGED);
         break;
     case WAL_VERIFY_CONFIRMED:
-        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
+        add_step(plan, STEP_READ_WAL, READ_WAL_MS)->lsn = last_leader_required_lsn(view);
         break;
     case WAL_CHECK_ARCHIVE:
         add_step(plan, STEP_CHECK_ARCHIVE, READ_ARCHIVE_MS);

@@ -85,9 +85,9 @@ uint32_t history_last_common_timeline(const struct view *view)
     return n > 0 ? own->entries[n - 1].tli : 0;
 }
 
-bool received_ends_record(const struct pg_view *pg)
+bool lsn_ends_record(lsn_t position)
 {
-    return pg->position % WAL_PAGE_MIN != 0;
+    return position % WAL_PAGE_MIN != 0;
 }
 
 /* ---- the judge ---- */
@@ -130,7 +130,7 @@ static enum history_verdict verdict_past_fork(const struct view *view,
     bool shows_replay = pg->state == PG_UP && pg->standby.replayed != LSN_NONE;
     if (!shows_replay || !timeline_contains(history, &pg->timeline, pg->standby.replayed))
         return HISTORY_DIVERGED;
-    if (pg->standby.wal_exhausted || !(received_ends_record(pg) || view_replay_is_held_up(view)))
+    if (pg->standby.wal_exhausted || !(lsn_ends_record(pg->position) || view_replay_is_held_up(view)))
         return HISTORY_SAME;
     return HISTORY_NEEDS_SEARCH;
 }
@@ -187,7 +187,7 @@ static enum history_verdict compare_with_etcd(const struct view *view)
     lsn_t fork = view_position_in_history(view, pg->timeline.tli, UINT64_MAX);
     if (!etcd_shows_fork(view, fork))
         return HISTORY_UNKNOWN;
-    bool received = pg->position > fork && received_ends_record(pg);
+    bool received = pg->position > fork && lsn_ends_record(pg->position);
     bool found = pg->held && view->memory.record_past_fork;
     return pg->standby.replayed > fork || received || found ? HISTORY_DIVERGED : HISTORY_SAME;
 }

@@ -57,7 +57,7 @@ uint32_t history_last_common_timeline(const struct view *view);
 bool history_key_is_outdated(const struct view *view);
 
 /* WAL is sent up to the end of a record or of a page, so any other position ends a record. */
-bool received_ends_record(const struct pg_view *pg);
+bool lsn_ends_record(lsn_t position);
 
 /* Returns the highest timeline of which this member has WAL, replayed or not. */
 uint32_t history_own_latest_timeline(const struct pg_view *pg);

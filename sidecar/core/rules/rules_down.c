@@ -1,6 +1,7 @@
 /* Rules for when PostgreSQL is down and none of its processes is left (G1). */
 #include <string.h>
 
+#include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
@@ -102,8 +103,11 @@ bool rule_read_wal(const struct view *view, struct decision *decision)
         return set_decision(decision, read_wal_to(WAL_SEARCH_FORK, decision),
                             "checking whether this member has WAL that timeline %u lacks",
                             admission_history(view)->tli);
-    if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view) ||
-        !view_may_have_confirmed_wal(view))
+    if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view))
+        return false;
+    if (last_leader_decide_check(view, decision))
+        return true;
+    if (!view_may_have_confirmed_wal(view))
         return false;
     return set_decision(
         decision, read_wal_to(WAL_VERIFY_CONFIRMED, decision),

@@ -7,6 +7,7 @@
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/quorum.h"
+#include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/sync/sync.h"
 
 static bool is_leading_primary(const struct view *view)
@@ -247,18 +248,19 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_SYNC_REMOVE,
                             "synchronous_standby_names does not include all standbys in /sync");
     /* Remove no standby if this primary may be the one that is stalled: it needs a successor
-     * (H1). */
-    if (stall_is_suspected(view))
+     * (H1). But a stranger's confirmations would make that successor lose commits (S11). */
+    bool deceived = stranger_is_synchronous(view);
+    if (stall_is_suspected(view) && !deceived)
         return false;
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_voters_to_keep(view, why)
                                                  : sync_standbys_to_keep(view, why);
     /*
-     * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it or
-     * it needs a clone. Commits also block while the set is empty.
+     * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it, it
+     * needs a clone, or a stranger would confirm them. Commits also block while the set is empty.
      */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_standby_to_add(view) &&
-                  !sync_standby_needs_clone(view);
+                  !sync_standby_needs_clone(view) && !deceived;
     int any = blocks ? quorum_size_in_sync_key(view) : quorum_size_for_standbys(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;

@@ -3,12 +3,10 @@
 #include <string.h>
 
 #include "sidecar/core/election/candidate.h"
+#include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
-
-/* A checkpoint record and a page header. No transaction fits beside the record. */
-enum { SHUTDOWN_RECORD_MAX = 168 };
 
 static bool was_shut_down_as_last_leader(const struct view *view)
 {

@@ -7,6 +7,7 @@
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "sidecar/core/rules/rules.h"
+#include "sidecar/core/sync/sync.h"
 
 /* A starting standby gets this long before its upstream is changed by a reload. */
 enum { STARTING_FOLLOW_MS = 1000 };
@@ -119,9 +120,9 @@ static const char *reason_to_restart(const struct view *view)
         return "a restart of PostgreSQL was requested";
     bool may_lead = !view->policy.pause || view_failover_due(view) || view->lease.owns_key ||
                     view->memory.pause.reclaims;
-    if (closed && may_lead && view->policy.sync_on && view->policy.sync_strict &&
+    if (closed && may_lead && sync_first_commits_must_wait(view) &&
         !view->pg.standby.commits_wait)
-        return "the standby accepts no sessions, and must apply synchronous_mode_strict before a promotion";
+        return "the standby accepts no sessions, and must apply synchronous_standby_names before a promotion";
     return NULL;
 }
 

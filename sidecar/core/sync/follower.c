@@ -88,5 +88,6 @@ void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct 
         peer->progress_at = mono_add(follower->progress_at, unseen_ms);
         peer->replays_stream = follower->replays_stream;
         peer->replay_owed = follower->replayed < follower->replay_goal;
+        stranger_fill_view(&follower->stranger, view, peer);
     }
 }

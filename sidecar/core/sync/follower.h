@@ -3,6 +3,7 @@
  * survives a standby's reconnection. */
 #include "base/instant.h"
 #include "base/limits.h"
+#include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/view/view.h"
 
 struct follower {
@@ -16,6 +17,7 @@ struct follower {
     lsn_t replay_goal;     /* the LSN of the last commit that waited for this standby's replay */
     lsn_t stream_began_at; /* its replay LSN when its stream was first seen; LSN_NONE: no stream */
     bool replays_stream;   /* as in struct peer */
+    struct stranger_watch stranger;
 };
 
 /* Starts tracking a standby, which counts as having made progress at `now`. */

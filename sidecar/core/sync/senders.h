@@ -1,8 +1,12 @@
 #pragma once
-/* Gives the rows of pg_stat_replication their timeline (S10). A standby that is past the fork asks
+/* Gives the rows of pg_stat_replication their member (S11) and timeline (S10). A standby that is past the fork asks
  * for its old timeline again and again. PostgreSQL shows it as streaming, and takes the position in
  * its replies for one of the current timeline. */
 #include "sidecar/core/view/view.h"
+
+/* Adds a row. The view has one for each name, which is that of the sender with the member's slot if
+ * there is one. `active` is false while a sender waits for a command, as it does before it takes a slot. */
+void senders_add(struct pg_view *pg, struct walsender sender, bool active);
 
 /* Call once on each new set of rows, when pg->timeline is known. Afterwards `streaming` means that
  * the standby receives this server's own timeline, and no row has another timeline's positions. */

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/sync/senders.h"
+#include "sidecar/core/sync/stranger.h"
 
 static const struct peer *best_replacement(const struct view *view, const struct names *present);
 static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
@@ -72,6 +73,8 @@ const char *sync_standby_fault(const struct view *view, const char *name)
     const struct peer *peer = view_peer(view, name);
     if (peer == NULL)
         return "is no longer a member";
+    if (stranger_confirms_for(view, name))
+        return "shares its name with another replication client, which could confirm commits";
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
     if (!cascade_streams_from_leader(view, name))
@@ -292,7 +295,7 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot ||
-        !sender_replays_timeline(view, sender, peer))
+        sender->stranger_confirms || !sender_replays_timeline(view, sender, peer))
         return false;
     if (is_in_backoff(view, sender) || peer->replay_owed || sync_standby_lags(view, peer))
         return false;
@@ -397,6 +400,11 @@ enum sync_names_kind sync_names_kind_for(const struct view *view, const struct n
         return SYNC_NAMES_LIST;
     return view->policy.sync_strict && view->policy.sync_on ? SYNC_NAMES_PLACEHOLDER
                                                             : SYNC_NAMES_EMPTY;
+}
+
+bool sync_first_commits_must_wait(const struct view *view)
+{
+    return view->policy.sync_on ? view->policy.sync_strict : view->pg.standby.own_sync_names;
 }
 
 bool sync_key_is_enforced(const struct view *view)

@@ -79,6 +79,10 @@ const struct sync_backoff *sync_find_backoff(const struct view *view);
  */
 enum sync_names_kind sync_names_kind_for(const struct view *view, const struct names *standbys);
 
+/* Must synchronous_standby_names be in effect before a promotion? It must in strict mode, and if it is
+ * the user's own. */
+bool sync_first_commits_must_wait(const struct view *view);
+
 /* Does synchronous_standby_names enforce at least the rule in /sync (S2)? */
 bool sync_key_is_enforced(const struct view *view);
 

@@ -16,6 +16,10 @@
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };
 
+/* Begins the application_name toward a remote. No member's name has a colon, so the remote cannot
+ * take this standby for one of its own (S1). PostgreSQL cuts a long name at its end. */
+#define REMOTE_PREFIX "standby:"
+
 void conf_files_done(struct conf_files *files)
 {
     free(files->conf);
@@ -217,7 +221,7 @@ static void add_tls_settings(struct text *conf, const struct conf_input *input)
 }
 
 /* Writes synchronous_standby_names. As in Patroni, the user's own value applies if synchronous_mode
- * is off and pgvigil's has been cleared. */
+ * is off and pgvigil's has been cleared. A standby has it too, for the first commits after a promotion. */
 static void add_sync_names(struct text *conf, const struct conf_input *input)
 {
     char value[LIMIT_SYNC_NAMES];
@@ -226,10 +230,8 @@ static void add_sync_names(struct text *conf, const struct conf_input *input)
     if (conf_sync_names_kind(input->role) == SYNC_NAMES_PLACEHOLDER &&
         input->settings->synchronous_mode == SYNC_QUORUM)
         text_copy(value, sizeof(value), SYNC_QUORUM_PLACEHOLDER);
-    if (value[0] == '\0' && !input->role->standby && user != NULL &&
-        input->settings->synchronous_mode == SYNC_OFF)
-        text_copy(value, sizeof(value), user);
-    conf_add_setting(conf, "synchronous_standby_names", value);
+    bool users = value[0] == '\0' && user != NULL && input->settings->synchronous_mode == SYNC_OFF;
+    conf_add_setting(conf, "synchronous_standby_names", users ? user : value);
 }
 
 /* Writes synchronized_standby_slots, unless the user has set it. It keeps the consumers of failover
@@ -319,13 +321,16 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     char slot[LIMIT_NAME] = "";
     struct config_login login;
+    auto_text struct text name =
+        text_newf(LIMIT_PATH, "%s%s", is_remote_primary_name(role->upstream) ? REMOTE_PREFIX : "",
+                  input->config->name);
     struct conf_target upstream = {
         .login = &input->config->postgresql.replication,
         .host = role->upstream_host,
         .hostaddr = input->hostaddr,
         .port = role->upstream_port,
         .database = input->config->postgresql.database,
-        .application_name = input->config->name,
+        .application_name = text_str(&name),
         .private = true,
         .no_session_options = true,
         .version = input->server_version,

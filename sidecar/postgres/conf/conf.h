@@ -80,7 +80,7 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files);
 void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
                         struct conf_files *files);
 
-/* Returns the kind of synchronous_standby_names to write. On a standby it is empty, unless it is
+/* Returns the kind of pgvigil's own synchronous_standby_names. On a standby it is empty, unless it is
  * the placeholder (a name that matches no standby). That is kept, so that a standby promoted in
  * strict mode acknowledges no commit before it has a synchronous standby (S2). */
 enum sync_names_kind conf_sync_names_kind(const struct conf_role *role);

@@ -149,6 +149,14 @@ static void on_checkpointed(void *arg, const struct session_answer *answer)
     session_close(watch->session);
 }
 
+bool watch_names_standbys(const struct pg_conf *conf)
+{
+    const char *value = watch_written_value(conf, "synchronous_standby_names");
+    struct names names;
+    int any;
+    return value != NULL && sync_names_parse(value, &names, &any) != SYNC_NAMES_EMPTY;
+}
+
 bool watch_commits_wait(const struct pg_conf *conf)
 {
     return conf->watch.commits_wait;
@@ -164,8 +172,8 @@ void watch_reset_commits_wait(struct pg_conf *conf)
     conf->watch.commits_wait = conf->watch.confirming = false;
 }
 
-/* Checks the files for changes. On a standby in strict mode, also confirms that the checkpointer
- * has read the placeholder in synchronous_standby_names, so that a promotion need not wait. */
+/* Checks the files for changes. On a standby with synchronous_standby_names, also confirms that the
+ * checkpointer has read that value, so that a promotion need not wait. */
 static void on_tick(void *arg)
 {
     struct pg_conf *conf = arg;
@@ -181,7 +189,7 @@ static void on_tick(void *arg)
     if (!conf->found->control_known || probe->facts.paused ||
         (probe->view.in_recovery && conf_follows_primary_minimum(conf)))
         datadir_refresh(conf->scan);
-    if (probe->view.primary.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {
+    if (probe->view.primary.sync_names == SYNC_NAMES_EMPTY || !probe->view.in_recovery) {
         watch_reset_commits_wait(conf);
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
                conf->server->state == PG_UP) {
@@ -193,22 +201,18 @@ static void on_tick(void *arg)
 void watch_record_files_read(struct pg_conf *conf, struct conf_survey *survey)
 {
     struct conf_watch *watch = &conf->watch;
-    struct names names;
-    int any;
     if (watch->survey == NULL || watch->survey->digest != survey->digest) {
         conf->checked = false;
         watch->due = true;
     }
     conf_survey_free(watch->survey);
     watch->survey = survey;
-    const char *sync_names = conf_survey_effective_value(survey, "synchronous_standby_names");
-    bool placeholder =
-        sync_names != NULL && sync_names_parse(sync_names, &names, &any) == SYNC_NAMES_PLACEHOLDER;
-    if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
+    bool names_standbys = watch_names_standbys(conf);
+    if (survey->moment != CONF_RUNNING || !names_standbys || survey->auto_differs ||
         survey->edited.len > 0)
         watch_reset_commits_wait(conf);
     if (survey->moment != CONF_RUNNING) {
-        watch->commits_wait = placeholder;
+        watch->commits_wait = names_standbys;
         watch->due = true;
         text_clear(&watch->errors);
     }

@@ -21,7 +21,7 @@ struct conf_watch {
     bool may_query;       /* limits validation to one query per timer tick */
     struct text errors;   /* errors from the server's last validation, one line each */
     struct text reported; /* all problems, as last logged */
-    /* The checkpointer is known to have read the placeholder in synchronous_standby_names. Commits
+    /* The checkpointer is known to have read a value of synchronous_standby_names. Commits
      * wait for a standby only after it has (S2). */
     bool commits_wait;
     bool confirming; /* a CHECKPOINT that will confirm `commits_wait` is running */
@@ -37,8 +37,9 @@ void watch_on_reload(struct pg_conf *conf, bool soon);
 
 /* Returns the value that the files on disk give a generated setting; NULL if it is not known. */
 const char *watch_written_value(const struct pg_conf *conf, const char *name);
-/* True if the checkpointer has read the placeholder standby name, so that commits will wait
- * (S2). */
+/* True if those files give synchronous_standby_names a value. */
+bool watch_names_standbys(const struct pg_conf *conf);
+/* True if the checkpointer has read such a value, so that commits will wait (S2). */
 bool watch_commits_wait(const struct pg_conf *conf);
 void watch_confirm_commits_wait(struct pg_conf *conf);
 void watch_reset_commits_wait(struct pg_conf *conf);

@@ -221,6 +221,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
     if (pg->in_recovery)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
+    pg->standby.own_sync_names = !view->policy.sync_on && watch_names_standbys(conf);
     pg->standby.archive_due = conf->archive_due;
     if (conf->role.without_slot && !view->lease.owns_key) { /* the promotion was abandoned */
         conf->role.without_slot = false;

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "settings/parameters.h"
+#include "sidecar/core/sync/senders.h"
 #include "json/json.h"
 
 /* The column from which a stall is recognized (core/health/stall_tracker.h).
@@ -285,40 +286,50 @@ static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_f
     return slot != NULL && slot->physical && slot->active_pid == sender->pid;
 }
 
-/* Adds a WAL sender to the view, one per name. PostgreSQL compares standby names ignoring case. */
-static void add_sender(struct pg_view *view, const struct pg_facts *facts,
-                       const struct pg_walsender_fact *fact, const json_t *row)
+/* PostgreSQL compares standby names ignoring case. Returns the spelling in `names`, or NULL. */
+static const char *find_ignoring_case(const struct names *names, const char *name)
+{
+    for (size_t i = 0; i < names->n; i++)
+        if (strcasecmp(names->name[i], name) == 0)
+            return names->name[i];
+    return NULL;
+}
+
+/* The WAL senders that held their member's slot in the last round. One that exits gives up the slot
+ * before its row disappears. */
+struct slot_holders {
+    size_t n;
+    int pid[LIMIT_MEMBERS];
+};
+
+static struct slot_holders slot_holders_of(const struct pg_view *view)
+{
+    struct slot_holders holders = { .n = 0 };
+    for (size_t i = 0; i < view->n_walsenders; i++)
+        if (view->walsenders[i].holds_slot)
+            holders.pid[holders.n++] = view->walsenders[i].pid;
+    return holders;
+}
+
+static struct walsender sender_of(const struct pg_facts *facts, const struct slot_holders *holders,
+                                  const struct pg_walsender_fact *fact, const json_t *row)
 {
     struct walsender sender = {
         .streaming = strcmp(fact->state, "streaming") == 0,
         .only_one = true,
         .holds_slot = holds_slot(facts, fact),
+        .pid = fact->pid,
         .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
         .sync_priority = fact->sync_priority,
         .sent = to_lsn(string_at(row, 9)),
         .flush = to_lsn(string_at(row, 7)),
         .replay = to_lsn(string_at(row, 8)),
     };
-    text_copy(sender.name, sizeof(sender.name), fact->application_name);
-    for (size_t i = 0; i < view->n_walsenders; i++) {
-        struct walsender *other = &view->walsenders[i];
-        if (strcasecmp(other->name, sender.name) != 0)
-            continue;
-        if (sender.holds_slot)
-            *other = sender;
-        other->only_one = false;
-        return;
-    }
-    if (view->n_walsenders < LIMIT_MEMBERS)
-        view->walsenders[view->n_walsenders++] = sender;
-}
-
-static bool contains_name_ignoring_case(const struct names *names, const char *name)
-{
-    for (size_t i = 0; i < names->n; i++)
-        if (strcasecmp(names->name[i], name) == 0)
-            return true;
-    return false;
+    for (size_t i = 0; i < holders->n; i++)
+        sender.holds_slot |= holders->pid[i] == fact->pid;
+    text_copy(sender.address, sizeof(sender.address),
+              fact->client_addr[0] != '\0' ? fact->client_addr : "a Unix socket");
+    return sender;
 }
 
 enum rank { RANK_MEMBER, RANK_SYNCHRONOUS, RANK_OTHER, RANKS };
@@ -326,10 +337,10 @@ enum rank { RANK_MEMBER, RANK_SYNCHRONOUS, RANK_OTHER, RANKS };
 static enum rank sender_rank(const char *name, const struct names *members,
                              const struct pg_view *view)
 {
-    if (contains_name_ignoring_case(members, name))
+    if (find_ignoring_case(members, name) != NULL)
         return RANK_MEMBER;
-    return contains_name_ignoring_case(&view->primary.sync_names_list, name) ? RANK_SYNCHRONOUS
-                                                                             : RANK_OTHER;
+    return find_ignoring_case(&view->primary.sync_names_list, name) != NULL ? RANK_SYNCHRONOUS
+                                                                            : RANK_OTHER;
 }
 
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
@@ -341,6 +352,7 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
         return err_set(err, ERR_PROTOCOL, "cannot read the list of WAL senders");
     facts->walsenders =
         list_reserve(lists->senders, lists->senders_capacity, json_array_size(rows));
+    const struct slot_holders holders = slot_holders_of(view);
     facts->n_walsenders = view->n_walsenders = 0;
     for (enum rank rank = 0; rank < RANKS; rank++) {
         for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -349,7 +361,10 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
                 continue;
             struct pg_walsender_fact *fact = &facts->walsenders[facts->n_walsenders++];
             read_sender(row, fact);
-            add_sender(view, facts, fact, row);
+            struct walsender sender = sender_of(facts, &holders, fact, row);
+            const char *member = find_ignoring_case(members, fact->application_name);
+            copy_member_name(sender.name, member != NULL ? member : fact->application_name);
+            senders_add(view, sender, strcmp(fact->state, "startup") != 0);
         }
     }
     return ERR_OK;

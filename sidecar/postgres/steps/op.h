@@ -44,7 +44,6 @@ struct pg_op {
     bool nostream;         /* this member's nostream tag */
     bool was_streaming;
     uint64_t system_id;               /* the cluster's system identifier; 0: not known */
-    lsn_t confirmed;                  /* the LSN that a new leader's WAL must reach (S7) */
     lsn_t position;                   /* of this member's WAL */
     uint32_t timeline, used_timeline; /* this member's, and the last that may be in use (V3) */
     bool repository;                  /* WAL is archived to the built-in backup repository */

@@ -171,14 +171,14 @@ static struct verification *reload_verification(struct pg_op *op)
 
 static void poll_settings(struct pg_op *op);
 
-/* True before a promotion in strict synchronous mode, which needs proof that commits will wait. */
+/* True before a promotion that needs proof that commits will wait. */
 static bool must_confirm_commit_wait(const struct pg_op *op)
 {
-    return op->step.kind == STEP_SET_SYNC_NAMES && op->step.sync_names == SYNC_NAMES_PLACEHOLDER &&
-           conf_role(op->conf)->standby;
+    return op->step.kind == STEP_SET_SYNC_NAMES && conf_role(op->conf)->standby &&
+           watch_names_standbys(op->conf);
 }
 
-/* Continues after a failed query, unless a strict-mode promotion depends on it. Later steps observe
+/* Continues after a failed query, unless such a promotion depends on it. Later steps observe
  * the effect, and a reload must also work for a server that refuses the sidecar's sessions. */
 static void handle_query_failure(struct pg_op *op, const struct session_answer *answer)
 {

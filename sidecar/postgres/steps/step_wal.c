@@ -29,14 +29,12 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
         return;
     }
     if (code == ERR_OK)
-        log_info("WAL: verified from the latest checkpoint to the cluster's confirmed "
-                 "position %s",
-                 lsn_format(op->confirmed, position));
+        log_info("WAL: verified from the latest checkpoint to position %s",
+                 lsn_format(op->step.lsn, position));
     else
-        log_warn("WAL: could not verify that it reaches the cluster's confirmed position "
-                 "%s: %s",
-                 lsn_format(op->confirmed, position), err.text);
-    datadir_set_verified_lsn(op->scan, code == ERR_OK ? op->confirmed : LSN_NONE);
+        log_warn("WAL: could not verify that it reaches position %s, which the cluster has: %s",
+                 lsn_format(op->step.lsn, position), err.text);
+    datadir_set_verified_lsn(op->scan, code == ERR_OK ? op->step.lsn : LSN_NONE);
     op_done(op);
 }
 
@@ -50,11 +48,11 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     return ERR_OK;
 }
 
-static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
+static void run_waldump(struct pg_op *op, enum err_code code,
                                          const struct err *err)
 {
     (void)code, (void)err;
-    pg_read_wal_up_to(op, op->confirmed, NULL, after_waldump);
+    pg_read_wal_up_to(op, op->step.lsn, NULL, after_waldump);
 }
 
 void pg_verify_local_wal(struct pg_op *op)
@@ -70,12 +68,12 @@ void pg_verify_local_wal(struct pg_op *op)
     }
     /* With a checkpoint on an earlier timeline, the files of two timelines would have to be
      * read. */
-    if (control->checkpoint_tli != controldata_timeline(control) || op->confirmed < control->redo) {
+    if (control->checkpoint_tli != controldata_timeline(control) || op->step.lsn < control->redo) {
         datadir_set_verified_lsn(op->scan, LSN_NONE);
         op_done(op);
         return;
     }
     struct controldata *copy = mem_struct(struct controldata);
     *copy = *control;
-    op_work_with_job(op, copy, free, remove_blank_segments, run_waldump_to_confirmed_lsn);
+    op_work_with_job(op, copy, free, remove_blank_segments, run_waldump);
 }

@@ -109,7 +109,6 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
         op->source_recovers = true; /* a rewind follows only once remote_watch saw a primary */
     }
     op->system_id = view->dcs.initialize;
-    op->confirmed = view->dcs.confirmed_lsn;
     op->timeline = view->pg.timeline.tli;
     op->position = view->pg.position;
     op->repository = view->pg.repository;

@@ -1,0 +1,121 @@
+#include "sidecar/core/election/last_leader.h"
+
+#include "base/text.h"
+#include "sidecar/core/election/vote.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+/* A standby reports the timeline that it replays. One in /sync receives the leader's (S10). */
+static bool has_this_history(const struct view *view, const struct peer *peer)
+{
+    uint32_t tli = peer->timeline.tli, own = view->pg.timeline.tli;
+    if (!peer->answered || peer->member.upgrade.superseded)
+        return false;
+    if (tli < own)
+        return names_has(&view->dcs.sync.standbys, peer->member.name) &&
+               !vote_has_discarded_wal(view, peer);
+    return tli == own || tli == history_latest_timeline(&view->dcs);
+}
+
+/* A primary can have sent the first pages of a record that it never finished. */
+static bool has_only_part_of_record(const struct peer *peer, lsn_t end)
+{
+    return peer->replayed == end && !lsn_ends_record(peer->position) && !peer->member.replay_waits;
+}
+
+/* Returns the member with the most WAL after `end`, or NULL. */
+static const struct peer *find_member_ahead(const struct view *view, lsn_t end)
+{
+    const struct peer *best = NULL;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        bool ahead = peer->timeline.tli > view->pg.timeline.tli ||
+                     (peer->position > end && !has_only_part_of_record(peer, end));
+        if (has_this_history(view, peer) && ahead &&
+            (best == NULL || peer->position > best->position))
+            best = peer;
+    }
+    return best;
+}
+
+static bool decide_ask_members(const struct view *view, struct decision *decision,
+                               const char *prefix)
+{
+    decision->poll_peers = true;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key && !view->dcs.peers[i].asked)
+            return set_decision(decision, ACT_WAIT, "%sasking %s for its WAL position", prefix,
+                                view->dcs.peers[i].member.name);
+    return false;
+}
+
+/* The holder record also names a standby whose promotion was interrupted. A new sidecar knows a
+ * crashed primary by its hold (W3). */
+static bool ran_as_last_primary(const struct view *view)
+{
+    const struct memory *memory = &view->memory;
+    return cluster_kind(view)->leader_is_primary && text_equal(view->dcs.holder.name, view->self) &&
+           (memory->promotion.last_primary || memory->pause.reclaims || view->pg.held);
+}
+
+bool last_leader_decide_wait(const struct view *view, struct decision *decision)
+{
+    if (!ran_as_last_primary(view))
+        return false;
+    if (decide_ask_members(view, decision, "no leader: "))
+        return true;
+    const struct peer *ahead = find_member_ahead(view, view->pg.position);
+    if (ahead == NULL)
+        return false;
+    const char *name = ahead->member.name;
+    decision->race_blocked = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "no leader: %s has WAL that this member has lost; to keep those commits, run "
+        "\"pgvigilctl failover --candidate %s\"",
+        name, name);
+}
+
+/* ---- a restart in place ---- */
+
+/* Only a pause leaves the server down for long enough that its files can be replaced. */
+static bool files_may_have_changed(const struct view *view)
+{
+    return view->memory.pause.exposed && view->pg.down.was_primary && !view->pg.in_recovery &&
+           cluster_kind(view)->leader_is_primary;
+}
+
+static const struct peer *find_member_past_verified_wal(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    lsn_t end = pg->position + (pg->down.clean_stop ? SHUTDOWN_RECORD_MAX : 0);
+    if (!files_may_have_changed(view))
+        return NULL;
+    return find_member_ahead(view, pg->down.wal_verified_to > end ? pg->down.wal_verified_to : end);
+}
+
+lsn_t last_leader_required_lsn(const struct view *view)
+{
+    const struct peer *ahead = find_member_past_verified_wal(view);
+    lsn_t confirmed = view->dcs.confirmed_lsn;
+    return ahead != NULL && ahead->position > confirmed ? ahead->position : confirmed;
+}
+
+bool last_leader_decide_check(const struct view *view, struct decision *decision)
+{
+    if (!files_may_have_changed(view))
+        return false;
+    if (decide_ask_members(view, decision, ""))
+        return true;
+    const struct peer *ahead = find_member_past_verified_wal(view);
+    if (ahead == NULL)
+        return false;
+    if (view->pg.down.wal_read)
+        return set_decision(decision, ACT_RELEASE, "%s may have WAL that this member has lost",
+                            ahead->member.name);
+    return set_decision(
+        decision, read_wal_to(WAL_VERIFY_CONFIRMED, decision),
+        "checking that the local WAL reaches the position of %s before a restart in place",
+        ahead->member.name);
+}
