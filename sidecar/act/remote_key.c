@@ -15,6 +15,8 @@
 #include "settings/repair.h"
 #include "settings/standby_cluster.h"
 #include "sidecar/act/dcs_txn.h"
+#include "sidecar/act/txn_wire.h"
+#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
@@ -173,13 +175,26 @@ static bool write_finding(struct remote_key *remote, const struct view *view)
     return true;
 }
 
+static bool reserve_timeline(struct remote_key *remote, const struct view *view)
+{
+    uint32_t tli = other_timelines_to_reserve(view);
+    struct cluster_key key = { .mod_revision = 0 };
+    if (tli == 0)
+        return false;
+    auto_text struct text value = text_new(LIMIT_FILE);
+    txn_format_reserved("", tli, &value);
+    (void)cluster_get(remote->cluster, KEY_RESERVED, &key);
+    dcs_txn_put(begin_write(remote, KEY_RESERVED, key.mod_revision), KEY_RESERVED, text_str(&value), 0);
+    return true;
+}
+
 void remote_key_update(struct remote_key *remote, const struct view *view)
 {
     recompute_if_keys_changed(remote);
     if (remote->txn != NULL || !view->dcs.loaded || !view->dcs.reachable ||
         mono_before(view->now, remote->not_before))
         return;
-    if (!write_copy(remote, view) && !register_member(remote, view) && !write_finding(remote, view))
+    if (!write_copy(remote, view) && !register_member(remote, view) && !reserve_timeline(remote, view) && !write_finding(remote, view))
         return;
     remote->not_before = mono_add(view->now, RETRY_MS);
     dcs_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);

@@ -60,10 +60,10 @@ static void format_failover_value(const struct txn *txn, struct text *to)
     failover_write(to, &failover);
 }
 
-static void format_reserved_value(const struct txn *txn, struct text *to)
+void txn_format_reserved(const char *member, uint32_t timeline, struct text *to)
 {
     auto_json json_t *json =
-        json_pack("{s:s, s:I}", "member", txn->self, "timeline", (json_int_t)txn->timeline);
+        json_pack("{s:s, s:I}", "member", member, "timeline", (json_int_t)timeline);
     json_write(to, json);
 }
 
@@ -97,7 +97,7 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
         text_addf(to, "%" PRIu32, txn->timeline);
         break;
     case TXN_RESERVED:
-        format_reserved_value(txn, to);
+        txn_format_reserved(txn->self, txn->timeline, to);
         break;
     case TXN_UPGRADE:
         upgrade_write(to, &txn->upgrade);

@@ -38,16 +38,23 @@ static void remember_disputed_leader(struct view *view)
         names_remove(&view->memory.promotion.later_members, view->dcs.leader);
 }
 
-/* Lasts until the promotion has chosen its number. */
-static void remember_member_timeline(struct view *view)
+uint32_t other_timelines_highest(const struct view *view)
 {
-    uint32_t *highest = &view->memory.promotion.member_timeline;
-    if (!view->policy.standby_cluster && (!view->lease.owns_key || view_is_primary(view)))
-        *highest = 0;
-    bool leads = view->lease.owns_key && view->policy.standby_cluster;
-    for (size_t i = 0; leads && i < view->dcs.n_peers; i++)
-        if (timeline_of_data(&view->dcs.peers[i].member) > *highest)
-            *highest = timeline_of_data(&view->dcs.peers[i].member);
+    bool own_system = view->pg.system_id == view->dcs.initialize;
+    uint32_t highest = own_system ? history_own_latest_timeline(&view->pg) : 0;
+    if (view->memory.promotion.given_up > highest)
+        highest = view->memory.promotion.given_up;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (timeline_of_data(&view->dcs.peers[i].member) > highest)
+            highest = timeline_of_data(&view->dcs.peers[i].member);
+    return highest;
+}
+
+uint32_t other_timelines_to_reserve(const struct view *view)
+{
+    uint32_t highest = other_timelines_highest(view);
+    bool is_new = highest > 1 && highest > view->dcs.reserved_timeline;
+    return view->policy.standby_cluster && view->dcs.initialize != 0 && is_new ? highest : 0;
 }
 
 /* A member's key vanishes whenever its sidecar restarts, so only evidence removes its name. */
@@ -59,7 +66,6 @@ void other_timelines_remember(struct view *view)
         memory->later_members.n = 0;
         memory->later_timeline = 0;
     }
-    remember_member_timeline(view);
     bool leads = view->lease.owns_key && view->policy.standby_cluster;
     for (size_t i = 0; own != 0 && i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/history.h"
@@ -233,8 +234,9 @@ uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *m
         return memory->reserved_timeline - 1;
     uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
                           later(view->pg.foreign_timeline, memory->archived_timeline));
-    used = later(used, later(view->archive.newest, view->memory.promotion.given_up));
-    used = later(used, view->memory.promotion.member_timeline);
+    used = later(used, view->archive.newest);
+    if (view->memory.promotion.cleared_for != 0) /* pgvigil/reserved may not have it yet */
+        used = later(used, other_timelines_highest(view));
     /* A member that repeats its own attempt keeps the number, unless PostgreSQL has spent it. */
     uint32_t reserved = view->dcs.reserved_timeline;
     bool own = reserved > view->pg.newest_history && text_equal(view->dcs.reserved_by, view->self);

@@ -50,7 +50,6 @@ struct drain_view {
           given_up) /* the aim of recovery for which it has requested a restart; 0: none */        \
     /* The latest timeline that this standby leader lacks, and the members seen on another. */     \
     FIELD(uint32_t, later_timeline)                                                                \
-    FIELD(uint32_t, member_timeline) /* the highest that any member has reported to it */          \
     FIELD(struct names, later_members)                                                             \
     /* At the last leader race, /sync did not guarantee that this member had all commits. */       \
     FIELD(bool, outside_sync)                                                                      \
