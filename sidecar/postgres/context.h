@@ -10,6 +10,7 @@
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/postmaster.h"
 #include "sidecar/postgres/probe/checkup.h"
+#include "sidecar/postgres/receiver_watch.h"
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/replay_watch.h"
 #include "sidecar/postgres/restore_watch.h"
@@ -56,6 +57,7 @@ struct postgres {
     struct unmanaged *unmanaged;
     struct upstream upstream;
     struct remote_watch *remote;
+    struct receiver_watch receiver;
     struct restore_watch *restore;
     struct wal_end_watch *wal_end;
     struct stall_watch *stall;

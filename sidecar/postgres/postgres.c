@@ -79,6 +79,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->unmanaged = unmanaged_new(server, postgres->scan);
     *upstream = (struct upstream){ .server = server, .conf = conf };
     postgres->remote = remote_watch_new(server, conf, upstream, found);
+    receiver_watch_init(&postgres->receiver, server);
     postgres->wal_end = wal_end_watch_new(server, conf);
     postgres->login = login_check_new(server, &server->database);
     postgres->stall = stall_watch_new(server, conf_role(conf), postgres->login);
@@ -139,6 +140,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     stall_watch_free(postgres->stall);
     login_check_free(postgres->login);
     wal_end_watch_free(postgres->wal_end);
+    upkeep_done(&postgres->receiver.upkeep);
     remote_watch_free(postgres->remote);
     upstream_reset(&postgres->upstream);
     unmanaged_free(postgres->unmanaged);
@@ -265,6 +267,7 @@ static void on_probed(void *arg)
     postmaster_on_probe_result(postgres->postmaster);
     conf_on_probe_result(postgres->conf);
     stall_watch_probed(postgres->stall);
+    receiver_watch_probed(&postgres->receiver);
     rescan_if_replay_paused(postgres, &probe->facts);
     upstream_check_if_stuck(&postgres->upstream,
                             is_starved_of_wal(postgres) || is_standby_start_slow(postgres));

@@ -138,7 +138,7 @@ const char *const probe_main_sql =
     "   coalesce(slot.xmin, catalog_xmin), plugin,"
     "   encode(textsend((pg_identify_object_as_address(1262, datoid, 0)).object_names[1]), 'hex'),"
     "   confirmed_flush_lsn, failover, synced)) FROM pg_get_replication_slots() AS slot WHERE NOT temporary),"
-    " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn)"
+    " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn, pid, " PROBE_FORMER_RECEIVER_SQL ")"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
     /* After a restart, a standby reports less WAL than it has flushed until replay has reached the
@@ -401,6 +401,8 @@ static uint32_t read_receiver(const char *text, struct pg_facts *facts)
     lsn_t written = to_lsn(string_at(row, 2));
     facts->streaming = strcmp(string_at(row, 0), "streaming") == 0;
     facts->latest_end = to_lsn(string_at(row, 3));
+    facts->receiver_pid = (int)json_integer_value(json_array_get(row, 4));
+    facts->receiver_is_former = json_is_true(json_array_get(row, 5));
     if (written != LSN_NONE)
         facts->received = written;
     return (uint32_t)json_integer_value(json_array_get(row, 1));
@@ -524,7 +526,7 @@ static void clear_round(struct probe_round *round)
     struct pg_view *view = &round->next.view;
     facts->location = facts->boundary = facts->received = facts->replayed = LSN_NONE;
     facts->latest_end = LSN_NONE;
-    facts->replayed_timestamp_us = 0;
+    facts->replayed_timestamp_us = facts->receiver_pid = 0;
     facts->paused = facts->streaming = facts->shown_streaming = facts->archive_recovery = false;
     view->standby.streaming = view->primary.checkpointed = false;
     view->primary.waiters = 0;

@@ -317,7 +317,6 @@ static struct op_ticket *new_ticket(struct pg_op *op, op_after_fn *after)
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after)
 {
-    op->signaled_at = clock_mono();
     guard_signal(op->server->guard, signum, on_guard, new_ticket(op, after));
 }
 

@@ -150,18 +150,14 @@ void pg_write_and_validate_conf(struct pg_op *op, struct write_request request, 
  * because PostgreSQL ignores all of its files if one has an error. */
 
 enum { POLL_MS = 2, POLLS_PER_ERROR_CHECK = 10, LAST_POLL_MS = 100, REWRITES_MAX = 6 };
-enum { SHOWN_LOADED, SHOWN_SYNC_NAMES, SHOWN_CONNINFO, SHOWN_DELAY, SHOWN_UPSTREAM, SHOWN_COLUMNS };
+enum { SHOWN_LOADED, SHOWN_SYNC_NAMES, SHOWN_CONNINFO, SHOWN_DELAY, SHOWN_COLUMNS };
 
 #define PG_LOAD_TIME "extract(epoch FROM pg_conf_load_time())"
-#define PG_UPSTREAM                                                                                \
-    "hashtext(current_setting('primary_conninfo') || current_setting('primary_slot_name'))"
 
 struct verification {
     op_fn *then, *rewrite;
     unsigned polls, rewrites;
     char loaded_at[LIMIT_NAME]; /* PG_LOAD_TIME before the signal; "": not known */
-    char upstream[LIMIT_NAME];  /* PG_UPSTREAM at that time */
-    bool upstream_changed;
 };
 
 static struct verification *reload_verification(struct pg_op *op)
@@ -246,9 +242,6 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
     if (!shows_wanted_value(op, answer->result, SHOWN_SYNC_NAMES, "synchronous_standby_names"))
         watch_reset_commits_wait(op->conf);
     bool in_effect = is_reload_in_effect(op, answer->result);
-    const char *upstream = reload_verification(op)->upstream;
-    reload_verification(op)->upstream_changed =
-        upstream[0] != '\0' && !text_equal(upstream, PQgetvalue(answer->result, 0, SHOWN_UPSTREAM));
     if (in_effect && must_confirm_commit_wait(op) && !watch_commits_wait(op->conf))
         op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, after_checkpoint);
     else if (in_effect)
@@ -267,7 +260,7 @@ static void poll_settings(struct pg_op *op)
     op_query(
         op,
         "SELECT " PG_LOAD_TIME ", current_setting('synchronous_standby_names'),"
-        " current_setting('primary_conninfo'), current_setting('max_standby_streaming_delay'), " PG_UPSTREAM,
+        " current_setting('primary_conninfo'), current_setting('max_standby_streaming_delay')",
         SHOWN_COLUMNS, after_settings_polled);
 }
 
@@ -290,10 +283,8 @@ static void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then)
 static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
 {
     struct verification *verification = reload_verification(op);
-    if (answer->code == ERR_OK) {
+    if (answer->code == ERR_OK)
         session_copy_column(answer->result, 0, verification->loaded_at, LIMIT_NAME);
-        session_copy_column(answer->result, 1, verification->upstream, LIMIT_NAME);
-    }
     verification->then(op);
 }
 
@@ -302,7 +293,7 @@ static void read_conf_load_time(struct pg_op *op, op_fn *then)
 {
     reload_verification(op)->then = then;
     if (op->server->state == PG_UP)
-        op_query(op, "SELECT " PG_LOAD_TIME ", " PG_UPSTREAM, 2, after_load_time_read);
+        op_query(op, "SELECT " PG_LOAD_TIME, 1, after_load_time_read);
     else
         then(op);
 }
@@ -337,11 +328,8 @@ static void after_reload_verified(struct pg_op *op)
 {
     probe_refresh_settings(op->server->probe);
     watch_on_reload(op->conf, op->step.kind == STEP_RELOAD);
-    bool follows = op->step.kind == STEP_FOLLOW || op->step.kind == STEP_CATCH_UP;
     if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
-    else if (follows ? op->server->state == PG_UP : reload_verification(op)->upstream_changed)
-        pg_end_former_receiver(op);
     else
         op_done(op);
 }

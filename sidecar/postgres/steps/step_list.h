@@ -24,7 +24,6 @@ void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);
 void pg_post_bootstrap(struct pg_op *op, const struct declared *declared);
 void pg_follow_upstream(struct pg_op *op, struct upstream *upstream);
-op_fn pg_end_former_receiver; /* after a reload that has changed the upstream */
 void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tls);
 /* Is a write of pg_fetch_wal still in progress, even if its step has ended? */
 bool pg_is_appending_wal(void);

@@ -98,8 +98,6 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     text_copy(op->api_url, sizeof(op->api_url), peer != NULL ? peer->member.api_url : "");
     text_copy(op->source_lost, sizeof(op->source_lost), peer != NULL ? peer->member.lost : "");
     op->nostream = view->tags.nostream;
-    op->was_streaming = view->pg.standby.streaming &&
-                        mono_is_never(probe_state(op->server->probe)->not_streaming_since);
     op->remote = is_remote_primary_name(op->step.name);
     op->source_recovers = peer != NULL && peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
     if (op->remote) {
@@ -112,6 +110,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->timeline = view->pg.timeline.tli;
     op->position = view->pg.position;
     op->repository = view->pg.repository;
+    op->restart = view->requests.restart;
     op->reinit = view->requests.reinit;
     op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
