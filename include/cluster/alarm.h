@@ -31,7 +31,7 @@
     X(REPLAY_STALLED, "replay-stalled")                                                            \
     X(PROMOTION_BLOCKED, "promotion-blocked")                                                      \
     X(NO_PRIMARY, "no-primary")                                                                    \
-    X(STANDBY_NAME_TAKEN, "standby-name-taken") \
+    X(STANDBY_NAME_TAKEN, "standby-name-taken")                                                    \
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
     X(RESOURCE_LOW, "resource-low")                                                                \

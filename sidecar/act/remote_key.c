@@ -184,7 +184,8 @@ static bool reserve_timeline(struct remote_key *remote, const struct view *view)
     auto_text struct text value = text_new(LIMIT_FILE);
     txn_format_reserved("", tli, &value);
     (void)cluster_get(remote->cluster, KEY_RESERVED, &key);
-    dcs_txn_put(begin_write(remote, KEY_RESERVED, key.mod_revision), KEY_RESERVED, text_str(&value), 0);
+    dcs_txn_put(begin_write(remote, KEY_RESERVED, key.mod_revision), KEY_RESERVED, text_str(&value),
+                0);
     return true;
 }
 
@@ -194,7 +195,8 @@ void remote_key_update(struct remote_key *remote, const struct view *view)
     if (remote->txn != NULL || !view->dcs.loaded || !view->dcs.reachable ||
         mono_before(view->now, remote->not_before))
         return;
-    if (!write_copy(remote, view) && !register_member(remote, view) && !reserve_timeline(remote, view) && !write_finding(remote, view))
+    if (!write_copy(remote, view) && !register_member(remote, view) &&
+        !reserve_timeline(remote, view) && !write_finding(remote, view))
         return;
     remote->not_before = mono_add(view->now, RETRY_MS);
     dcs_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);

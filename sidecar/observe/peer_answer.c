@@ -14,7 +14,8 @@ static enum err_code get_position(struct json_reader reader, const char *key, ls
     return code;
 }
 
-static enum err_code get_standby_position(struct json_reader xlog, struct peer_answer *answer, struct err *err)
+static enum err_code get_standby_position(struct json_reader xlog, struct peer_answer *answer,
+                                          struct err *err)
 {
     lsn_t received = LSN_NONE;
     enum err_code code = get_position(xlog, "received_location", &received, err);

@@ -11,7 +11,7 @@
 struct peer_answer {
     bool in_recovery;
     bool streaming;
-    lsn_t position;        /* primary: xlog.location; standby: max(received, replayed) */
+    lsn_t position; /* primary: xlog.location; standby: max(received, replayed) */
     lsn_t replayed;
     uint32_t timeline;     /* 0: not reported */
     char name[LIMIT_NAME]; /* of the member that answered; "": not reported */

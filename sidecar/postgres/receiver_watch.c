@@ -49,7 +49,6 @@ void receiver_watch_probed(struct receiver_watch *watch)
 
 void receiver_watch_init(struct receiver_watch *watch, const struct pg_server *server)
 {
-    *watch = (struct receiver_watch){
-        .upkeep = { .server = server, .session = pg_server_session(server, NULL) }
-    };
+    *watch = (struct receiver_watch){ .upkeep = { .server = server,
+                                                  .session = pg_server_session(server, NULL) } };
 }

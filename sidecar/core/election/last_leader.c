@@ -70,6 +70,12 @@ bool last_leader_decide_wait(const struct view *view, struct decision *decision)
         return false;
     const char *name = ahead->member.name;
     decision->race_blocked = true;
+    if (ahead->member.tags.nofailover)
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: %s has WAL that this member has lost; to keep those commits, remove its tag "
+            "nofailover and run \"pgvigilctl failover --candidate %s\". A failover to this member gives them up",
+            name, name);
     return set_decision(
         decision, ACT_WAIT,
         "no leader: %s has WAL that this member has lost; to keep those commits, run "
@@ -111,7 +117,8 @@ bool last_leader_decide_check(const struct view *view, struct decision *decision
     const struct peer *ahead = find_member_past_verified_wal(view);
     if (ahead == NULL)
         return false;
-    if (view->pg.down.wal_read)
+    /* After a successful check, that member may report a later position. */
+    if (view->pg.down.wal_read && view->pg.down.wal_verified_to == LSN_NONE)
         return set_decision(decision, ACT_RELEASE, "%s may have WAL that this member has lost",
                             ahead->member.name);
     return set_decision(

@@ -134,7 +134,8 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     }
     if (pg->standby.replayed != memory->seen || memory->since.ms == 0)
         restart_stall_timer(memory, view);
-    if (!memory->has_record && pg->position > pg->standby.replayed && lsn_ends_record(pg->position)) {
+    if (!memory->has_record && pg->position > pg->standby.replayed &&
+        lsn_ends_record(pg->position)) {
         memory->has_record = true;
         if (standby_streams_steadily(view))
             memory->since = view->now;
@@ -281,7 +282,11 @@ static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
                     at, view->self);
         break;
     case REPLAY_STALL_NO_WAL:
-        raise_no_wal_alarm(alarms, view, at);
+        if (view->policy.pause && admission_of(view) == ADMISSION_UNCHECKED)
+            alarm_raise(alarms, ALARM_REPLAY_STALLED, "%s",
+                        decision->reason); /* it needs no clone */
+        else
+            raise_no_wal_alarm(alarms, view, at);
         break;
     case REPLAY_STALL_DIVERGED:
         if (mono_diff(view->now, memory->since) >= STALL_MS)

@@ -271,8 +271,8 @@ void pause_update_memory(struct view *view)
     memory->checked &= down && reason_to_stop_unmanaged(view) != NULL;
     memory->leaderless = !view->dcs.leader_exists && (memory->leaderless || paused);
     memory->stays_down &= paused && down;
-    memory->reclaims =
-        paused && !view_other_leads(view) && !view->lease.owns_key && (memory->reclaims || restarts_as_last_leader(view));
+    memory->reclaims = paused && !view_other_leads(view) && !view->lease.owns_key &&
+                       (memory->reclaims || restarts_as_last_leader(view));
     if (unmanaged_primary_seen(view))
         memory->restart_until = mono_add(view->now, RESTART_IN_PLACE_MS);
     else if (!down)

@@ -22,11 +22,26 @@ static bool remote_has_answered(const struct view *view)
     return view->drain.remote == REMOTE_IS_PRIMARY || view->drain.remote == REMOTE_IS_STANDBY;
 }
 
+static bool remote_has_other_wal(const struct view *view)
+{
+    return remote_has_answered(view) && (view->drain.foreign || view->remote.foreign);
+}
+
+/* Recovery has read all that it can, and stopped short of a record that has arrived. */
+static bool replay_rejects_remote_wal(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    lsn_t end = view->drain.remote_end;
+    return pg->position >= end && lsn_ends_record(end) && pg->standby.wal_exhausted &&
+           pg->standby.replayed < end;
+}
+
 bool promotion_has_remote_wal(const struct view *view)
 {
     if (remote_has_answered(view))
         return view->pg.timeline.tli >= view->drain.remote_timeline &&
-               view->pg.position >= view->drain.remote_end;
+               view->pg.position >= view->drain.remote_end && !remote_has_other_wal(view) &&
+               !replay_rejects_remote_wal(view);
     return !view->policy.remote_streams ||
            (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.standby.streaming);
 }
@@ -35,6 +50,10 @@ static const char *remote_obstacle(const struct view *view)
 {
     if (promotion_has_remote_wal(view))
         return NULL;
+    if (remote_has_other_wal(view))
+        return "the remote's timeline has the same number as this member's, but other WAL";
+    if (remote_has_answered(view) && replay_rejects_remote_wal(view))
+        return "the remote's WAL has arrived, but has not been replayed";
     if (remote_has_answered(view))
         return view->pg.standby.streaming
                    ? "the remote has WAL that has not arrived yet"
@@ -192,8 +211,8 @@ static bool sync_guarantees_commits(const struct view *view)
     bool self_appointed =
         strcmp(dcs->sync.leader, view->self) == 0 && !view_is_intact_last_primary(view);
     bool has_lost_wal = view->memory.promotion.last_primary && !view_is_intact_last_primary(view);
-    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) && !has_lost_wal &&
-           (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
+    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
+           !has_lost_wal && (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }
 
 bool promotion_decide_enable_archive(const struct view *view, struct decision *decision)
@@ -305,6 +324,15 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
                     "member lacks, so the cluster has no primary. Repair the archive or, to give "
                     "up its WAL, %s",
                     give_up);
+    if (promotion_is_waiting_for_wal(view) && remote_has_other_wal(view)) {
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s. This cluster may lack every commit "
+            "that the remote has made on it. To get them, run \"pgvigilctl demote-cluster --host REMOTE\", "
+            "and follow any reinit-required; to give them up, %s",
+            remote_obstacle(view), give_up);
+        return;
+    }
     if (!promotion_is_waiting_for_wal(view) || view->drain.stalled_ms <= BLOCKED_MS)
         return;
     const char *obstacle = source_obstacle(view);

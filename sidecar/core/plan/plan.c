@@ -64,7 +64,8 @@ static void plan_promote(struct plan_builder *plan)
     if (!view_has_confirmed_wal(view) || (!synchronous && view->dcs.confirmed_exists))
         add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (sync_first_commits_must_wait(view))
-        add_set_sync_names(plan, sync_names_kind_for(view, &no_standbys), &no_standbys)->sessionless = closed;
+        add_set_sync_names(plan, sync_names_kind_for(view, &no_standbys), &no_standbys)
+            ->sessionless = closed;
     if (synchronous)
         add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys)->reserves_timeline =
             true;

@@ -13,7 +13,8 @@
 static void add_reach_member(struct plan_builder *plan, const char *name)
 {
     const struct peer *leader = view_peer(plan->view, name);
-    struct step *step = add_step_for_member(plan, STEP_REACH_LEADER, REACH_MS, name);
+    struct step *step = add_step_for_member(
+        plan, STEP_REACH_LEADER, is_remote_primary_name(name) ? REMOTE_REACH_MS : REACH_MS, name);
     if (leader != NULL && leader->member.role == MEMBER_ROLE_PRIMARY)
         step->timeline = leader->member.timeline;
 }

@@ -70,7 +70,7 @@ static void update_repository_use(struct archive_use *use, const struct archive_
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
                     view->pg.state != PG_UP && facts->backup_label;
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key ||
- view->memory.pause.reclaims;
+                       view->memory.pause.reclaims;
     bool behind = may_promote && view_needs_archive(view) &&
                   view_own_position_in_history(view) < view->dcs.optime;
     bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored;

@@ -130,7 +130,8 @@ static enum history_verdict verdict_past_fork(const struct view *view,
     bool shows_replay = pg->state == PG_UP && pg->standby.replayed != LSN_NONE;
     if (!shows_replay || !timeline_contains(history, &pg->timeline, pg->standby.replayed))
         return HISTORY_DIVERGED;
-    if (pg->standby.wal_exhausted || !(lsn_ends_record(pg->position) || view_replay_is_held_up(view)))
+    if (pg->standby.wal_exhausted ||
+        !(lsn_ends_record(pg->position) || view_replay_is_held_up(view)))
         return HISTORY_SAME;
     return HISTORY_NEEDS_SEARCH;
 }

@@ -4,7 +4,7 @@
 
 #include "cluster/timeline_reuse.h"
 
-enum { SLOW_START_MS = 5000 };
+enum { SLOW_START_MS = 5000, DEMOTION_PATIENCE_MS = 1000 };
 
 bool is_remote_primary_name(const char *name)
 {
@@ -41,6 +41,30 @@ bool cluster_demotion_in_progress(const struct view *view)
            (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
 }
 
+/* Two timelines that begin at the same position have equal histories. But no copy of a primary's
+ * timeline can be ahead of that primary. */
+bool remote_is_foreign(const struct timeline *history, lsn_t position, bool primary,
+                       const struct timeline *own, lsn_t own_end)
+{
+    return history_reuses_number(history, own) ||
+           (primary && timeline_equal(history, own) && position < own_end);
+}
+
+lsn_t remote_own_end(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->state == PG_UP && pg->in_recovery)
+        return pg->standby.replayed;
+    return pg->down.was_primary ? pg->position : LSN_NONE;
+}
+
+bool remote_is_awaited_after_demotion(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    bool demoted = pg->state == PG_DOWN && pg->down.was_primary && pg->down.clean_stop && !pg->held;
+    return demoted && mono_diff(view->now, pg->state_since) < DEMOTION_PATIENCE_MS;
+}
+
 bool cannot_follow_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -49,7 +73,9 @@ bool cannot_follow_remote(const struct view *view)
     /* A remote that has not responded must not delay the start of a held server. */
     if (pg->state == PG_DOWN)
         return pg->start_failures > 0 || (pg->held && view->remote.system_id != 0);
-    return pg->held || (pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream));
+    bool fails =
+        pg->standby.follow_stuck || (view->remote.foreign && pg->state == PG_UP && pg->in_recovery);
+    return pg->held || (fails && is_remote_primary_name(pg->standby.upstream));
 }
 
 bool remote_start_is_slow(const struct view *view)
@@ -62,7 +88,8 @@ bool remote_start_is_slow(const struct view *view)
 
 bool remote_history_is_needed(const struct view *view)
 {
-    return cannot_follow_remote(view) ||
+    bool follows = remote_is_wal_source(view) && view->policy.remote_streams;
+    return cannot_follow_remote(view) || (follows && view->remote.foreign) ||
            (remote_is_usable(view, true) && remote_start_is_slow(view));
 }
 

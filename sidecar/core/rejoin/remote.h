@@ -10,6 +10,7 @@
 
 /* The shutdown of a demoted primary waits this long for its WAL senders and its archiver (R1). */
 enum { REMOTE_DEMOTION_MS = 300000 };
+enum { REMOTE_REACH_MS = 30000 }; /* libpq may try several hosts, 5 s each */
 
 bool is_remote_primary_name(const char *name);
 /*
@@ -25,12 +26,21 @@ bool standby_cluster_needs_no_deadline(const struct view *view);
 bool standby_leader_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */
 bool cluster_demotion_in_progress(const struct view *view);
+/* Does a server with this history and position have other WAL than `own` under the same timeline
+ * number? `own_end` is where this member's WAL was known to end before the server was asked. */
+bool remote_is_foreign(const struct timeline *history, lsn_t position, bool primary,
+                       const struct timeline *own, lsn_t own_end);
+/* That end: a standby's last record, or a stopped primary's checkpoint. */
+lsn_t remote_own_end(const struct view *view);
+/* A demoted primary's start waits a moment for the remote's history, because a foreign stream would
+ * overwrite its last WAL. */
+bool remote_is_awaited_after_demotion(const struct view *view);
 /* This member should stream from the remote, and its server cannot start or stream, or is held. */
 bool cannot_follow_remote(const struct view *view);
 /* This member follows the remote, and its start may never finish: a diverged standby gets no WAL that
  * would let it open, and the remote's WAL can have overwritten its checkpoint record. */
 bool remote_start_is_slow(const struct view *view);
-/* Either holds, so the remote must be asked for its timeline history. */
+/* Either holds or the remote is foreign, so it must be asked for its timeline history. */
 bool remote_history_is_needed(const struct view *view);
 /* The remote has a different timeline with the local one's number, so only a clone can follow it. */
 bool remote_reuses_timeline_number(const struct view *view);

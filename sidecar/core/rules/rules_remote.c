@@ -108,6 +108,8 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     const struct pg_view *pg = &view->pg;
     if (!remote_is_wal_source(view))
         return false;
+    if (view->remote.awaited)
+        return set_decision(decision, ACT_WAIT, "comparing the timeline with the remote's");
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
     if (!applies && !view->guard.tree_alive && admission_of(view) == ADMISSION_UNCHECKED &&
@@ -164,9 +166,16 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
 
 bool decide_reused_timeline_number(const struct view *view, struct decision *decision)
 {
-    if (view->policy.promoting || !remote_reuses_timeline_number(view))
+    bool reuses = remote_reuses_timeline_number(view);
+    if (view->policy.promoting || !(reuses || view->remote.foreign))
         return false;
     decision->needs_reinit = true;
+    if (!reuses)
+        return set_decision(
+            decision, ACT_WAIT,
+            "the remote's timeline %u lacks WAL that this member has under the same number, so it is "
+            "not followed; save what you need from this member, then run \"pgvigilctl reinit %s\"",
+            view->pg.timeline.tli, view->self);
     return set_decision(
         decision, ACT_WAIT,
         "the local timeline %u has diverged from a timeline of the remote primary with the same "
@@ -183,7 +192,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_POST_PROMOTION, "%s", due);
     if (view->policy.promoting)
         return promotion_decide_wait(view, decision);
-    if (view->pg.standby.streaming)
+    if (view->pg.standby.streaming && !view->remote.foreign)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; streaming from the remote primary");
     if (admission_of(view) == ADMISSION_UNCHECKED)

@@ -120,8 +120,7 @@ static const char *reason_to_restart(const struct view *view)
         return "a restart of PostgreSQL was requested";
     bool may_lead = !view->policy.pause || view_failover_due(view) || view->lease.owns_key ||
                     view->memory.pause.reclaims;
-    if (closed && may_lead && sync_first_commits_must_wait(view) &&
-        !view->pg.standby.commits_wait)
+    if (closed && may_lead && sync_first_commits_must_wait(view) && !view->pg.standby.commits_wait)
         return "the standby accepts no sessions, and must apply synchronous_standby_names before a promotion";
     return NULL;
 }

@@ -43,7 +43,8 @@ void stranger_fill_view(struct stranger_watch *watch, struct view *view, struct 
      * data under the member's name. */
     bool matters = view->policy.sync_on && found != NULL && found->stranger[0] != '\0' &&
                    (found->stranger_confirms || !names_has(&view->dcs.sync.standbys, found->name));
-    mono_track_since(&watch->since, matters && peer->member.state != MEMBER_CREATING_REPLICA, view->now);
+    mono_track_since(&watch->since, matters && peer->member.state != MEMBER_CREATING_REPLICA,
+                     view->now);
     peer->stranger_since = watch->since;
 }
 

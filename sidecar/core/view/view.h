@@ -86,9 +86,12 @@ struct policy {
 };
 
 /* The response of a standby cluster's remote primary; all zero if there is none. */
-#define REMOTE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                      \
-    FIELD(uint64_t, system_id)                                                                     \
-    FIELD(struct timeline, timeline)
+#define REMOTE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                          \
+    FIELD(uint64_t, system_id)                                                                         \
+    FIELD(struct timeline, timeline)                                                                   \
+    /* Its WAL on this member's timeline number is not this member's. A standby can state that too. */ \
+    FIELD(bool, foreign)                                                                               \
+    FIELD(bool, awaited) /* see remote_is_awaited_after_demotion() */
 struct remote_view {
     VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
 };

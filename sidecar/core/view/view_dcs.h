@@ -38,15 +38,15 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(bool, replay_owed)                                                                       \
     /* On the primary: its replay has advanced during its current stream (S10). */                 \
     FIELD(bool, replays_stream)                                                                    \
-    /* On the primary: since when another client has its name (S11); 0: none has. */ \
-    FIELD(struct mono, stranger_since) \
+    /* On the primary: since when another client has its name (S11); 0: none has. */               \
+    FIELD(struct mono, stranger_since)                                                             \
     /* --- the leader race --- */                                                                  \
     FIELD(bool, asked)    /* its REST API was queried for this leader race */                      \
     FIELD(bool, answered) /* it responded, so the fields below are current */                      \
     FIELD(bool, in_recovery)                                                                       \
     FIELD(bool, streaming)                                                                         \
     FIELD(lsn_t, position) /* max(received, replayed), or the primary's location */                \
-    FIELD(lsn_t, replayed) \
+    FIELD(lsn_t, replayed)                                                                         \
     /* the timeline ID, and the history entries if they are known */                               \
     FIELD(struct timeline, timeline)                                                               \
     FIELD(struct vote, vote)

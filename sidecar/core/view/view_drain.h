@@ -33,6 +33,7 @@ enum archive_verdict {
     FIELD(enum remote_answer, remote)                                                              \
     FIELD(lsn_t, remote_end)         /* the remote's position when it first answered */            \
     FIELD(uint32_t, remote_timeline) /* of that position */                                        \
+    FIELD(bool, foreign)             /* as in struct remote_view */                                \
     FIELD(enum archive_verdict, archive)                                                           \
     FIELD(bool, outdated)   /* the archive may have grown since that verdict; another is coming */ \
     FIELD(int64_t, idle_ms) /* time since this member's position last changed */                   \

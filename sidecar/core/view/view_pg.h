@@ -75,13 +75,13 @@ enum upstream_check {
     FIELD(bool, streaming)  /* on this server's own timeline (core/sync/senders.h) */              \
     FIELD(bool, diverged)   /* it streams an earlier timeline, and has replayed past its end */    \
     FIELD(bool, only_one)   /* no other WAL sender has this name */                                \
-    FIELD(bool, holds_slot) /* its pid is or was the active_pid of the member's slot */ \
-    FIELD(int, pid) \
-    TEXT(address, LIMIT_NAME) \
-    /* the address of a client that has this name and is not the member; "": there is none */ \
-    TEXT(stranger, LIMIT_NAME) \
-    FIELD(bool, stranger_confirms) /* such a client reports a flush position */ \
-    FIELD(bool, sync)       /* sync_state is "sync" (or "quorum") */                               \
+    FIELD(bool, holds_slot) /* its pid is or was the active_pid of the member's slot */            \
+    FIELD(int, pid)                                                                                \
+    TEXT(address, LIMIT_NAME)                                                                      \
+    /* the address of a client that has this name and is not the member; "": there is none */      \
+    TEXT(stranger, LIMIT_NAME)                                                                     \
+    FIELD(bool, stranger_confirms) /* such a client reports a flush position */                    \
+    FIELD(bool, sync)              /* sync_state is "sync" (or "quorum") */                        \
     FIELD(int, sync_priority)                                                                      \
     FIELD(lsn_t, sent)                                                                             \
     FIELD(lsn_t, flush)                                                                            \
@@ -163,9 +163,9 @@ struct pg_down_view {
     FIELD(bool, read_from_files) /* the timeline and the position are (core/election/wal_end.h) */ \
     /* the server keeps exiting with restore_command, and runs without it */                       \
     FIELD(bool, archive_fatal)                                                                     \
-    /* synchronous_mode is off, and the user has set synchronous_standby_names */ \
-    FIELD(bool, own_sync_names) \
-    /* the checkpointer has read that value, or the placeholder (S2) */              \
+    /* synchronous_mode is off, and the user has set synchronous_standby_names */                  \
+    FIELD(bool, own_sync_names)                                                                    \
+    /* the checkpointer has read that value, or the placeholder (S2) */                            \
     FIELD(bool, commits_wait)                                                                      \
     /* restore_command has blocked recovery for this long */                                       \
     FIELD(int64_t, restore_stalled_ms)                                                             \

@@ -28,14 +28,14 @@ static void update_remote_recovery(struct pg_conf *conf)
         standby->recovery_min_apply_delay, "primary_slot_name", standby->primary_slot_name);
 }
 
-bool conf_update_remote_address(struct pg_conf *conf)
+bool conf_update_remote_address(struct pg_conf *conf, const char *host)
 {
     const struct standby_cluster *standby = &conf->server->settings->standby;
     struct conf_role *role = &conf->role;
     if (!standby->active || conf->writing || !is_remote_primary_name(role->upstream) ||
-        (strcmp(role->upstream_host, standby->host) == 0 && role->upstream_port == standby->port))
+        (strcmp(role->upstream_host, host) == 0 && role->upstream_port == standby->port))
         return false;
-    memcpy(role->upstream_host, standby->host, sizeof(role->upstream_host));
+    (void)text_copy(role->upstream_host, sizeof(role->upstream_host), host);
     role->upstream_port = (int)standby->port;
     return true;
 }

@@ -65,8 +65,9 @@ void conf_config_changed(struct pg_conf *conf);
 /* Loads the role settings from the postgresql.conf that a data directory scan has just read. */
 void conf_load_role_from_scan(struct pg_conf *conf);
 void conf_on_probe_result(struct pg_conf *conf);
-/* Applies a changed standby_cluster host or port to the upstream. True if it had changed. */
-bool conf_update_remote_address(struct pg_conf *conf);
+/* Applies `host` ("": do not stream) and standby_cluster's port to the upstream, if that is the remote.
+ * True if either had changed. */
+bool conf_update_remote_address(struct pg_conf *conf, const char *host);
 /* Once per cycle. Adds the state of the files to view->pg. */
 void conf_fill_view(struct pg_conf *conf, struct view *view);
 

@@ -90,8 +90,8 @@ struct pg_facts {
     lsn_t replayed;
     int64_t replayed_timestamp_us; /* of the last replayed transaction; 0: none */
     bool paused;
-    lsn_t latest_end; /* the WAL receiver's latest_end_lsn; LSN_NONE: no receiver */
-    int receiver_pid; /* 0: no WAL receiver is connected */
+    lsn_t latest_end;        /* the WAL receiver's latest_end_lsn; LSN_NONE: no receiver */
+    int receiver_pid;        /* 0: no WAL receiver is connected */
     bool receiver_is_former; /* to another server or slot than the settings name */
     bool streaming;
     /* Streaming now or within the last second. This hides the short gap after each loss of a

@@ -38,6 +38,7 @@ static void set_check_result(struct upstream *upstream, enum upstream_check chec
                              const char *fault)
 {
     upstream->check = check;
+    upstream->checked_at = loop_now(upstream->server->loop);
     text_copy(upstream->fault, sizeof(upstream->fault), fault);
     pg_server_changed(upstream->server);
 }

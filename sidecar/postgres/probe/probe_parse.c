@@ -138,7 +138,8 @@ const char *const probe_main_sql =
     "   coalesce(slot.xmin, catalog_xmin), plugin,"
     "   encode(textsend((pg_identify_object_as_address(1262, datoid, 0)).object_names[1]), 'hex'),"
     "   confirmed_flush_lsn, failover, synced)) FROM pg_get_replication_slots() AS slot WHERE NOT temporary),"
-    " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn, pid, " PROBE_FORMER_RECEIVER_SQL ")"
+    " (SELECT json_build_array(status, received_tli, written_lsn, latest_end_lsn, pid,"
+    " " PROBE_FORMER_RECEIVER_SQL ")"
     "   FROM pg_stat_get_wal_receiver() WHERE pid IS NOT NULL),"
     " current_setting('primary_conninfo') <> '',"
     /* After a restart, a standby reports less WAL than it has flushed until replay has reached the

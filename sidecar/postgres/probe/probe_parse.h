@@ -12,14 +12,14 @@ enum { PROBE_SERVER_INFO_COLUMNS = 5, PROBE_MAIN_COLUMNS = 24 };
 
 /* For a row of pg_stat_get_wal_receiver(): it has another server or slot than the settings name. This
  * reads primary_conninfo as conf.c writes it. The row's own conninfo can be truncated. */
-#define PROBE_FORMER_RECEIVER_SQL \
-    "(status <> 'stopping' AND (current_setting('primary_conninfo') = ''" \
-    " OR sender_port::text <>" \
-    "  substring(current_setting('primary_conninfo') FROM '^port=''([0-9]+)''')" \
-    " OR sender_host <> ALL (string_to_array(" \
+#define PROBE_FORMER_RECEIVER_SQL                                                                  \
+    "(status <> 'stopping' AND (current_setting('primary_conninfo') = ''"                          \
+    " OR sender_port::text <>"                                                                     \
+    "  substring(current_setting('primary_conninfo') FROM '^port=''([0-9]+)''')"                   \
+    " OR sender_host <> ALL (string_to_array("                                                     \
     "  substring(current_setting('primary_conninfo') FROM ' host=''([-.,:_a-zA-Z0-9]+)'''), ','))" \
-    " OR (coalesce(slot_name, '') <> current_setting('primary_slot_name')" \
-    "  AND (current_setting('primary_slot_name') <> ''" \
+    " OR (coalesce(slot_name, '') <> current_setting('primary_slot_name')"                         \
+    "  AND (current_setting('primary_slot_name') <> ''"                                            \
     "   OR NOT starts_with(slot_name, 'pg_walreceiver_')))))"
 
 /* The replication slots, WAL senders and parameters of one probe round. The lists are always

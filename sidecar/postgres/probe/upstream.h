@@ -9,7 +9,7 @@ struct upstream {
     const struct pg_conf *conf;
     struct tool_call *tool;
     struct source *work;
-    struct mono checked_at; /* start of the last check; 0: the next one is due at once */
+    struct mono checked_at; /* start or end of the last check; 0: the next one is due at once */
     lsn_t next;             /* the end of the local WAL, where streaming must resume */
     lsn_t removed_lsn;      /* an LSN whose segment the upstream has removed; LSN_NONE: none */
     bool wal_missing, backup_end_lost;

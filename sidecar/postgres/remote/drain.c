@@ -1,5 +1,6 @@
 #include "sidecar/postgres/remote/drain.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,11 +11,20 @@
 #include "sidecar/core/operations/archive_end.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/postgres/remote/remote_query.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
 
 enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 70000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
 enum { VERDICT_LASTS_MS = 500 }; /* for the cycle that it triggers */
+
+/* The reply of one server. */
+struct reply {
+    enum remote_answer answer;
+    unsigned host;            /* its index in the list */
+    char address[LIMIT_NAME]; /* the keyword that selects one of that host's addresses */
+    struct remote_identity identity;
+};
 
 struct drain {
     const struct pg_server *server;
@@ -26,8 +36,11 @@ struct drain {
     struct drain_view seen;
     struct mono not_before;
     uint64_t system_id;
-    uint32_t tli;
+    struct timeline timeline;
     lsn_t position;
+    lsn_t own_end; /* as for remote_is_foreign() */
+    struct reply furthest;
+    enum remote_answer best; /* of the same query */
     struct mono moved_at, advanced_at, verdict_at;
     bool searching;
     struct archive_end search;
@@ -47,18 +60,18 @@ static void finish_check(struct drain *drain, bool advanced, int64_t pause_ms)
 
 /* $1 is the port, followed by pairs of host and connection string. Asks every address of every host
  * at once, because libpq stops at the first one that accepts a connection. Prints a line for each:
- * "<system identifier>|<timeline>|<position>| <on or off>" or psql's error, and then the exit
- * status of pg_isready. That verifies no certificate, since an untrusted server still runs. */
+ * the host's index, the address as a keyword, "<system identifier>|<timeline>|<position>| <on or off>"
+ * or psql's error, and then the exit status of pg_isready. That verifies no certificate, since an untrusted server still runs. */
 static const char identify_script[] =
-    "set -f; port=$1; shift;"
+    "set -f; port=$1; shift; n=0;"
     " ask() { psql -XwtA -d \"$2 $3\" -c IDENTIFY_SYSTEM -c 'SHOW in_hot_standby' 2>&1 &"
     "  pg_isready -q -t 5 -h \"$1\" -p $port -U pgvigil"
     "   -d \"sslrootcert=/nonexistent sslcert=/nonexistent gssencmode=disable $3\";"
     "  status=$?; wait; echo status=$status; };"
     " ask_all() { addresses=$(getent ahosts \"$1\" | while read -r address kind rest; do"
     "   [ \"$kind\" != STREAM ] || echo hostaddr=$address; done);"
-    "  for at in ${addresses:-port=$port}; do echo $(ask \"$1\" \"$2\" $at) & done; wait; };"
-    " while [ $# -gt 0 ]; do ask_all \"$1\" \"$2\" 2>/dev/null & shift 2; done; wait";
+    "  for at in ${addresses:-port=$port}; do echo $n $at $(ask \"$1\" \"$2\" $at) & done; wait; };"
+    " while [ $# -gt 0 ]; do ask_all \"$1\" \"$2\" 2>/dev/null & shift 2; n=$((n + 1)); done; wait";
 
 /* pg_isready also reports "no response" after a TLS alert, and for a server that cannot fork. So
  * libpq's own message, which is not translated here, must agree. */
@@ -75,49 +88,105 @@ static bool is_unreachable(const char *line)
     return false;
 }
 
-static enum remote_answer parse_remote_reply(struct drain *drain, char *line)
+static struct reply parse_reply(const struct drain *drain, const char *line)
 {
-    char *field[4] = { line };
-    lsn_t position = LSN_NONE;
+    struct reply reply = { .answer = REMOTE_REFUSES };
+    char *rest;
+    int len = 0;
+    reply.host = (unsigned)strtoul(line, &rest, 10);
+    _Static_assert(LIMIT_NAME == 64, "the width below");
+    (void)sscanf(rest, " %63s %n", reply.address, &len);
     if (is_unreachable(line))
-        return REMOTE_UNREACHABLE;
-    for (size_t i = 1; i < 4; i++) {
-        char *bar = strchr(field[i - 1], '|');
-        if (bar == NULL)
-            return REMOTE_REFUSES;
-        *bar = '\0';
-        field[i] = bar + 1;
+        reply.answer = REMOTE_UNREACHABLE;
+    else if (!remote_parse_identity(rest + len, &reply.identity))
+        return reply;
+    else if (reply.identity.system_id != drain->system_id ||
+             reply.identity.tli < drain->timeline.tli)
+        reply.answer = REMOTE_UNREACHABLE;
+    else
+        reply.answer =
+            text_starts_with(reply.identity.rest, " off") ? REMOTE_IS_PRIMARY : REMOTE_IS_STANDBY;
+    return reply;
+}
+
+static bool is_further(const struct reply *a, const struct reply *b)
+{
+    if (a->answer != REMOTE_IS_PRIMARY && a->answer != REMOTE_IS_STANDBY)
+        return false;
+    if (a->identity.tli != b->identity.tli)
+        return a->identity.tli > b->identity.tli;
+    return a->identity.position > b->identity.position ||
+           (a->identity.position == b->identity.position && a->answer == REMOTE_IS_PRIMARY);
+}
+
+static const char *host_at(const struct drain *drain, size_t i)
+{
+    const struct standby_cluster *standby = &drain->server->settings->standby;
+    return i < standby->hosts.n ? standby->hosts.item[i] : standby->host;
+}
+
+/* `history` is NULL if it is not known, which holds up nothing. */
+static void conclude_query(struct drain *drain, const struct timeline *history)
+{
+    const struct reply *furthest = &drain->furthest;
+    bool changed = drain->best != drain->seen.remote;
+    drain->seen.remote = drain->best;
+    if (furthest->identity.tli != 0) {
+        drain->seen.remote_timeline = furthest->identity.tli;
+        drain->seen.remote_end = furthest->identity.position;
     }
-    if (!lsn_parse(field[2], &position))
-        return REMOTE_REFUSES;
-    uint32_t tli = (uint32_t)strtoul(field[1], NULL, 10);
-    if (strtoull(field[0], NULL, 10) != drain->system_id || tli < drain->tli)
-        return REMOTE_UNREACHABLE;
-    if (tli > drain->seen.remote_timeline ||
-        (tli == drain->seen.remote_timeline && position > drain->seen.remote_end)) {
-        drain->seen.remote_timeline = tli;
-        drain->seen.remote_end = position;
-    }
-    return text_starts_with(field[3], " off") ? REMOTE_IS_PRIMARY : REMOTE_IS_STANDBY;
+    drain->seen.foreign =
+        history != NULL &&
+        remote_is_foreign(history, furthest->identity.position,
+                          furthest->answer == REMOTE_IS_PRIMARY, &drain->timeline, drain->own_end);
+    finish_check(drain, changed, changed ? 0 : RETRY_MS);
+}
+
+static void on_history(void *arg, const struct tool_result *result)
+{
+    struct drain *drain = arg;
+    struct timeline history = { .tli = drain->furthest.identity.tli };
+    struct err err = { .code = ERR_OK };
+    enum err_code code = remote_parse_history(result, &history, &err);
+    if (code != ERR_OK)
+        log_warn("promotion: could not compare the remote's timeline history: %s", err.text);
+    conclude_query(drain, code == ERR_OK ? &history : NULL);
+}
+
+/* A position means nothing on another timeline with the same number. */
+static void ask_history(struct drain *drain)
+{
+    const struct reply *furthest = &drain->furthest;
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    remote_conninfo(drain->server, host_at(drain, furthest->host), false, &conninfo);
+    text_addf(&conninfo, " %s", furthest->address);
+    tool_call_free(drain->tool);
+    drain->tool = remote_ask_history(drain->server, text_str(&conninfo), furthest->identity.tli,
+                                     on_history, drain);
 }
 
 static void on_remote_answers(void *arg, const struct tool_result *result)
 {
     struct drain *drain = arg;
-    enum remote_answer best = REMOTE_UNASKED;
     const char *at = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
     log_debug("promotion: the remote replied: %s", result->output);
+    drain->best = REMOTE_UNASKED;
+    drain->furthest = (struct reply){ .answer = REMOTE_UNASKED };
     while (*at != '\0') {
         char line[LIMIT_LOG_LINE];
         size_t len = strcspn(at, "\n");
         (void)text_copy(line, len < sizeof(line) ? len + 1 : sizeof(line), at);
-        enum remote_answer answer = parse_remote_reply(drain, line);
-        best = answer > best ? answer : best;
+        const struct reply reply = parse_reply(drain, line);
+        if (is_further(&reply, &drain->furthest))
+            drain->furthest = reply;
+        drain->best = reply.answer > drain->best ? reply.answer : drain->best;
         at += len + (at[len] == '\n');
     }
-    bool changed = best != drain->seen.remote;
-    drain->seen.remote = best;
-    finish_check(drain, changed, changed ? 0 : RETRY_MS);
+    uint32_t tli = drain->furthest.identity.tli;
+    if (tli > 1)
+        ask_history(drain);
+    else
+        conclude_query(drain, tli == 1 ? &(struct timeline){ .tli = 1 } : NULL);
 }
 
 /* Asks each remote host for its WAL position: after a demotion, any of them may be furthest
@@ -132,16 +201,8 @@ static void query_remote_hosts(struct drain *drain)
     arguments_add(&arguments, "%d", (int)standby->port);
     for (size_t i = 0; i == 0 || i < standby->hosts.n; i++) {
         auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-        const struct conf_target target = {
-            .login = &drain->server->config->postgresql.replication,
-            .host = standby->hosts.n > 0 ? standby->hosts.item[i] : standby->host,
-            .port = (int)standby->port,
-            .application_name = "pgvigil_reach",
-            .version = pg_server_version(drain->server),
-            .walsender = true,
-        };
-        pg_server_conninfo(drain->server, REMOTE_NAME, &target, &conninfo);
-        arguments_add(&arguments, "%s", target.host);
+        remote_conninfo(drain->server, host_at(drain, i), false, &conninfo);
+        arguments_add(&arguments, "%s", host_at(drain, i));
         arguments_add(&arguments, "%s", text_str(&conninfo));
     }
     drain->tool =
@@ -212,17 +273,17 @@ static void track_position(struct drain *drain, const struct view *view)
 {
     uint64_t size = drain->search.segment_size;
     const struct pg_view *pg = &view->pg;
-    if (pg->position == drain->position && pg->timeline.tli == drain->tli)
+    if (pg->position == drain->position && pg->timeline.tli == drain->timeline.tli)
         return;
-    if (size != 0 &&
-        (pg->position / size != drain->position / size || pg->timeline.tli != drain->tli)) {
+    if (size != 0 && (pg->position / size != drain->position / size ||
+                      pg->timeline.tli != drain->timeline.tli)) {
         if (drain->searching)
             cancel_check(drain);
         if (drain->seen.archive != ARCHIVE_HAS_MORE)
             drain->seen.archive = ARCHIVE_UNCHECKED;
     }
     drain->position = pg->position;
-    drain->tli = pg->timeline.tli;
+    drain->timeline = pg->timeline;
     drain->system_id = pg->system_id;
     drain->moved_at = drain->advanced_at = view->now;
 }
@@ -233,6 +294,7 @@ static void continue_checks(struct drain *drain, const struct view *view)
     bool answered = seen->remote == REMOTE_IS_PRIMARY || seen->remote == REMOTE_IS_STANDBY;
     if (!promotion_has_remote_wal(view)) {
         drain->searching = false;
+        drain->own_end = remote_own_end(view);
         if (!answered)
             query_remote_hosts(drain);
     } else if (view->policy.remote_archive && drain->found->control_known) {

@@ -42,11 +42,11 @@ struct pg_op {
     bool source_recovers;  /* the source may be in recovery, and need not be a primary */
     lsn_t source_position; /* the WAL position that member step.name publishes */
     bool nostream;         /* this member's nostream tag */
-    uint64_t system_id;               /* the cluster's system identifier; 0: not known */
-    lsn_t position;                   /* of this member's WAL */
+    uint64_t system_id;    /* the cluster's system identifier; 0: not known */
+    lsn_t position;        /* of this member's WAL */
     uint32_t timeline, used_timeline; /* this member's, and the last that may be in use (V3) */
     bool repository;                  /* WAL is archived to the built-in backup repository */
-    bool restart; /* an administrator has requested a restart */
+    bool restart;                     /* an administrator has requested a restart */
     bool reinit;                      /* an administrator has requested a reinit */
     bool from_leader;                 /* that reinit must use pg_basebackup from the leader */
     uint64_t predecessor;             /* the system identifier before an upgrade; 0: none */

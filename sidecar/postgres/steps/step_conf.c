@@ -257,11 +257,10 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
 
 static void poll_settings(struct pg_op *op)
 {
-    op_query(
-        op,
-        "SELECT " PG_LOAD_TIME ", current_setting('synchronous_standby_names'),"
-        " current_setting('primary_conninfo'), current_setting('max_standby_streaming_delay')",
-        SHOWN_COLUMNS, after_settings_polled);
+    op_query(op,
+             "SELECT " PG_LOAD_TIME ", current_setting('synchronous_standby_names'),"
+             " current_setting('primary_conninfo'), current_setting('max_standby_streaming_delay')",
+             SHOWN_COLUMNS, after_settings_polled);
 }
 
 /* Calls then() once the reload is in effect. If an error in the files blocks the reload, rewrite()

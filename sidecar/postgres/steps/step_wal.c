@@ -48,8 +48,7 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     return ERR_OK;
 }
 
-static void run_waldump(struct pg_op *op, enum err_code code,
-                                         const struct err *err)
+static void run_waldump(struct pg_op *op, enum err_code code, const struct err *err)
 {
     (void)code, (void)err;
     pg_read_wal_up_to(op, op->step.lsn, NULL, after_waldump);

@@ -103,6 +103,9 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     if (op->remote) {
         const struct standby_cluster *standby = &op->server->settings->standby;
         memcpy(op->host, standby->host, sizeof(op->host));
+        if (view->remote.foreign &&
+            (op->step.kind == STEP_START_STANDBY || op->step.kind == STEP_FOLLOW))
+            op->host[0] = '\0'; /* its stream would overwrite the local WAL */
         op->port = (int)standby->port;
         op->source_recovers = true; /* a rewind follows only once remote_watch saw a primary */
     }

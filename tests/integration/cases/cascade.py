@@ -1,12 +1,14 @@
 """The tags replicatefrom and nostream (docs/replication/standbys.md)."""
 import json
+import signal
 
 from lab import backup
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, slots, wait_archived, write_segments
-from scenarios.members import streaming, up_three
-from scenarios.rejoin import ASYNC, start
+from scenarios.members import restart_sidecar, streaming, up_three
+from scenarios.rejoin import ASYNC, PGDATA, start
 from scenarios.restore import SOURCE, archive_all
 from scenarios.standbys import set_tags, wait_source
 
@@ -79,6 +81,25 @@ def cascade_switchover(context):
 @case("upstream-changes-between-timelines")
 def upstream_changes_between_timelines(context):
     """The WAL receiver waits at a timeline's end while recovery reads the archive. It must not keep its connection."""
+    change_upstream_between_timelines(context, lambda leaf, primary: set_tags(context.cluster, leaf, replicatefrom=primary.name))
+
+
+@case("upstream-change-interrupted")
+def upstream_change_interrupted(context):
+    """The same, if the sidecar has died right after the reload."""
+    def change(leaf, primary):
+        leaf.signal(SIDECAR, signal.SIGSTOP)
+        relay = context.cluster.leader()
+        leaf.configure({**context.cluster.config_of(leaf), "tags": {"replicatefrom": primary.name}})
+        leaf.exec("sed", "-i", "-e", f"/^# upstream:/s/ {relay.name} / {primary.name} /",
+                  "-e", f"/^# upstream:\\|^primary_conninfo/s/{relay.ip}/{primary.ip}/", f"{PGDATA}/postgresql.conf")
+        leaf.sql("select pg_reload_conf()")
+        restart_sidecar(leaf)
+        wait_for("its slot", lambda: leaf.name in slots(primary), 30, 0.2)
+    change_upstream_between_timelines(context, change)
+
+
+def change_upstream_between_timelines(context, change):
     hold = "case %f in *.history) ;; *) while [ -e /tmp/hold ]; do touch /tmp/held; sleep 0.1; done; esac"
     parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "restore_command": f"{hold}; cp /shared/%f %p"}
     cluster, primary, leaf, relay = up_three(context, shared=True, dcs={"postgresql": {"parameters": parameters}})
@@ -93,7 +114,7 @@ def upstream_changes_between_timelines(context):
              and leaf.sql("select status from pg_stat_wal_receiver") == [("waiting",)], 30, 0.1)
     wait_source(primary, relay)
     wait_archived(cluster, write_segments(relay, 1))
-    set_tags(cluster, leaf, replicatefrom=primary.name)
+    change(leaf, primary)
     wait_for("the new setting", lambda: f"'{primary.ip}'" in leaf.sql("show primary_conninfo")[0][0], 30, 0.1)
     leaf.exec("rm", "/tmp/hold")
     wait_for("the new upstream", lambda: streaming(primary) == [leaf.name], 30, 0.2)

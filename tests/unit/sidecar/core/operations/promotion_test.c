@@ -4,6 +4,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -182,6 +183,8 @@ static struct peer *stopped_on_later_timeline(void)
 START_TEST(a_later_timeline_outlasts_its_members_restart)
 {
     struct peer *peer = stopped_on_later_timeline();
+    view.dcs.reserved_timeline = other_timelines_to_reserve(&view);
+    ck_assert_uint_eq(other_timelines_to_reserve(&view), 0);
     peer->member.data_timeline = 0;
     peer->has_key = _i != 0;
     if (_i == 2)
@@ -195,9 +198,8 @@ START_TEST(a_later_timeline_outlasts_its_members_restart)
     (void)promotion_update_memory(&view);
     const struct plan_memory plan = { .flush = LSN_NONE };
     ck_assert_uint_eq(gate_used_timeline(&view, &plan), view.pg.timeline.tli + 1);
-    view.pg.in_recovery = false;
-    (void)promotion_update_memory(&view);
-    ck_assert_uint_eq(view.memory.promotion.member_timeline, 0);
+    view.dcs.reserved_timeline = 0;
+    ck_assert_uint_eq(other_timelines_to_reserve(&view), 0); /* only a standby cluster does */
 }
 END_TEST
 
