@@ -84,6 +84,12 @@ class Site:
     def host_of(self, node: Node) -> str:
         return name_of(node) if self.configuration.dns and node in self.nodes else str(node.ip)
 
+    def member_name(self, node: Node) -> str:
+        """The second site has the first one's names. A site of the latest release would then confirm commits."""
+        if node in self.second_site and not self.configuration.upgrade:
+            return str(self.data[self.second_site.index(node)].name)
+        return str(node.name)
+
     def _edit(self, node: Node, config: dict[str, Any]) -> None:
         wanted = self.configuration
         config["bootstrap"]["dcs"] = wanted.dynamic_settings()
@@ -119,6 +125,7 @@ class Site:
         settings = dataclasses.replace(wanted, archive="none", site_source="none").dynamic_settings()
         settings["postgresql"]["parameters"]["wal_retrieve_retry_interval"] = "1s"
         config["bootstrap"]["dcs"] = settings
+        config["name"] = self.member_name(node)
         if wanted.site_restores:
             source["restore_command"] = ARCHIVE_GET if wanted.archive == "backups" else RESTORE_COMMAND
         if wanted.site_streams:

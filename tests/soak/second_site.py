@@ -85,7 +85,8 @@ class Following:
         while True:
             behind = [node for node in self.members if not self._has_commit(node)]
             alarms = {(node, code): text for node in self.members for code, text in self._alarms(node).items()}
-            commands = {key: argv for key, text in alarms.items() if (argv := command_in(text, key[0].name))}
+            commands = {key: argv for key, text in alarms.items()
+                        if (argv := command_in(text, self.site.member_name(key[0])))}
             if not behind and not commands:
                 return len(self.remedies)
             if [node for node in behind if self.progress.is_made_by(node)]:
@@ -133,7 +134,7 @@ class Following:
                 continue
             self.site.log(f"alarm {code} on {node}: {alarms[node, code]}")
             self.alarms_since[node, code] = now
-            restart = ["restart", node.name, "--force"]
+            restart = ["restart", self.site.member_name(node), "--force"]
             tries_restart = code == "replay-stalled" and " ".join(restart) not in self.remedies
             argv = restart if tries_restart and self._got_unused_file(node) else advised
             try:
@@ -142,7 +143,8 @@ class Following:
                 self.refusal = f"{' '.join(argv)} failed: {error.said or error}"
                 self.site.log(self.refusal)
                 continue
-            note_command(self.site, argv)
+            machines = {self.site.member_name(member): member.name for member in self.site.second_site}
+            note_command(self.site, [machines.get(word, word) for word in argv])
             self.site.log(f"remedy: {' '.join(argv)}")
             self.remedies.append(" ".join(argv))
             self.alarms_since.clear()

@@ -76,16 +76,16 @@ enum upstream_check {
     FIELD(bool, diverged)   /* it streams an earlier timeline, and has replayed past its end */    \
     FIELD(bool, only_one)   /* no other WAL sender has this name */                                \
     FIELD(bool, holds_slot) /* its pid is or was the active_pid of the member's slot */            \
+    FIELD(bool, sync)       /* sync_state is "sync" (or "quorum") */                               \
+    FIELD(int, sync_priority)                                                                      \
+    FIELD(lsn_t, sent)                                                                             \
+    FIELD(lsn_t, flush)                                                                            \
+    FIELD(lsn_t, replay)                                                                           \
     FIELD(int, pid)                                                                                \
     TEXT(address, LIMIT_NAME)                                                                      \
     /* the address of a client that has this name and is not the member; "": there is none */      \
     TEXT(stranger, LIMIT_NAME)                                                                     \
-    FIELD(bool, stranger_confirms) /* such a client reports a flush position */                    \
-    FIELD(bool, sync)              /* sync_state is "sync" (or "quorum") */                        \
-    FIELD(int, sync_priority)                                                                      \
-    FIELD(lsn_t, sent)                                                                             \
-    FIELD(lsn_t, flush)                                                                            \
-    FIELD(lsn_t, replay)
+    FIELD(bool, stranger_confirms) /* such a client reports a flush position */
 struct walsender {
     VIEW_MEMBERS(WALSENDER_FIELDS)
 };

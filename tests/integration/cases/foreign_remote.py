@@ -45,8 +45,8 @@ def sites_of(node):
 
 def wait_not_followed(leader):
     wait_alarm(leader, "reinit-required", f'"pgvigilctl reinit {leader.name}"')
+    assert wait_for("a session", lambda: sites_of(leader), 30) == [("b",)]
     wait_for("the end of the stream", lambda: "replication_state" not in leader.rest("/patroni")[1], 30, 0.2)
-    assert sites_of(leader) == [("b",)]
 
 
 def reinit_site(source, leader, other):

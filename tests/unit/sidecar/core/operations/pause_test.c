@@ -11,6 +11,7 @@ static void paused(struct view *view, void (*situation)(struct view *))
 {
     situation(view);
     view->policy.pause = true;
+    view_edit_peer(view, "b")->asked = true;
     pause_update_memory(view);
 }
 
@@ -234,6 +235,7 @@ START_TEST(failover_from_a_stopped_leader)
     other->state = MEMBER_STOPPED;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
     view_ask_failover(&view, "", "a");
+    view_edit_peer(&view, "c")->asked = true;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
 END_TEST
@@ -258,6 +260,10 @@ START_TEST(only_the_last_leader_reclaims_the_key)
         (struct lease_holder){ .exists = true, .fencing_suspended = true, .lease_gone = true };
     DECIDES(&view, "race", ACT_WAIT);
     view.dcs.leader_exists = true;
+    copy_member_name(view.dcs.leader, "a"); /* its earlier key */
+    pause_update_memory(&view);
+    ck_assert(view.memory.pause.reclaims);
+    copy_member_name(view.dcs.leader, "b");
     pause_update_memory(&view);
     ck_assert(!view.memory.pause.reclaims);
 }

@@ -55,6 +55,37 @@ START_TEST(only_the_end_of_the_archive_counts)
 }
 END_TEST
 
+START_TEST(a_position_in_other_wal_proves_nothing)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    view.pg.position += 56;
+    view.drain.remote_end = view.pg.position;
+    view.drain.foreign = _i == 0;
+    view.remote.foreign = _i == 1;
+    view.pg.standby.wal_exhausted = _i == 2; /* replay has refused what has arrived */
+    view.pg.standby.replayed = view.pg.position - 56;
+    ck_assert(promotion_update_memory(&view) == (_i == 3));
+    ck_assert(is_blocked() == (_i < 2));
+    view.drain = (struct drain_view){ .remote = REMOTE_UNREACHABLE };
+    view.pg.standby.streaming = false;
+    ck_assert(promotion_has_remote_wal(&view));
+}
+END_TEST
+
+START_TEST(a_foreign_remote_has_another_history_or_less_wal)
+{
+    const struct timeline own = { 2, 1, { { 1, 100 } } }, other = { 2, 1, { { 1, 108 } } };
+    const struct timeline later = { 3, 2, { { 1, 100 }, { 2, 900 } } }, first = { .tli = 1 };
+    ck_assert(remote_is_foreign(&other, 900, false, &own, 500));
+    ck_assert(remote_is_foreign(&own, 499, true, &own, 500));
+    ck_assert(!remote_is_foreign(&own, 499, false, &own, 500));
+    ck_assert(!remote_is_foreign(&own, 500, true, &own, 500));
+    ck_assert(!remote_is_foreign(&later, 900, true, &own, 500));
+    ck_assert(!remote_is_foreign(&first, 200, true, &own, 500)); /* a former primary */
+}
+END_TEST
+
 START_TEST(waits_for_what_the_remote_has)
 {
     promoting(true, false);
@@ -519,6 +550,8 @@ int main(void)
     Suite *suite = suite_create("core/promotion");
     TCase *tests = tcase_create("promotion");
     tcase_add_loop_test(tests, only_the_end_of_the_archive_counts, 0, ARCHIVE_ENDS + 1);
+    tcase_add_loop_test(tests, a_position_in_other_wal_proves_nothing, 0, 4);
+    tcase_add_test(tests, a_foreign_remote_has_another_history_or_less_wal);
     tcase_add_test(tests, waits_for_what_the_remote_has);
     tcase_add_test(tests, a_lost_remote_is_not_waited_for);
     tcase_add_test(tests, waits_for_a_member_with_more_wal);

@@ -1,0 +1,143 @@
+/* V4: the last leader does not lead while another member has more of its WAL. */
+#include "sidecar/core/election/last_leader.h"
+
+#include <check.h>
+
+#include "sidecar/core/operations/promotion.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+enum { PAGE = 8192 };
+
+static struct view view;
+
+static struct peer *answers(lsn_t position)
+{
+    struct peer *peer = view_edit_peer(&view, "b");
+    peer->has_key = peer->asked = peer->answered = peer->in_recovery = true;
+    peer->position = peer->replayed = position;
+    peer->timeline = (struct timeline){ .tli = view.pg.timeline.tli };
+    return peer;
+}
+
+static void reclaims(void)
+{
+    view_of_leaderless(&view);
+    view.policy.pause = view.memory.pause.reclaims = view.memory.promotion.last_primary = true;
+    copy_member_name(view.dcs.holder.name, "a");
+    copy_member_name(view.dcs.sync.leader, "a");
+    view.dcs.sync.standbys = view_names("b", NULL);
+}
+
+START_TEST(it_asks_and_yields_to_more_wal)
+{
+    reclaims();
+    if (_i == 1) { /* b is no rival */
+        view.policy.pause = view.memory.pause.reclaims = false;
+        view.dcs.sync.standbys.n = 0;
+    }
+    answers(VIEW_LSN)->asked = false;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).poll_peers);
+    answers(VIEW_LSN);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    answers(VIEW_LSN + 56);
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "failover --candidate b");
+    ck_assert(decision.race_blocked);
+    view.dcs.confirmed_exists = true; /* that refusal would advise a loss */
+    view.dcs.confirmed_lsn = VIEW_LSN + 56;
+    decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "failover --candidate b");
+    view_ask_failover(&view, "", "a");
+    view.dcs.failover.after_leader_loss = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(other_wal_holds_nothing_up)
+{
+    reclaims();
+    view.pg.timeline = view.dcs.confirmed = (struct timeline){ 2, 1, { { 1, 64 } } };
+    view.dcs.history_end = view.pg.timeline.entries[0];
+    struct peer *peer = answers(VIEW_LSN + PAGE);
+    DECIDES(&view, "race", ACT_WAIT);
+    if (_i == 0)
+        peer->answered = false;
+    if (_i == 1)
+        peer->replayed = VIEW_LSN; /* the rest is a part of a record */
+    if (_i == 2)
+        peer->member.upgrade.superseded = true;
+    if (_i == 3) { /* it has diverged */
+        peer->timeline.tli = 1;
+        view.dcs.sync.standbys.n = 0;
+    }
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(delayed_replay_hides_no_commit)
+{
+    reclaims();
+    struct peer *peer = answers(VIEW_LSN + PAGE);
+    peer->replayed = VIEW_LSN;
+    peer->member.replay_waits = true;
+    DECIDES(&view, "race", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(an_interrupted_promotion_goes_on)
+{
+    reclaims();
+    view.policy.pause = view.memory.pause.reclaims = view.memory.promotion.last_primary = false;
+    view.dcs.sync.standbys.n = 0;
+    answers(VIEW_LSN + 56);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(sync_does_not_vouch_for_lost_wal)
+{
+    reclaims();
+    view.dcs.optime = view.pg.position + (lsn_t)_i;
+    (void)promotion_update_memory(&view);
+    ck_assert_int_eq(view_needs_archive(&view), _i);
+}
+END_TEST
+
+START_TEST(a_restart_in_place_reads_its_wal_after_a_pause)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.pause = view.memory.pause.exposed = view.memory.pause.checked = true;
+    view.requests.restart = true;
+    view.pg.down.unmanaged = FACT_FALSE;
+    answers(VIEW_LSN)->asked = false;
+    ck_assert(DECIDES(&view, "read-wal", ACT_WAIT).poll_peers);
+    answers(VIEW_LSN + 56);
+    DECIDES(&view, "read-wal", ACT_READ_WAL);
+    ck_assert_uint_eq(last_leader_required_lsn(&view), VIEW_LSN + 56);
+    view.pg.down.wal_read = true;
+    DECIDES(&view, "read-wal", ACT_RELEASE);
+    view.pg.down.wal_verified_to = VIEW_LSN + 8;
+    DECIDES(&view, "read-wal", ACT_READ_WAL);
+    view.pg.down.wal_verified_to = VIEW_LSN + 56;
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
+    view.pg.down.wal_read = false;
+    view.pg.down.wal_verified_to = LSN_NONE;
+    view.pg.down.clean_stop = true; /* b has only the shutdown record */
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("last_leader");
+    TCase *tests = tcase_create("lost WAL");
+    tcase_add_loop_test(tests, it_asks_and_yields_to_more_wal, 0, 2);
+    tcase_add_loop_test(tests, other_wal_holds_nothing_up, 0, 4);
+    tcase_add_test(tests, delayed_replay_hides_no_commit);
+    tcase_add_test(tests, an_interrupted_promotion_goes_on);
+    tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
+    tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
