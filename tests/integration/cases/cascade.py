@@ -81,7 +81,8 @@ def cascade_switchover(context):
 @case("upstream-changes-between-timelines")
 def upstream_changes_between_timelines(context):
     """The WAL receiver waits at a timeline's end while recovery reads the archive. It must not keep its connection."""
-    change_upstream_between_timelines(context, lambda leaf, primary: set_tags(context.cluster, leaf, replicatefrom=primary.name))
+    change_upstream_between_timelines(
+        context, lambda leaf, primary: set_tags(context.cluster, leaf, replicatefrom=primary.name))
 
 
 @case("upstream-change-interrupted")

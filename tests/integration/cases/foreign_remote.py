@@ -2,7 +2,7 @@
 import json
 
 from lab import copies
-from lab.cluster import wait_for
+from lab.cluster import PASSWORDS, wait_for
 from scenarios import evidence
 from scenarios.members import restart_sidecar, switch, wait_alarm, wait_no_alarms, wait_renewals
 from scenarios.rejoin import catch_up, old_directories, timeline_of
@@ -10,9 +10,12 @@ from scenarios.standby_cluster import answers, hosts, standby_leader, two_sites,
 
 from . import case
 
+LOCAL = "-c synchronous_commit=local"
+
 
 def set_source(node, source):
-    wait_for("the changed setting", lambda: node.rest("/config", "PATCH", {"standby_cluster": source})[0] == 200, 30, 0.2)
+    patch = {"standby_cluster": source}
+    wait_for("the changed setting", lambda: node.rest("/config", "PATCH", patch)[0] == 200, 30, 0.2)
 
 
 def promote(site):
@@ -128,8 +131,8 @@ def set_back(context):
     leader, _ = wait_site(b)
     primary.sql("select pg_switch_wal(); create table rows (site text)")
     copy = cluster.witness
-    copy.exec("sh", "-ec", f"PGPASSWORD=demo-replication pg_basebackup -h {primary.ip} -U replicator -c fast -D /tmp/copy",
-              timeout=120)
+    copy.exec("sh", "-ec", f"PGPASSWORD={PASSWORDS['replicator']} pg_basebackup -h {primary.ip} -U replicator"
+              " -c fast -D /tmp/copy", timeout=120)
     primary.sql("insert into rows select 'b' from generate_series(1, 50000)", timeout=60)
     catch_up(primary, leader)
     copy.exec("sh", "-ec", "cd /tmp/copy; pg_ctl -D . -l log -w start -o '-c hba_file=pg_hba.conf "
@@ -147,26 +150,35 @@ def set_back(context):
 
 @case("remote-first-host-lost")
 def first_host_lost(context):
-    """A site that was promoted for a drill is rewound, although the first host of its remote does not respond."""
-    cluster, a, b = two_sites(context)
-    wait_rows(context.load().stop(), b)
-    primary = cluster.wait_leader()
-    lost = next(node for node in a if node is not primary)
-    leader, other = promote(b)
-    leader.sql("create table drill as select 1", timeout=30)
-    primary.sql("create table kept as select 1", timeout=30)
+    """The site has WAL that the source's failover discards. It is rewound although the former primary stays silent."""
+    cluster, a, b = two_sites(context, dcs={"synchronous_mode_strict": True})
+    context.load().stop()
+    old = cluster.wait_leader()
+    new = next(node for node in a if node is not old)
+    leader, _ = wait_site(b)
+    set_source(leader, {"host": hosts([old, new])})
+    wait_for("the order", lambda: hosts([old, new]) in leader.sql("show primary_conninfo")[0][0], 30)
+    catch_up(old, new)
+    new.cut_wal(old)
+    old.sql("create table discarded ()", options=LOCAL)
+    catch_up(old, leader)
     for node in b:
-        node.cut_ports([lost], [5432])
-    set_source(leader, {"host": hosts([lost, primary])})
+        node.cut_ports([old], [5432])
+    old.kill()
+    wait_for("the promotion", lambda: answers(new, "/primary"), 60, 0.2)
+    new.sql("create table kept as select 1", options=LOCAL, timeout=30)
     wait_for("the rewind", lambda: evidence.planned(leader, "pg_rewind"), 60, 0.5)
-    for node in (leader, other):
-        wait_for("the repair", lambda n=node: n.sql("select to_regclass('drill') from kept") == [(None,)], 150, 0.5)
+    for node in b:
+        wait_for("the repair", lambda n=node: n.sql("select to_regclass('discarded') from kept") == [(None,)], 150, 0.5)
     assert f"pgvigilctl reinit {leader.name}" not in leader.logs()
+    new.heal()
+    old.start()
+    cluster.wait_sync(90, old)
 
 
 @case("given-up-timeline-outlasts-restart")
 def given_up_timeline(context):
-    """Only a member that is down has the source's timeline 2. After a restart, the promotion still skips that number."""
+    """Only a member that is down has the source's timeline 2. After a restart, the promotion still skips it."""
     cluster, a, b = two_sites(context)
     context.load().stop()
     former = cluster.wait_leader()

@@ -18,7 +18,7 @@ def own_sync_names_failover(context):
     writer = context.writer
     primary.kill()
     assert context.cluster.wait_leader(other_than=primary) is standby
-    wait_for("a commit that waits", lambda: standby.sql("select from pg_stat_activity where wait_event = 'SyncRep'"), 30)
+    wait_for("a waiting commit", lambda: standby.sql("select from pg_stat_activity where wait_event = 'SyncRep'"), 30)
     wait_renewals(standby, 2)
     assert not [ack for ack in writer.acks if ack.node == standby.name], "commits were acknowledged without a standby"
     primary.start()

@@ -30,7 +30,7 @@ def wait_left_sync(cluster, primary, stranger):
 
 @case("site-with-standbys-name")
 def site_with_standbys_name(context):
-    """A standby cluster's leader has the synchronous standby's name. It confirms nothing when that standby is cut off."""
+    """A standby cluster's leader has the synchronous standby's name. It confirms nothing in its place."""
     cluster = context.make(data=3, ttl=10)
     cluster.start(cluster.voters)
     cluster.wait_healthy()
