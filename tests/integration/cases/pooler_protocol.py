@@ -49,13 +49,13 @@ def random_messages(context):
 
 @case("pooler-judge-sanitized", soak=True)
 def random_messages_sanitized(context):
-    """The same with 30 seeds from SEED on, and a PgBouncer that is built with the sanitizers."""
+    """The same with ten seeds from SEED on, and a PgBouncer that is built with the sanitizers."""
     flags = "-fsanitize=address,undefined -fno-sanitize=nonnull-attribute -fno-sanitize-recover=all"
     first = int(os.environ.get("SEED") or 100)
     with tempfile.TemporaryDirectory() as folder:
         run("env", f"DEB_CFLAGS_APPEND={flags}", f"DEB_LDFLAGS_APPEND={flags} -static-libasan -static-libubsan",
             str(REPOSITORY / "deploy/pgbouncer/build.sh"), f"{folder}/pgbouncer", timeout=900)
-        return run_judge(context, range(first, first + 30), f"{folder}/pgbouncer")
+        return run_judge(context, range(first, first + 10), f"{folder}/pgbouncer")
 
 
 def run_statement(client, name, *values):

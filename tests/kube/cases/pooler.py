@@ -3,6 +3,8 @@ import base64
 import itertools
 import time
 
+import pytest
+
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.dns import put_dns_on
@@ -15,9 +17,9 @@ from kubelab.poolers import (
     switch_over,
     wait_poolers,
 )
-from kubelab.release import KILL_POSTMASTER, container_status
+from kubelab.release import CHART, KILL_POSTMASTER, container_status
 from kubelab.tls import wait_rollout
-from lab.docker import docker, run
+from lab.docker import CommandFailed, docker, run
 from suite.speed import within
 
 from . import case
@@ -89,6 +91,28 @@ def pooler_rollout(context):
         return maintain(context, [switch_over, delete_primary, delete_primary, change_parameter])
     finally:
         context.installed = None
+
+
+@case("pooler-session-mode", own=True, **{**POOLER, "pooler.mode": "session"})
+def pooler_session_mode(context):
+    """Each client has a backend of its own, also after a switchover. An upgrade without a mode touches no pod."""
+    release, _ = context.up()
+    poolers = wait_poolers(release)
+    uri = release.secret(f"{release.name}-app", "pooler-uri")
+    client = PooledWriter(release).start()
+
+    def sees_only_its_own_state():
+        look = ("-c", "select current_setting('app.tenant', true) is null")
+        return client.exec("psql", uri, "-Atq", *look, "-c", "set app.tenant = 'one'", *look).split() == ["t", "f"]
+    try:
+        assert sees_only_its_own_state() and sees_only_its_own_state()
+        switch_over(release)
+        assert sees_only_its_own_state()
+    finally:
+        client.remove()
+    with pytest.raises(CommandFailed, match="mode is missing"):
+        release.helm("upgrade", release.name, CHART, "--reuse-values", "--set=pooler.mode=")
+    assert wait_poolers(release) == poolers
 
 
 @case("pooler-enabled-later")
