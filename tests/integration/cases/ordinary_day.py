@@ -172,8 +172,7 @@ def session_state(context):
         assert value(writer, "select count(*) from kept") == 0
         with psycopg2.connect(reader.dsn, **login) as connection:
             assert value(connection, "select current_schema") == "public"
-        with pytest.raises(psycopg2.OperationalError):  # PgBouncer cannot apply an empty one again
-            value(reader, "select 1")
+        assert value(reader, "show search_path") == ""
     else:
         with pytest.raises(psycopg2.errors.UndefinedTable):
             value(writer, "select count(*) from kept")
@@ -186,9 +185,8 @@ def session_state(context):
 
     for setting in ("on", "off"):
         primary.sql(f"alter role {APP} set default_transaction_read_only = {setting}")
-        primary.ctl("reconnect")
         assert value(pooler.connect(), "show transaction_read_only") == setting
-        assert value(writer, "show transaction_read_only") == "off"
+        assert value(writer, "show transaction_read_only") == setting
 
     for zone in ("Asia/Calcutta", "US/Eastern"):
         assert value(writer, f"set timezone = '{zone}'; show timezone") == zone
