@@ -2,6 +2,8 @@
 import contextlib
 import os
 import tempfile
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from lab import wire
 from lab.cluster import wait_for
@@ -142,8 +144,26 @@ def default_parameters(_, connect):
     assert connect(DateStyle="ISO").value("show datestyle") == "ISO, MDY"
 
 
+def login_at_a_limit(pooler, connect):
+    """After a reload the pool needs another connection, although busy clients never leave its only one idle."""
+    def keep_busy(client):
+        while not done.is_set():
+            client.value("select pg_sleep(0.02)")
+
+    pooler.console("SET max_user_connections = 1")
+    done = threading.Event()
+    with ThreadPoolExecutor() as threads:
+        busy = threads.map(keep_busy, [connect() for _ in range(4)])
+        try:
+            pooler.cluster.leader().sql("select pg_reload_conf()")
+            assert all(connect().value("select 1") for _ in range(5))
+        finally:
+            done.set()
+        list(busy)
+
+
 PROBES = (unnamed_statement, unnamed_statement_too_large_to_keep, deallocate, statement_settings, failed_copy,
-          tls_pending, statement_replies, negotiate_once, default_parameters)
+          tls_pending, statement_replies, negotiate_once, default_parameters, login_at_a_limit)
 
 
 @case("pooler-protocol")
