@@ -2,7 +2,7 @@
 import signal
 
 from lab.cluster import DATA, wait_for
-from scenarios.members import roles, wait_alarm, wait_no_alarms
+from scenarios.members import psql, roles, wait_alarm, wait_no_alarms
 from scenarios.standbys import wait_commits
 
 from . import case
@@ -26,11 +26,11 @@ def blocked(context):
     new.recreate()
     cluster.wait_healthy()
     cluster.wait_sync(60, standby=new)
-    new.sql(FLOOD, timeout=30)
+    psql(new, FLOOD)
     assert not new.alarms() and not new.metric("pgvigil_log_lines_dropped_total")
 
     new.signal("^cat /tmp/output", signal.SIGSTOP)
-    new.sql(FLOOD, timeout=30)
+    psql(new, FLOOD)
     wait_alarm(new, "log-blocked")
     wait_for("the count", lambda: new.metric("pgvigil_log_lines_dropped_total") > 1000, 30, 0.3)
     wait_for("the member's key", lambda: "pgvigil_log_blocked" in cluster.key(f"members/{new.name}"), 30, 0.2)
