@@ -85,10 +85,20 @@ bool last_leader_decide_wait(const struct view *view, struct decision *decision)
 
 /* ---- a restart in place ---- */
 
-/* Only a pause leaves the server down for long enough that its files can be replaced. */
-static bool files_may_have_changed(const struct view *view)
+/* A pause leaves time to replace the files, and a copy of a running server looks like a crash. */
+static bool may_have_lost_wal(const struct view *view)
 {
-    return view->memory.pause.exposed && view->pg.down.was_primary && !view->pg.in_recovery &&
+    const struct pg_view *pg = &view->pg;
+    return (view->memory.pause.exposed || !pg->down.clean_stop) && pg->down.was_primary &&
+           !pg->in_recovery && cluster_kind(view)->leader_is_primary;
+}
+
+/* Such data would be promoted with the leader key, and so without a leader race. */
+static bool returns_as_standby(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    return view->memory.pause.exposed && view->memory.promotion.last_primary &&
+           ((!pg->down.was_primary && !pg->down.restoring) || pg->in_recovery) &&
            cluster_kind(view)->leader_is_primary;
 }
 
@@ -96,7 +106,7 @@ static const struct peer *find_member_past_verified_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t end = pg->position + (pg->down.clean_stop ? SHUTDOWN_RECORD_MAX : 0);
-    if (!files_may_have_changed(view))
+    if (!may_have_lost_wal(view))
         return NULL;
     return find_member_ahead(view, pg->down.wal_verified_to > end ? pg->down.wal_verified_to : end);
 }
@@ -110,7 +120,9 @@ lsn_t last_leader_required_lsn(const struct view *view)
 
 bool last_leader_decide_check(const struct view *view, struct decision *decision)
 {
-    if (!files_may_have_changed(view))
+    if (returns_as_standby(view))
+        return set_decision(decision, ACT_RELEASE, "the data is no longer that of the primary");
+    if (!may_have_lost_wal(view))
         return false;
     if (decide_ask_members(view, decision, ""))
         return true;

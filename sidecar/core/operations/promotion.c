@@ -256,9 +256,10 @@ bool promotion_update_memory(struct view *view)
     memory->loss_accepted &= !view->lease.owns_key || promotion_is_pending(view);
     if (view->policy.promoting && mono_diff(view->now, memory->raced_at) >= CONSENT_MS)
         memory->loss_accepted = false;
-    memory->last_primary =
-        strcmp(view->dcs.holder.name, view->self) == 0 && !view_other_leads(view) &&
-        (memory->last_primary || (view->pg.down.was_primary && history_is_latest(view)));
+    memory->last_primary = strcmp(view->dcs.holder.name, view->self) == 0 &&
+                           !view_other_leads(view) &&
+                           (memory->last_primary || view_is_primary(view) ||
+                            (view->pg.down.was_primary && history_is_latest(view)));
     if (!view->dcs.leader_exists && !view->lease.owns_key) {
         /* Save these facts now: the promotion rewrites /sync and the holder record. */
         const struct lease_holder *holder = &view->dcs.holder;

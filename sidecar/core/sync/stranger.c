@@ -14,27 +14,39 @@ static bool denies_streaming(const struct peer *peer)
 
 /* A copy of the member's volume has its slot's name too. A key that outlasts its lease comes from a
  * live sidecar, so the sender is not the member's if it goes on confirming WAL that the key lacks. */
+static bool outruns_key(struct stranger_watch *watch, const struct view *view,
+                        const struct peer *peer, const struct walsender *sender)
+{
+    if (watch->denied_pid != sender->pid || peer->member.xlog_location >= watch->denied_flush) {
+        watch->denied_pid = sender->pid;
+        watch->denied_since = view->now;
+        watch->denied_flush = sender->flush;
+    }
+    bool advances = sender->flush > watch->last_flush;
+    watch->last_flush = sender->flush;
+    return advances && mono_true_for(watch->denied_since, view->now, view->policy.ttl_ms * 3 / 2);
+}
+
 static void watch_slot_holder(struct stranger_watch *watch, const struct view *view,
                               const struct peer *peer, const struct walsender *sender)
 {
-    if (sender == NULL || !sender->holds_slot || sender->flush == LSN_NONE ||
-        !denies_streaming(peer)) {
-        *watch = (struct stranger_watch){ .since = watch->since };
-        return;
-    }
-    bool explained = !watch->exposed && peer->member.xlog_location >= watch->denied_flush;
-    if (watch->denied_pid != sender->pid || explained)
-        *watch = (struct stranger_watch){ watch->since, sender->pid, view->now, sender->flush };
-    watch->exposed |= mono_true_for(watch->denied_since, view->now, view->policy.ttl_ms * 3 / 2) &&
-                      sender->flush > watch->last_flush;
-    watch->last_flush = sender->flush;
+    bool confirms = sender != NULL && sender->holds_slot && sender->flush != LSN_NONE;
+    bool denied = confirms && denies_streaming(peer);
+    /* As pg_receivewal does. A standby reports no replay only while it starts, and has a key then. */
+    bool only_stores = confirms && sender->replay == LSN_NONE && !peer->has_key;
+    if (!denied)
+        watch->denied_pid = 0;
+    if (peer->has_key && peer->member.streaming)
+        watch->exposed[0] = '\0';
+    else if (only_stores || (denied && outruns_key(watch, view, peer, sender)))
+        memcpy(watch->exposed, sender->address, sizeof(watch->exposed));
 }
 
 void stranger_fill_view(struct stranger_watch *watch, struct view *view, struct peer *peer)
 {
     const struct walsender *found = view_walsender(view, peer->member.name);
     watch_slot_holder(watch, view, peer, found);
-    if (found != NULL && watch->exposed) {
+    if (found != NULL && watch->exposed[0] != '\0' && strcmp(watch->exposed, found->address) == 0) {
         struct walsender *sender = &view->pg.walsenders[found - view->pg.walsenders];
         memcpy(sender->stranger, sender->address, sizeof(sender->stranger));
         sender->stranger_confirms = true;

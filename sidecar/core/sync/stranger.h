@@ -12,7 +12,8 @@ struct stranger_watch {
     struct mono denied_since;
     lsn_t denied_flush; /* what it had confirmed then */
     lsn_t last_flush;
-    bool exposed;
+    /* The address of a stranger that had the slot, until the member reports that it streams. */
+    char exposed[LIMIT_NAME];
 };
 
 /* Called in every cycle of a primary. Completes the peer and its WAL sender in the view. */

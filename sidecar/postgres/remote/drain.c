@@ -100,8 +100,7 @@ static struct reply parse_reply(const struct drain *drain, const char *line)
         reply.answer = REMOTE_UNREACHABLE;
     else if (!remote_parse_identity(rest + len, &reply.identity))
         return reply;
-    else if (reply.identity.system_id != drain->system_id ||
-             reply.identity.tli < drain->timeline.tli)
+    else if (reply.identity.system_id != drain->system_id)
         reply.answer = REMOTE_UNREACHABLE;
     else
         reply.answer =
@@ -119,6 +118,12 @@ static bool is_further(const struct reply *a, const struct reply *b)
            (a->identity.position == b->identity.position && a->answer == REMOTE_IS_PRIMARY);
 }
 
+/* A host on an earlier timeline has nothing to send. It counts only if its history is foreign. */
+static bool is_outdated(const struct drain *drain, const struct reply *reply)
+{
+    return reply->identity.tli != 0 && reply->identity.tli < drain->timeline.tli;
+}
+
 static const char *host_at(const struct drain *drain, size_t i)
 {
     const struct standby_cluster *standby = &drain->server->settings->standby;
@@ -129,9 +134,8 @@ static const char *host_at(const struct drain *drain, size_t i)
 static void conclude_query(struct drain *drain, const struct timeline *history)
 {
     const struct reply *furthest = &drain->furthest;
-    bool changed = drain->best != drain->seen.remote;
-    drain->seen.remote = drain->best;
-    if (furthest->identity.tli != 0) {
+    enum remote_answer before = drain->seen.remote;
+    if (furthest->identity.tli != 0 && !is_outdated(drain, furthest)) {
         drain->seen.remote_timeline = furthest->identity.tli;
         drain->seen.remote_end = furthest->identity.position;
     }
@@ -139,6 +143,9 @@ static void conclude_query(struct drain *drain, const struct timeline *history)
         history != NULL &&
         remote_is_foreign(history, furthest->identity.position,
                           furthest->answer == REMOTE_IS_PRIMARY, &drain->timeline, drain->own_end);
+    drain->seen.remote =
+        drain->seen.foreign && furthest->answer > drain->best ? furthest->answer : drain->best;
+    bool changed = drain->seen.remote != before;
     finish_check(drain, changed, changed ? 0 : RETRY_MS);
 }
 
@@ -179,7 +186,8 @@ static void on_remote_answers(void *arg, const struct tool_result *result)
         const struct reply reply = parse_reply(drain, line);
         if (is_further(&reply, &drain->furthest))
             drain->furthest = reply;
-        drain->best = reply.answer > drain->best ? reply.answer : drain->best;
+        enum remote_answer answer = is_outdated(drain, &reply) ? REMOTE_UNREACHABLE : reply.answer;
+        drain->best = answer > drain->best ? answer : drain->best;
         at += len + (at[len] == '\n');
     }
     uint32_t tli = drain->furthest.identity.tli;

@@ -42,23 +42,28 @@ struct remote_watch {
     struct mono queried_at;
     struct query query;
     int compared; /* the last stream that needs no further query */
+    bool was_behind;
     struct remote_view result;
 };
 
-/* A primary that was behind stays foreign when its own WAL has grown past this member's. */
-static bool answer_is_foreign(const struct remote_watch *watch)
+/* A primary that was behind stays foreign when its own WAL has grown past this member's, because
+ * nothing in its history shows the difference. */
+static bool judge_answer(struct remote_watch *watch)
 {
     const struct query *query = &watch->query;
-    bool unchanged = watch->result.foreign && timeline_equal(&query->history, &query->own);
-    return query->follows && query->identity.system_id == query->system_id &&
-           (unchanged || remote_is_foreign(&query->history, query->identity.position,
-                                           query->of_primary, &query->own, query->own_end));
+    if (!query->follows || query->identity.system_id != query->system_id)
+        return false;
+    bool foreign = remote_is_foreign(&query->history, query->identity.position, query->of_primary,
+                                     &query->own, query->own_end);
+    watch->was_behind |= foreign && timeline_equal(&query->history, &query->own);
+    return foreign || watch->was_behind;
 }
 
 static void finish_query(struct remote_watch *watch, enum err_code code, const struct err *err)
 {
     const struct query *query = &watch->query;
-    struct remote_view result = { .foreign = code == ERR_OK && answer_is_foreign(watch) };
+    struct remote_view result = { .foreign = code == ERR_OK ? judge_answer(watch)
+                                                            : watch->result.foreign };
     if (code != ERR_OK)
         log_debug("could not read the remote's timeline history: %s", err->text);
     if (code == ERR_OK && query->of_primary) {
@@ -136,7 +141,7 @@ static void reset_watch(struct remote_watch *watch)
     watch->tool = tool_call_free(watch->tool);
     watch->result.system_id = 0;
     watch->result.timeline.tli = watch->result.timeline.n = 0;
-    watch->result.foreign = false;
+    watch->result.foreign = watch->was_behind = false;
     watch->queried_at = (struct mono){ 0 };
 }
 

@@ -46,7 +46,6 @@ struct pg_op {
     lsn_t position;        /* of this member's WAL */
     uint32_t timeline, used_timeline; /* this member's, and the last that may be in use (V3) */
     bool repository;                  /* WAL is archived to the built-in backup repository */
-    bool restart;                     /* an administrator has requested a restart */
     bool reinit;                      /* an administrator has requested a reinit */
     bool from_leader;                 /* that reinit must use pg_basebackup from the leader */
     uint64_t predecessor;             /* the system identifier before an upgrade; 0: none */

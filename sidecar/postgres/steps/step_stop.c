@@ -231,8 +231,7 @@ static void after_unmanaged_stop(struct pg_op *op, const struct tool_result *res
         op_fail_with(op, err.code, &err);
         return;
     }
-    if (result->output[0] != '\0' || op->restart) /* the files may have been replaced (V4) */
-        datadir_changed(op->scan);
+    datadir_changed(op->scan); /* even without a server, the files may have been replaced (V4) */
     unmanaged_set_running(op_state(op, struct unmanaged_stop)->unmanaged, false);
     op_done(op);
 }

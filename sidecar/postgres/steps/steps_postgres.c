@@ -113,7 +113,6 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->timeline = view->pg.timeline.tli;
     op->position = view->pg.position;
     op->repository = view->pg.repository;
-    op->restart = view->requests.restart;
     op->reinit = view->requests.reinit;
     op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };

@@ -122,6 +122,19 @@ def only_at_promotion(context):
     assert sites_of(leader) == [("b",)]
 
 
+@case("foreign-remote-on-earlier-timeline")
+def earlier_timeline(context):
+    """The site has gone on to timeline 3. The source's own timeline 2 still has a row that it lacks."""
+    source, former, leader, other = both_on_timeline_2(context)
+    wait_for("the switchover", lambda: answers(other, "/primary") or switch(leader, other) == 200, 60, 0.5)
+    set_source(other, {"host": hosts([former, source])})
+    leader = standby_leader([leader, other])
+    set_source(leader, None)
+    wait_alarm(leader, "promotion-blocked", "same number")
+    leader.ctl("promote-cluster", "--force", "--accept-loss")
+    assert sites_of(leader) == [("b",)]
+
+
 @case("foreign-remote-set-back")
 def set_back(context):
     """The remote's primary has lost WAL, and goes on with the same timeline. The site keeps its data, and says so."""
@@ -140,7 +153,10 @@ def set_back(context):
     set_source(leader, {"host": copy.ip})
     wait_not_followed(leader)
     copy.sql("insert into rows select 'a' from generate_series(1, 100000)", timeout=60)
-    wait_renewals(leader, 6)
+    copy.exec("pg_ctl", "-D", "/tmp/copy", "-w", "stop")
+    wait_renewals(leader, 4)
+    copy.exec("pg_ctl", "-D", "/tmp/copy", "-l", "/tmp/copy/log", "-w", "restart")
+    wait_renewals(leader, 4)
     wait_not_followed(leader)
     assert not evidence.planned(leader, "move data aside")
     set_source(leader, {"host": hosts(a)})
@@ -150,14 +166,14 @@ def set_back(context):
 
 @case("remote-first-host-lost")
 def first_host_lost(context):
-    """The site has WAL that the source's failover discards. It is rewound although the former primary stays silent."""
+    """The site has WAL that the source's failover discards. It is rewound although two hosts stay silent."""
     cluster, a, b = two_sites(context, dcs={"synchronous_mode_strict": True})
     context.load().stop()
     old = cluster.wait_leader()
     new = next(node for node in a if node is not old)
     leader, _ = wait_site(b)
-    set_source(leader, {"host": hosts([old, new])})
-    wait_for("the order", lambda: hosts([old, new]) in leader.sql("show primary_conninfo")[0][0], 30)
+    set_source(leader, {"host": hosts([old, old, new])})
+    wait_for("the order", lambda: hosts([old, old, new]) in leader.sql("show primary_conninfo")[0][0], 30)
     catch_up(old, new)
     new.cut_wal(old)
     old.sql("create table discarded ()", options=LOCAL)

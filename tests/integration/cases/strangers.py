@@ -95,6 +95,20 @@ def stranger_in_strict_mode(context):
     context.settle()
 
 
+@case("stranger-with-dead-members-slot")
+def stranger_with_dead_members_slot(context):
+    """pg_receivewal takes the name and the slot of a standby that is down, and cannot report anything."""
+    cluster = context.up(ttl=5, dcs={"synchronous_mode_strict": True})
+    context.load()
+    primary, standby = roles(cluster)
+    standby.stop()
+    start_stranger(cluster.witness, primary, standby.name, "--synchronous", "--slot", standby.name)
+    wait_left_sync(cluster, primary, cluster.witness)
+    end_stranger(cluster.witness)
+    standby.start()
+    context.settle()
+
+
 @case("stranger-with-members-slot")
 def stranger_with_members_slot(context):
     """A copy of the standby has its slot too. The member's own report shows that the stream is not its own."""

@@ -128,6 +128,30 @@ START_TEST(a_restart_in_place_reads_its_wal_after_a_pause)
 }
 END_TEST
 
+START_TEST(a_restart_in_place_reads_its_wal_after_a_crash)
+{
+    view_of_lost_postmaster(&view);
+    view.dcs.sync.standbys.n = 0;
+    answers(VIEW_LSN + 56)->member.tags.nofailover = true;
+    DECIDES(&view, "read-wal", ACT_READ_WAL);
+    view.pg.down.wal_read = true;
+    DECIDES(&view, "read-wal", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(data_of_a_standby_gives_up_the_key)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.pause = view.memory.pause.exposed = view.memory.pause.checked = true;
+    view.requests.restart = view.pg.in_recovery = true;
+    view.pg.down.unmanaged = FACT_FALSE;
+    view.pg.down.was_primary = _i;
+    DECIDES(&view, "restart-in-place", ACT_START_STANDBY); /* its promotion was interrupted */
+    view.memory.promotion.last_primary = true;
+    DECIDES(&view, "read-wal", ACT_RELEASE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("last_leader");
@@ -138,6 +162,8 @@ int main(void)
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
     tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
+    tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_crash);
+    tcase_add_loop_test(tests, data_of_a_standby_gives_up_the_key, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

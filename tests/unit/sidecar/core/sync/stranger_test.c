@@ -4,6 +4,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/sync/senders.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
@@ -15,7 +16,7 @@ static struct stranger_watch watch;
 static void begin(void)
 {
     view_of_leader(&view);
-    watch = (struct stranger_watch){ .exposed = false };
+    watch = (struct stranger_watch){ .denied_pid = 0 };
 }
 
 static void add_client(lsn_t flush, bool active)
@@ -84,26 +85,41 @@ START_TEST(names_do_not_matter_without_synchronous_mode)
 }
 END_TEST
 
-enum holder { A_COPY, STREAMING, SILENT, PUBLISHES_POSITION, WITHOUT_KEY, HOLDERS };
+enum holder { A_COPY, STREAMING, SILENT, PUBLISHES_POSITION, WITHOUT_KEY, ONLY_STORES, HOLDERS };
 
 START_TEST(the_members_report_exposes_the_holder_of_its_slot)
 {
     begin();
     struct peer *peer = view_edit_peer(&view, "b");
     struct walsender *sender = view_edit_walsender(&view, "b");
-    *sender = (struct walsender){ "b", .holds_slot = true, .pid = 7, .address = "10.0.0.9",
-                                  .flush = VIEW_LSN };
+    *sender = (struct walsender){ "b",
+                                  .holds_slot = true,
+                                  .pid = 7,
+                                  .address = "10.0.0.9",
+                                  .flush = VIEW_LSN,
+                                  .replay = _i == ONLY_STORES ? LSN_NONE : VIEW_LSN };
     peer->member.streaming = _i == STREAMING;
     peer->member.xlog_location = VIEW_LSN - 8;
-    peer->has_key = _i != WITHOUT_KEY;
+    peer->has_key = _i < WITHOUT_KEY;
     for (int second = 0; second <= 2 * VIEW_TTL_MS / 1000; second++) {
-        ck_assert(second > VIEW_TTL_MS / 1000 || !stranger_is_synchronous(&view));
+        ck_assert(second > VIEW_TTL_MS / 1000 || _i == ONLY_STORES ||
+                  !stranger_is_synchronous(&view));
         if (_i == PUBLISHES_POSITION)
             peer->member.xlog_location = sender->flush;
         sender->flush += _i == SILENT ? 0 : 8;
         (void)alarm_after(1000);
     }
-    ck_assert_int_eq(stranger_is_synchronous(&view), _i == A_COPY);
+    bool exposed = _i == A_COPY || _i == ONLY_STORES;
+    ck_assert_int_eq(stranger_is_synchronous(&view), exposed);
+
+    peer->has_key = true; /* the client reconnects, and then the member does */
+    peer->member.streaming = false;
+    for (int pid = 8; pid <= 9; pid++) {
+        *sender = (struct walsender){ "b", .holds_slot = true, .pid = pid, .flush = VIEW_LSN };
+        text_copy(sender->address, sizeof(sender->address), pid == 8 ? "10.0.0.9" : "10.0.0.2");
+        (void)alarm_after(0);
+        ck_assert_int_eq(stranger_is_synchronous(&view), exposed && pid == 8);
+    }
 }
 END_TEST
 
