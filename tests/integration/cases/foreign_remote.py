@@ -74,7 +74,7 @@ def through_config(context):
     wait_alarm(leader, "promotion-blocked", "same number")
     wait_renewals(leader, 2)
     assert leader.sql("select pg_is_in_recovery()") == [(True,)]
-    leader.ctl("demote-cluster", "--force", "--host", hosts([former, source]))
+    leader.ctl("demote-cluster", "--force", "--accept-loss", "--host", hosts([former, source]))
     reinit_site(source, leader, other)
 
 
@@ -155,7 +155,7 @@ def set_back(context):
     copy.sql("insert into rows select 'a' from generate_series(1, 100000)", timeout=60)
     copy.exec("pg_ctl", "-D", "/tmp/copy", "-w", "stop")
     wait_renewals(leader, 4)
-    copy.exec("pg_ctl", "-D", "/tmp/copy", "-l", "/tmp/copy/log", "-w", "restart")
+    copy.exec("sh", "-ec", "cd /tmp/copy; pg_ctl -D . -l log -w restart")
     wait_renewals(leader, 4)
     wait_not_followed(leader)
     assert not evidence.planned(leader, "move data aside")
