@@ -258,7 +258,7 @@ static void check_poolers(struct check *check, const char *name)
             check,
             (struct finding){
                 LEVEL_WARNING, "pooler-search-path", name,
-                "Use pgvigil's image, or build its PgBouncer with deploy/pgbouncer/build.sh and set pgbouncer.bin." },
+                "Upgrade that pooler, remove pgbouncer.bin from its file, and restart it." },
             "the PgBouncer of pooler %s is not pgvigil's build, so a value that a client gives search_path can run as SQL",
             json_string_at(risks, "search_path"));
 }
