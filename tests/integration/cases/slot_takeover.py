@@ -108,6 +108,30 @@ def keeps_row_or_alarms(leader, name, row):
     return False
 
 
+def recover_from_former_primary(context, old, new):
+    """A slot is declared only after a switchover has left it behind. The switch back recovers every row."""
+    cluster = context.cluster
+    cluster.wait_sync(90, standby=new)
+    for name in json.loads(cluster.key("config"))["slots"]:
+        wait_synchronized(new, name)
+    old.sql(CREATE, "left", False, timeout=60)
+    rows = {("left", 0, number) for number in range(20)}
+    for row in rows:
+        old.sql("insert into load values (%s, %s, %s)", *row)
+    wait_for("the slot in /status", lambda: '"left"' in cluster.key("status"), 30, 0.1)
+    position = slots_of(old)["left"]
+    switch_over(context, old, new)
+    cluster.wait_sync(90, standby=old)
+    (written,), = new.sql("select (pg_current_wal_lsn() - '0/0')::bigint")
+    wait_for("the successor's /status", lambda: json.loads(cluster.key("status"))["optime"] > written, 30, 0.1)
+    patch(cluster, {"slots": {"left": CDC}})
+    wait_alarm(new, "slot-failing", f"--candidate {old.name}")
+    wait_alarm(old, "slot-failing", "no usable slot")  # it has acted on the published position
+    switch_over(context, new, old)
+    assert slots_of(old)["left"] == position
+    assert rows <= consume(old, "left")
+
+
 @case("slots-just-created")
 def just_created(context):
     """The primary changes as soon as a slot exists or is declared. The successor has it, or raises an alarm."""
@@ -137,6 +161,7 @@ def just_created(context):
         assert cluster.wait_leader(40, other_than=old) is new
         kept.append(keeps_row_or_alarms(new, name, row))
         old, new = new, old
+    recover_from_former_primary(context, old, new)
     context.settle()
     return f"kept: {kept}"
 

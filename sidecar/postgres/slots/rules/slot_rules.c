@@ -546,7 +546,7 @@ static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struc
 {
     lsn_t former = status_slot_position(input->status, spec->name);
     if (slot == NULL && was_lost_in_failover(input, spec->name))
-        return former > SLOT_ANNOUNCED ? former : input->view->pg.position;
+        return former > SLOT_ANNOUNCED ? former : SLOT_POSITION_LOST;
     if (slot == NULL)
         return status_slot_position(input->announced, spec->name);
     if (!slot_matches_declaration(spec, slot)) /* its database may be about to be renamed */
@@ -556,7 +556,7 @@ static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struc
         return slot->confirmed_lsn;
     if (former != LSN_NONE)
         return former;
-    return slot->lost ? input->view->pg.position : SLOT_ANNOUNCED;
+    return slot->lost ? SLOT_POSITION_LOST : SLOT_ANNOUNCED;
 }
 
 static lsn_t physical_slot_status_lsn(const struct slot_input *input, const char *name)

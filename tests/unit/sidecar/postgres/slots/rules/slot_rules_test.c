@@ -304,6 +304,26 @@ START_TEST(slot_declared_just_before_a_failover_is_not_replaced)
 }
 END_TEST
 
+START_TEST(last_copy_of_a_lost_slot_is_not_advanced)
+{
+    auto_status struct status published = { .optime = LSN_NONE };
+    const struct view standby = view;
+    lead();
+    declare("cdc", true);
+    if (_i == 0)
+        status_add_slot(&status, "cdc", SLOT_ANNOUNCED);
+    else
+        status_add_undeclared(&status, "cdc");
+    slot_rules_build_status(&scene, &published);
+    status_copy(&status, &published);
+    view = standby; /* the former primary */
+    facts.in_recovery = true;
+    add_slot("cdc", true);
+    PLANS("seed cdc");
+    ck_assert_str_eq(slot_copies_compare(&scene).saves, "cdc");
+}
+END_TEST
+
 START_TEST(spare_comes_before_everything_else)
 {
     char name[LIMIT_NAME];
@@ -502,6 +522,7 @@ int main(void)
     tcase_add_test(tcase, lost_logical_slot_is_not_replaced);
     tcase_add_test(tcase, logical_slot_is_listed_before_it_is_created);
     tcase_add_test(tcase, slot_declared_just_before_a_failover_is_not_replaced);
+    tcase_add_loop_test(tcase, last_copy_of_a_lost_slot_is_not_advanced, 0, 2);
     tcase_add_test(tcase, spare_comes_before_everything_else);
     tcase_add_test(tcase, standby_synchronizes);
     tcase_add_loop_test(tcase, standby_copies, 0, 2);
