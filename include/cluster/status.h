@@ -31,7 +31,8 @@ struct status {
     bool reports_unusable;
     size_t n_unusable, unusable_capacity;
     struct slot_position *unusable;
-    /* "pgvigil_undeclared_slots": the primary's other logical slots. Sorted by name. */
+    /* "pgvigil_undeclared_slots": the primary's other logical slots, and those that a change of the
+     * primary has lost. Sorted by name. */
     size_t n_undeclared, undeclared_capacity;
     struct slot_position *undeclared;
     bool slot_sync; /* "pgvigil_slot_sync": the logical slots are failover slots (PostgreSQL 17) */

@@ -588,6 +588,21 @@ static void add_undeclared_slots(const struct slot_input *input, struct status *
     }
 }
 
+/* A predecessor's slot may also be declared long after the failover that lost it. A standby cluster
+ * has given up its logical slots. */
+static void add_lost_undeclared_slots(const struct slot_input *input, struct status *status)
+{
+    const struct status *former = input->status;
+    if (input->leader_is_standby)
+        return;
+    for (size_t i = 0; i < former->n_undeclared && status->n_undeclared < LIMIT_PERMANENT_SLOTS;
+         i++) {
+        const char *name = former->undeclared[i].name;
+        if (was_lost_in_failover(input, name) && !status_has_slot(status, name))
+            status_add_undeclared(status, name);
+    }
+}
+
 void slot_rules_build_status(const struct slot_input *input, struct status *status)
 {
     struct slot_member member;
@@ -608,6 +623,7 @@ void slot_rules_build_status(const struct slot_input *input, struct status *stat
             status_mark_unusable(status, spec->name);
     }
     add_undeclared_slots(input, status);
+    add_lost_undeclared_slots(input, status);
     member_slot_name(input->view->self, member.name);
     add_member_slot_status(input, member.name, status);
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);

@@ -76,7 +76,8 @@ static void exempt_slots_from_expiry(const struct slot_records *records,
     }
 }
 
-/* Forgets that this primary has had a slot, once it is gone, undeclared and not in /status. */
+/* Forgets that this primary has had a slot, once it is gone, undeclared and not in /status. An
+ * older /status proves nothing, because a write that lists the slot may be on its way. */
 static void prune_seen_slots(const struct slot_records *records, const struct slot_input *input)
 {
     struct status *seen = records->seen;
@@ -84,6 +85,7 @@ static void prune_seen_slots(const struct slot_records *records, const struct sl
     for (size_t i = 0; i < seen->n_slots; i++)
         if (slot_find_declaration(input, seen->slots[i].name) != NULL ||
             status_has_slot(input->status, seen->slots[i].name) ||
+            input->status->optime <= seen->slots[i].lsn ||
             slots_find(input->facts, seen->slots[i].name) != NULL)
             seen->slots[kept++] = seen->slots[i];
     seen->n_slots = kept;

@@ -304,6 +304,71 @@ START_TEST(slot_declared_just_before_a_failover_is_not_replaced)
 }
 END_TEST
 
+/* A cycle on the primary, up to the /status that it would write. */
+static void publish(struct status *ret_status)
+{
+    slot_tracking_update(&(struct slot_records){ members, managed, &seen, &announced }, &scene);
+    slot_rules_build_status(&scene, ret_status);
+    ret_status->optime = view.pg.position++;
+}
+
+static void write_status_twice(void)
+{
+    auto_status struct status published = { .optime = LSN_NONE };
+    for (int i = 0; i < 2; i++) {
+        publish(&published);
+        status_copy(&status, &published);
+    }
+}
+
+START_TEST(slot_declared_long_after_a_failover_is_not_replaced)
+{
+    lead();
+    status_add_undeclared(&status, "cdc");
+    write_status_twice();
+    declare("cdc", true);
+    write_status_twice();
+    PLANS("complain cdc");
+    add_slot("cdc", true)->failover = true; /* the alarm's remedy */
+    write_status_twice();
+    PLANS("");
+}
+END_TEST
+
+START_TEST(slot_dropped_on_the_primary_is_forgotten)
+{
+    auto_status struct status delayed = { .optime = LSN_NONE }, next = { .optime = LSN_NONE };
+    lead();
+    add_slot("cdc", true);
+    publish(&delayed);
+    facts.n_slots = 0;
+    publish(&next);
+    status_copy(&status, &delayed);
+    write_status_twice();
+    ck_assert_uint_eq(status.n_undeclared + seen.n_slots, 0);
+    declare("cdc", true);
+    PLANS("try cdc");
+}
+END_TEST
+
+START_TEST(lost_names_give_way_to_existing_slots)
+{
+    char name[LIMIT_NAME];
+    lead();
+    for (int i = 0; i < LIMIT_PERMANENT_SLOTS; i++) {
+        snprintf(name, sizeof(name), "lost_%04d", i);
+        status_add_undeclared(&status, name);
+    }
+    add_slot("own", true);
+    write_status_twice();
+    ck_assert_uint_eq(status.n_undeclared, LIMIT_PERMANENT_SLOTS);
+    ck_assert(status_has_slot(&status, "own"));
+    scene.leader_is_standby = view.pg.in_recovery = true;
+    write_status_twice();
+    ck_assert_uint_eq(status.n_undeclared, 1);
+}
+END_TEST
+
 START_TEST(last_copy_of_a_lost_slot_is_not_advanced)
 {
     auto_status struct status published = { .optime = LSN_NONE };
@@ -523,6 +588,9 @@ int main(void)
     tcase_add_test(tcase, logical_slot_is_listed_before_it_is_created);
     tcase_add_test(tcase, slot_declared_just_before_a_failover_is_not_replaced);
     tcase_add_loop_test(tcase, last_copy_of_a_lost_slot_is_not_advanced, 0, 2);
+    tcase_add_test(tcase, slot_declared_long_after_a_failover_is_not_replaced);
+    tcase_add_test(tcase, slot_dropped_on_the_primary_is_forgotten);
+    tcase_add_test(tcase, lost_names_give_way_to_existing_slots);
     tcase_add_test(tcase, spare_comes_before_everything_else);
     tcase_add_test(tcase, standby_synchronizes);
     tcase_add_loop_test(tcase, standby_copies, 0, 2);
