@@ -240,6 +240,10 @@ static void save_snapshots(struct slot_fetch *fetch)
 
 /* ---- preconditions on the standby ---- */
 
+static const char snapshot_too_large[] =
+    "its decoding snapshot is too large to copy. Let the slot's consumer catch up, and "
+    "end long transactions";
+
 /* Returns why the slot cannot be copied, or NULL if the state file and the snapshot give a slot
  * that decodes every change. */
 static const char *why_not_copyable(const struct item *item)
@@ -250,10 +254,14 @@ static const char *why_not_copyable(const struct item *item)
         return "the primary's state file has an unknown format, so it cannot be copied";
     if (slot_file_restart_lsn(&source->file) != source->restart_lsn)
         return "the primary's slot moved while it was being read";
-    if (source->snapshot_too_large)
-        return "its decoding snapshot is too large to copy. Let the slot's consumer catch up, and "
-               "end long transactions";
-    return NULL;
+    return source->snapshot_too_large ? snapshot_too_large : NULL;
+}
+
+/* True if synchronization must replace a slot of this standby's own that is still usable. */
+static bool needs_spare(const struct slot_fetch *fetch, const struct item *item)
+{
+    const struct pg_slot_fact *own = slots_find(current_pg_facts(fetch), item->slot->name);
+    return fetch->seeds && own != NULL && !own->synced && !own->lost;
 }
 
 static const char *find_obstacle(const struct slot_fetch *fetch, const struct item *item,
@@ -263,7 +271,10 @@ static const char *find_obstacle(const struct slot_fetch *fetch, const struct it
         return "this standby lacks the WAL at the slot's restart_lsn, so a failover to it would "
                "lose the slot. Let the slot's consumer catch up";
     if (*PQgetvalue(result, row, 1) != 't')
-        return "all replication slots are in use; raise max_replication_slots";
+        return SLOT_SEED_NO_ROOM;
+    bool has_snapshot = *PQgetvalue(result, row, 2) == 't';
+    if (item->source->snapshot_too_large && !has_snapshot && needs_spare(fetch, item))
+        return snapshot_too_large;
     return fetch->seeds ? NULL : why_not_copyable(item);
 }
 
@@ -285,7 +296,8 @@ static void on_standby_checked(void *arg, const struct session_answer *answer)
 }
 
 /* Checks that this standby has each slot's WAL, and room for it within max_replication_slots. The
- * anchor needs room too, but the slot sync worker's temporary slots give way. */
+ * anchor and a spare need room too, but the slot sync worker's temporary slots give way. The last
+ * column tells whether the standby has the slot's snapshot already, as a former primary may. */
 static void check_standby(struct slot_fetch *fetch)
 {
     auto_text struct text sql = text_new(LIMIT_FRAME / 2);
@@ -295,16 +307,19 @@ static void check_standby(struct slot_fetch *fetch)
         "SELECT upper(lpad(to_hex(at >> 32), 8, '0') || lpad(to_hex(at %% 4294967296 / segment), 8, '0'))"
         " IN (SELECT substr(name, 9) FROM pg_ls_waldir() WHERE octet_length(name) = 24),"
         " (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> wanted AND NOT temporary)"
-        " + %zu < current_setting('max_replication_slots')::int"
+        " + %zu + spares < current_setting('max_replication_slots')::int,"
+        " (pg_stat_file('pg_logical/snapshots/'"
+        " || upper(to_hex(at >> 32) || '-' || to_hex(at %% 4294967296)) || '.snap', true)).size > 0"
         " FROM (SELECT setting::bigint FROM pg_settings WHERE name = 'wal_segment_size') AS s (segment),"
-        " (VALUES (0, '', pg_lsn '0/0')",
+        " (VALUES (0, '', pg_lsn '0/0', 0)",
         fetch->spec.reserved + (fetch->seeds ? 1 : 0));
     for_each_item (fetch)
         if (item->source != NULL)
-            text_addf(&sql, ", (%td, '%s', '%s')", item - fetch->items + 1, item->slot->name,
-                      lsn_format(item->source->restart_lsn, lsn));
-    text_add(&sql, ") AS slots (n, wanted, lsn), LATERAL (SELECT (lsn - '0/0')::bigint) AS p (at)"
-                   " WHERE n > 0 ORDER BY n");
+            text_addf(&sql, ", (%td, '%s', '%s', %d)", item - fetch->items + 1, item->slot->name,
+                      lsn_format(item->source->restart_lsn, lsn), needs_spare(fetch, item));
+    text_add(&sql,
+             ") AS slots (n, wanted, lsn, spares), LATERAL (SELECT (lsn - '0/0')::bigint) AS p (at)"
+             " WHERE n > 0 ORDER BY n");
     session_run(fetch->session, text_str(&sql), QUERY_MS, on_standby_checked, fetch);
 }
 

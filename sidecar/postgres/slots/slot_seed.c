@@ -51,7 +51,8 @@ static bool ends_on_error(struct slot_seed *seed, const struct session_answer *a
 {
     if (answer->code == ERR_OK)
         return false;
-    seed->spec.done(seed->spec.arg, answer->err->text, "");
+    bool full = text_equal(answer->sqlstate, "53400");
+    seed->spec.done(seed->spec.arg, full ? SLOT_SEED_NO_ROOM : answer->err->text, "");
     return true;
 }
 

@@ -12,6 +12,8 @@
 #include "settings/slots.h"
 #include "sidecar/postgres/server.h"
 
+#define SLOT_SEED_NO_ROOM "all replication slots are in use; raise max_replication_slots"
+
 struct slot_seed;
 
 struct slot_seed_spec {

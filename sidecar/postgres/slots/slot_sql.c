@@ -31,16 +31,14 @@ static void add_trial_sql(struct text *sql, const struct slot_spec *slot)
         plugin);
 }
 
-/* An invalidated slot is not worth a spare. With max_replication_slots used up, the checks before
- * the replacement are its only protection. */
+/* An invalidated slot is not worth a spare. If the copy fails, the drop does not run. */
 void slot_sql_replace_by_spare(struct text *sql, const char *name)
 {
     char spare[LIMIT_NAME];
     text_addf(sql,
               "SELECT pg_copy_logical_replication_slot(slot_name, '%s') FROM pg_replication_slots"
               " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery()"
-              " AND invalidation_reason IS NULL AND (SELECT count(*) FROM pg_replication_slots)"
-              " < current_setting('max_replication_slots')::int;"
+              " AND invalidation_reason IS NULL;"
               "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
               " WHERE slot_name = '%s' AND NOT synced AND pg_is_in_recovery()",
               slot_spare_name(name, spare), name, name);

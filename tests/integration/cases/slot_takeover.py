@@ -94,6 +94,26 @@ def replacement_interrupted(context):
         check_stream(context, old, consume(old, name))
 
 
+@case("slots-replacement-without-room")
+def replacement_without_room(context):
+    """A former primary with room for the anchor but not for a spare keeps its slots, and names the remedy."""
+    _, old, new, names = up_with_slots(context, 2, ignored=["mine"])
+    wait_synchronized(new, "mine")
+    switch_over(context, old, new)
+    wait_alarm(old, "slot-failing", "mine")
+    wait_for("the successor's slot", lambda: new.name in slots_of(old), 30, 0.2)
+    old.sql("select pg_create_physical_replication_slot('filler_' || n) from generate_series(1,"
+            " current_setting('max_replication_slots')::int - 1 - %s) n", len(slots_of(old)))
+    old.sql("select pg_drop_replication_slot('mine'), pg_create_physical_replication_slot('filler_0')")
+    wait_alarm(old, "slot-failing", "raise max_replication_slots")
+    assert set(names) <= set(slots_of(old)) - synchronized(old)
+    old.sql("select pg_drop_replication_slot('filler_0')")
+    wait_for(f"the copies on {old}", lambda: set(names) <= synchronized(old), 60, 0.3)
+    old.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name ^@ 'filler'")
+    wait_no_alarms(old)
+    context.settle()
+
+
 def keeps_row_or_alarms(leader, name, row):
     """Returns whether the slot has survived. If it has not, the alarm's remedy is applied."""
     wait_for(f"slot {name} or an alarm on {leader}", lambda: slots_of(leader).get(name) or
