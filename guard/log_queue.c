@@ -29,19 +29,20 @@ static void drop(struct log_queue *queue, const char *bytes, size_t len)
     queue->dropped += lines;
 }
 
-static void write_to_stderr(struct log_queue *queue, const char *bytes, size_t len)
+/* An output that fails, such as a pipe without a reader or a file on a full disk, is tried again, and
+ * so counts as blocked until it works. */
+static void write_to_stderr(const char *bytes, size_t len)
 {
     struct pollfd room = { .fd = STDERR_FILENO, .events = POLLOUT };
     while (len > 0) {
         ssize_t written = write(STDERR_FILENO, bytes, len);
-        if (written < 0 && errno == EAGAIN && poll(&room, 1, -1) == 1)
-            continue;
-        if (written <= 0)
-            break;
-        bytes += written;
-        len -= (size_t)written;
+        if (written > 0) {
+            bytes += written;
+            len -= (size_t)written;
+        } else if (written == 0 || errno != EAGAIN || poll(&room, 1, -1) != 1) {
+            (void)poll(NULL, 0, LOG_POLL_MS);
+        }
     }
-    drop(queue, bytes, len);
 }
 
 static void *writer_thread(void *arg)
@@ -58,7 +59,7 @@ static void *writer_thread(void *arg)
             return NULL;
         len += (size_t)got;
         size_t piece = piece_length(buffer, len);
-        write_to_stderr(queue, buffer, piece);
+        write_to_stderr(buffer, piece);
         len -= piece;
         memmove(buffer, buffer + piece, len);
         queue->written += piece;
@@ -80,13 +81,29 @@ bool log_queue_is_empty(const struct log_queue *queue)
     return queue->written >= queue->added;
 }
 
+/* The verdict on one full queue holds until that on the next, so that a flood is delayed only once. */
+static bool is_too_slow(struct log_queue *queue)
+{
+    if (queue->full_end != 0) {
+        bool late = mono_diff(os_now(), queue->full_at) >= LOG_SLOW_MS;
+        bool done = queue->written >= queue->full_end;
+        if (late || done)
+            queue->slow = late;
+        if (done)
+            queue->full_end = 0;
+    }
+    if (log_queue_is_empty(queue))
+        queue->slow = false;
+    return queue->slow;
+}
+
 bool log_queue_is_blocked(struct log_queue *queue)
 {
     uint64_t written = queue->written;
     if (written != queue->seen_written || log_queue_is_empty(queue))
         queue->progress_at = os_now();
     queue->seen_written = written;
-    return mono_diff(os_now(), queue->progress_at) >= LOG_BLOCKED_MS;
+    return is_too_slow(queue) || mono_diff(os_now(), queue->progress_at) >= LOG_BLOCKED_MS;
 }
 
 static void add_piece(struct log_queue *queue, const char *bytes, size_t len)
@@ -98,7 +115,12 @@ static void add_piece(struct log_queue *queue, const char *bytes, size_t len)
             queue->added += len;
             return;
         }
-        if (blocked || errno != EAGAIN) {
+        bool full = errno == EAGAIN;
+        if (full && queue->full_end == 0) {
+            queue->full_end = queue->added;
+            queue->full_at = os_now();
+        }
+        if (blocked || !full) {
             drop(queue, bytes, len);
             return;
         }

@@ -3,15 +3,16 @@
  * can block on the output, whatever kind of file that is.
  *
  * A slow output slows the writer down, and loses nothing. One that has accepted nothing for
- * LOG_BLOCKED_MS is blocked. Lines that do not fit into the queue are then dropped and counted,
- * because a server that cannot log cannot be promoted or commit. */
+ * LOG_BLOCKED_MS, or needs more than LOG_SLOW_MS for a full queue, is blocked. Lines that do not fit
+ * into the queue are then dropped and counted, because a server that cannot log cannot be promoted
+ * or commit. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/instant.h"
 
-enum { LOG_BLOCKED_MS = 2000, LOG_POLL_MS = 100 };
+enum { LOG_BLOCKED_MS = 2000, LOG_SLOW_MS = 5000, LOG_POLL_MS = 100 };
 
 struct log_queue {
     int ends[2];
@@ -20,6 +21,9 @@ struct log_queue {
     /* The rest belongs to the thread that adds. */
     uint64_t seen_written;
     struct mono progress_at;
+    uint64_t full_end; /* `added` when the queue was full at `full_at`; 0 once that is written */
+    struct mono full_at;
+    bool slow;
 };
 
 /* Call with signals blocked. */

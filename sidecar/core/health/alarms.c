@@ -23,9 +23,9 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
     if (view->guard.log_blocked)
         alarm_raise(
             alarms, ALARM_LOG_BLOCKED,
-            "nothing reads PostgreSQL's log output, so lines are dropped once the queue is full "
+            "PostgreSQL's log output is not read, or too slowly, so lines are dropped once the queue is full "
             "(%" PRId64 " so far), and a switchover to this member is refused. Restart the "
-            "reader, such as journald or the container runtime",
+            "reader, such as journald or the container runtime, or make room for the log file",
             view->guard.log_lines_dropped);
     const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     /* From an upgrade's pause until its clone, a standby has nothing to stream from. */
