@@ -59,8 +59,10 @@ static uint64_t first_named_segment(const struct search *search)
 /* Later files may still be on their way, and the window does not reach them. */
 static struct segments range_to_search(const struct search *search)
 {
-    struct segments range = { .to = (uint64_t)json_int_at(search->agent->instructions,
-                                                          "archived_before") };
+    struct segments range = {
+        .from = segment_of(search, json_object_get(search->catalog, "window_first"), "start_lsn"),
+        .to = (uint64_t)json_int_at(search->agent->instructions, "archived_before"),
+    };
     const json_t *backup;
     size_t i;
     json_array_foreach (json_object_get(search->catalog, "backups"), i, backup) {

@@ -137,11 +137,15 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         bool abandoned = output_is_abandoned(stanza, item, history);
         if (abandoned)
             json_object_set_new(entry, "abandoned", json_true());
+        if (from_s == 0) /* the list may lose it */
+            json_object_set(catalog, "window_first", entry);
         from_s = window_add_backup(from_s, item, &generation,
                                    !abandoned && stop_lsn(item) >= archived_since);
     }
     if (from_s != 0)
         json_object_set_new(catalog, "recoverable_from", json_integer(from_s));
+    else
+        json_object_del(catalog, "window_first");
     if (json_true_at_path(catalog, "verification.ok") &&
         json_int_at_path(catalog, "verification.time") == verified_earlier) {
         json_object_set(catalog, "earlier_verification", json_object_get(catalog, "verification"));

@@ -105,6 +105,16 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 }
 END_TEST
 
+START_TEST(a_long_list_keeps_the_backup_at_which_the_search_for_gaps_begins)
+{
+    auto_json json_t *info = info_of(BACKUP_LISTED_MAX + 10, "0003");
+    auto_json json_t *catalog = NULL;
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    ck_assert_str_eq(json_text_at_path(catalog, "window_first.lsn"), "0/3");
+    ck_assert(output_is_in_window(catalog, json_object_get(catalog, "window_first")));
+}
+END_TEST
+
 /* Repository 2 was upgraded from the system identifier 41 to 42. Repository 5 has only `second`. */
 static json_t *two_repositories(int first_status, int second)
 {
@@ -272,6 +282,7 @@ int main(void)
     tcase_add_test(tests, the_window_needs_continuous_wal);
     tcase_add_test(tests, the_window_skips_abandoned_branches);
     tcase_add_test(tests, a_long_list_is_cut_but_keeps_the_full_backup);
+    tcase_add_test(tests, a_long_list_keeps_the_backup_at_which_the_search_for_gaps_begins);
     tcase_add_loop_test(tests, backups_are_kept_after_damage_or_a_failed_verification, 0, 4);
     tcase_add_test(tests, the_latest_verification_counts);
     tcase_add_test(tests, finds_timelines_of_other_servers);
