@@ -1,4 +1,7 @@
 /* What replication does not copy, and a successor needs: files, locales, some settings and pg_hba. */
+#include <string.h>
+
+#include "cluster/installation.h"
 #include "ctl/doctor/check.h"
 
 /* Returns NULL if the member has not sent one. Members of earlier releases have no such route, and
@@ -32,6 +35,27 @@ static bool contains(const json_t *array, const json_t *value)
     return false;
 }
 
+/* What the primary lacks too is no difference, but an unread database may hide one. */
+static void report_lack(struct check *check, const json_t *member, const char *what, bool on_both)
+{
+    if (!on_both)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "not-installed", name_of(member),
+                "Install the primary's packages and locales on every member, or use one image, before the next failover." },
+            "%s lacks %s, so queries that work now would fail after its promotion", name_of(member),
+            what);
+    else if (text_starts_with(what, INSTALLATION_LACKS_DATABASE))
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_UNKNOWN, "not-checked", name_of(member),
+                "Check that pg_hba admits pgvigil's superuser to that database, and see the server log." },
+            "the database %s could not be read on %s or on the primary",
+            what + strlen(INSTALLATION_LACKS_DATABASE), name_of(member));
+}
+
 static void compare_standby(struct check *check, const json_t *member, const json_t *primary,
                             const json_t *standby)
 {
@@ -39,14 +63,9 @@ static void compare_standby(struct check *check, const json_t *member, const jso
     json_t *item;
     size_t i;
     json_array_foreach (json_object_get(standby, "lacks"), i, item)
-        if (json_is_string(item) && !contains(json_object_get(primary, "lacks"), item))
-            check_add_finding(
-                check,
-                (struct finding){
-                    LEVEL_WARNING, "not-installed", name_of(member),
-                    "Install the primary's packages and locales on every member, or use one image, before the next failover." },
-                "%s lacks %s, so queries that work now would fail after its promotion",
-                name_of(member), json_string_value(item));
+        if (json_is_string(item))
+            report_lack(check, member, json_string_value(item),
+                        contains(json_object_get(primary, "lacks"), item));
     json_object_foreach (json_object_get(primary, "has"), key, item)
         if (json_is_string(item) && json_object_get(json_object_get(standby, "has"), key) == NULL)
             check_add_finding(

@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "cluster/installation.h"
 #include "cluster/rest.h"
 #include "sidecar/postgres/installation/database_walk.h"
 #include "sidecar/postgres/installation/used_files.h"
@@ -128,7 +129,7 @@ static void serve(void *arg, const struct api_control_request *request, struct a
     struct installation *installation = arg;
     const struct database_walk_spec spec = { .server_sql = server_sql,
                                              .sql = inventory_sql,
-                                             .failure_prefix = "-access to the database ",
+                                             .failure_prefix = "-" INSTALLATION_LACKS_DATABASE,
                                              .done = on_walked,
                                              .arg = installation };
     (void)request;

@@ -50,6 +50,8 @@ static const char healthy[] =
 #define ALARM(code) STATUS("b", "pgvigil: {alarms: [{code: " code ", message: m}]}")
 #define LINK(yaml) "replication: [{name: b, streaming: true, " yaml "}]"
 #define CERTIFICATE(yaml) "certificates: {a: {" yaml "}}"
+#define BOTH_LACK(what)                                                                            \
+    "members: {a: {installation: {lacks: [" what "]}}, b: {installation: {lacks: [" what "]}}}"
 #define SILENT "{status: null, error: refused}"
 #define CUT_OFF "{status: {details: {etcd: {reachable: false}}}}"
 
@@ -149,6 +151,8 @@ static const struct {
     { DETAILS("w", "volumes: {etcd: {free: 9}}"), 1, "disk=critical(etcd-disk-low)" },
     { DETAILS("b", "volumes: {data: null}"), 4, "disk=unknown(not-checked)" },
     { DETAILS("b", "old_data_directories: 1"), 3, "disk=warning(old-data)" },
+    { BOTH_LACK("the file x.so"), 0, "" },
+    { BOTH_LACK("access to the database app"), 4, "installation=unknown(not-checked)" },
     { DETAILS("a", "archiving: false"), 0, "archive=skipped()" },
     { DETAILS("a", "backup: null"), 0, "backup=skipped()" },
     { DETAILS("a", "backup: {recoverable_from: null}"), 3, "backup=warning(no-backup)" },
