@@ -1,5 +1,6 @@
 #include "sidecar/postgres/slots/slot_fetch.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,6 +31,7 @@ struct slot_fetch {
     int port;
     size_t n;
     struct item *items;
+    int64_t failover_slots; /* how many the primary has, declared or not */
     struct tool_call *tool;
     struct source *timer, *work;
     struct session *session;
@@ -295,19 +297,39 @@ static void on_standby_checked(void *arg, const struct session_answer *answer)
     save_snapshots(fetch);
 }
 
+/* Synchronization creates every failover slot of the primary that this standby lacks. If
+ * pg_sync_replication_slots() runs out of room while one of them is still temporary, it hangs for
+ * good. */
+static int64_t count_missing_slots(const struct slot_fetch *fetch)
+{
+    const struct pg_facts *facts = current_pg_facts(fetch);
+    int64_t missing = fetch->failover_slots;
+    for (size_t i = 0; i < facts->n_slots; i++)
+        missing -= facts->slots[i].failover || find_item(fetch, facts->slots[i].name) != NULL;
+    return missing;
+}
+
+/* The room that the item needs besides its own. `missing` may include it. */
+static int64_t extra_room(const struct slot_fetch *fetch, const struct item *item, int64_t missing)
+{
+    missing -= slots_find(current_pg_facts(fetch), item->slot->name) == NULL;
+    return (missing > 0 ? missing : 0) + needs_spare(fetch, item);
+}
+
 /* Checks that this standby has each slot's WAL, and room for it within max_replication_slots. The
- * anchor and a spare need room too, but the slot sync worker's temporary slots give way. The last
+ * anchor needs room too, but the slot sync worker's temporary slots give way. The last
  * column tells whether the standby has the slot's snapshot already, as a former primary may. */
 static void check_standby(struct slot_fetch *fetch)
 {
     auto_text struct text sql = text_new(LIMIT_FRAME / 2);
     char lsn[LSN_TEXT_MAX];
+    int64_t missing = count_missing_slots(fetch);
     text_addf(
         &sql,
         "SELECT upper(lpad(to_hex(at >> 32), 8, '0') || lpad(to_hex(at %% 4294967296 / segment), 8, '0'))"
         " IN (SELECT substr(name, 9) FROM pg_ls_waldir() WHERE octet_length(name) = 24),"
         " (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> wanted AND NOT temporary)"
-        " + %zu + spares < current_setting('max_replication_slots')::int,"
+        " + %zu + extra < current_setting('max_replication_slots')::int,"
         " (pg_stat_file('pg_logical/snapshots/'"
         " || upper(to_hex(at >> 32) || '-' || to_hex(at %% 4294967296)) || '.snap', true)).size > 0"
         " FROM (SELECT setting::bigint FROM pg_settings WHERE name = 'wal_segment_size') AS s (segment),"
@@ -315,10 +337,11 @@ static void check_standby(struct slot_fetch *fetch)
         fetch->spec.reserved + (fetch->seeds ? 1 : 0));
     for_each_item (fetch)
         if (item->source != NULL)
-            text_addf(&sql, ", (%td, '%s', '%s', %d)", item - fetch->items + 1, item->slot->name,
-                      lsn_format(item->source->restart_lsn, lsn), needs_spare(fetch, item));
+            text_addf(&sql, ", (%td, '%s', '%s', %" PRId64 ")", item - fetch->items + 1,
+                      item->slot->name, lsn_format(item->source->restart_lsn, lsn),
+                      extra_room(fetch, item, missing));
     text_add(&sql,
-             ") AS slots (n, wanted, lsn, spares), LATERAL (SELECT (lsn - '0/0')::bigint) AS p (at)"
+             ") AS slots (n, wanted, lsn, extra), LATERAL (SELECT (lsn - '0/0')::bigint) AS p (at)"
              " WHERE n > 0 ORDER BY n");
     session_run(fetch->session, text_str(&sql), QUERY_MS, on_standby_checked, fetch);
 }
@@ -368,6 +391,7 @@ static void on_primary_result(void *arg, const struct tool_result *output)
         fail(fetch, err.text);
         return;
     }
+    fetch->failover_slots = json_int_at(result, "failover_slots");
     for_each_item (fetch)
         if (slot_source_covers(result, item->slot->name))
             read_source(result, item);

@@ -33,11 +33,12 @@ void slot_source_query(const char *first, bool failover, struct text *sql)
         " || regexp_replace(restart_lsn::text, '/0*(?=.)', '-') || '.snap', 0, %d, true) AS snapshot)"
         " SELECT json_build_object('first', '%s', 'complete', count(*) = (SELECT count(*) FROM usable),"
         " 'next_xid', pg_snapshot_xmax(pg_current_snapshot())::text::bigint,"
+        " 'failover_slots', (SELECT count(*) FROM pg_replication_slots WHERE %s),"
         " 'slots', json_object_agg(slot_name, slot)) FROM (SELECT *,"
         " sum(length(slot::text) + %d) OVER (ORDER BY wraps, n) AS bytes FROM described) AS sized"
         " WHERE bytes < %d",
         first, SLOTS_MAX, failover ? 0 : LIMIT_SLOT_STATE, LIMIT_SLOT_SNAPSHOT + 1, first,
-        LIMIT_NAME + 8, RESULT_BYTES);
+        failover ? "failover" : "false", LIMIT_NAME + 8, RESULT_BYTES);
 }
 
 json_t *slot_source_parse(const char *output)

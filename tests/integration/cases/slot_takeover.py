@@ -96,7 +96,8 @@ def replacement_interrupted(context):
 
 @case("slots-replacement-without-room")
 def replacement_without_room(context):
-    """A former primary with room for the anchor but not for a spare keeps its slots, and names the remedy."""
+    """A former primary keeps its slots and names the remedy, until it has room for the anchor, a spare, and the
+    primary's undeclared failover slot."""
     _, old, new, names = up_with_slots(context, 2, ignored=["mine"])
     wait_synchronized(new, "mine")
     switch_over(context, old, new)
@@ -104,10 +105,10 @@ def replacement_without_room(context):
     wait_for("the successor's slot", lambda: new.name in slots_of(old), 30, 0.2)
     old.sql("select pg_create_physical_replication_slot('filler_' || n) from generate_series(1,"
             " current_setting('max_replication_slots')::int - 1 - %s) n", len(slots_of(old)))
-    old.sql("select pg_drop_replication_slot('mine'), pg_create_physical_replication_slot('filler_0')")
+    old.sql("select pg_drop_replication_slot('mine')")
     wait_alarm(old, "slot-failing", "raise max_replication_slots")
     assert set(names) <= set(slots_of(old)) - synchronized(old)
-    old.sql("select pg_drop_replication_slot('filler_0')")
+    old.sql("select pg_drop_replication_slot('filler_1')")
     wait_for(f"the copies on {old}", lambda: set(names) <= synchronized(old), 60, 0.3)
     old.sql("select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name ^@ 'filler'")
     wait_no_alarms(old)
