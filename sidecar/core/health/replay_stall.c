@@ -1,5 +1,6 @@
 #include "sidecar/core/health/replay_stall.h"
 
+#include "base/text.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
@@ -225,6 +226,18 @@ void replay_adjust_published_lsns(const struct view *view, struct member *member
 #define NO_WAL_DELIVERED                                                                           \
     "replay has stopped at %s because %s delivers no WAL; see the server log for the cause"
 
+#define WAL_REJECTED                                                                                \
+    "replay has stopped at %s although %s accepts this standby: the WAL there is missing, damaged " \
+    "or differs (see the server log). "
+
+/* A standby that restores the segment of a fork can send an outdated file in its place. PostgreSQL
+ * asks for WAL that it has received only after a restart. */
+static bool streams_from_standby(const struct view *view)
+{
+    return !cluster_kind(view)->leader_is_primary ||
+           !text_equal(view->pg.standby.upstream, view->dcs.leader);
+}
+
 /* A clone is not suggested at first: a WAL receiver needs 20 s for each host that is down. */
 static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, const char *at)
 {
@@ -233,6 +246,7 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
         is_remote_primary_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
     bool restores = view->tags.nostream || pg->standby.replay_wait == REPLAY_RESTORING;
     const char *source = restores ? "restore_command" : "streaming";
+    bool serves = pg->standby.upstream_check == UPSTREAM_SERVES;
     bool lasts = mono_diff(view->now, view->memory.replay.since) >= LONG_STALL_MS;
     if (pg->standby.upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
@@ -243,13 +257,15 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "replay has stopped at %s, and %s has less WAL than that on the same timeline. "
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
-    else if (pg->standby.upstream_check == UPSTREAM_SERVES &&
-             (view->memory.replay.left_behind || (is_running_standby_leader(view) && lasts)))
+    else if (serves && view->memory.replay.left_behind && streams_from_standby(view))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
-                    "replay has stopped at %s although %s accepts this standby: the WAL there is "
-                    "missing, damaged or differs from the upstream's (see the server log). Run "
-                    "\"pgvigilctl reinit %s\"",
-                    at, upstream, view->self);
+                    WAL_REJECTED "Run \"pgvigilctl restart %s\", which fetches it again. If replay "
+                                 "stays there, run \"pgvigilctl reinit %s\"",
+                    at, upstream, view->self, view->self);
+    else if (serves &&
+             (view->memory.replay.left_behind || (is_running_standby_leader(view) && lasts)))
+        alarm_raise(alarms, ALARM_REPLAY_STALLED, WAL_REJECTED "Run \"pgvigilctl reinit %s\"", at,
+                    upstream, view->self);
     else if (!lasts)
         alarm_raise(alarms, ALARM_REPLAY_STALLED, NO_WAL_DELIVERED, at, source);
     else

@@ -477,7 +477,7 @@ def recycled_segment(context):
         fail_over(old, new)
         wait_for("the unused file", lambda: member.logs().count("000000, offset 0") > 5, 60, 0.3)
     wait_same_rows(context, new, leader)
-    wait_alarm(member, "replay-stalled", "missing, damaged or differs")
+    wait_alarm(member, "replay-stalled", f'Run "pgvigilctl restart {member.name}"')
     member.ctl("restart", member.name, "--force")
     wait_same_rows(context, new, member)
     assert not old_directories(member)

@@ -104,6 +104,7 @@ START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
     view.pg.standby.upstream_check = UPSTREAM_SERVES;
     pass(12, true);
     ALARM_SAYS("missing, damaged or differs");
+    ck_assert_ptr_null(strstr(alarm_text(), "restart"));
     ck_assert(!shown().streaming && replay_is_broken(&view));
     view.dcs.leader_exists = false;
     view.pg.standby.upstream_check = UPSTREAM_REFUSES;
