@@ -117,10 +117,15 @@ void slot_sql_add_batch(struct text *sql, const struct slot_tasks *tasks,
                   name);
         break;
     case SLOT_WAKE_SYNC:
-        /* an idle worker sleeps for up to 30 s, and a failed one is down for 10 s */
-        text_add(sql, "SELECT CASE WHEN EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
-                      " WHERE backend_type = 'slotsync worker') THEN pg_reload_conf()::text"
-                      " ELSE pg_sync_replication_slots()::text END WHERE true");
+        /* An idle worker sleeps for up to 30 s, and a failed one is down for 10 s. The function
+         * hangs if it runs out of slots. */
+        text_addf(sql,
+                  "SELECT CASE WHEN EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
+                  " WHERE backend_type = 'slotsync worker') THEN pg_reload_conf()::text"
+                  " WHEN (SELECT count(*) FROM pg_replication_slots) + %zu"
+                  " <= current_setting('max_replication_slots')::int"
+                  " THEN pg_sync_replication_slots()::text END WHERE true",
+                  task->room);
         break;
     case SLOT_SEED:
     case SLOT_COPY:

@@ -153,17 +153,31 @@ static bool member_is_cloning(const struct view *view)
 
 /* ---- tasks ---- */
 
+/* At most so many slots would a synchronization create on this standby. */
+static size_t count_uncopied_slots(const struct slot_input *input)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < input->specs->n; i++)
+        n += input->specs->item[i].logical &&
+             slots_find(input->facts, input->specs->item[i].name) == NULL;
+    for (size_t i = 0; i < input->status->n_undeclared; i++)
+        n += slots_find(input->facts, input->status->undeclared[i].name) == NULL;
+    return n;
+}
+
 struct planning {
     const struct slot_input *input;
     const struct view *view;
     bool leads;
     struct slot_tasks *tasks;
+    size_t uncopied;
 };
 
 static void add_task(struct planning *planning, struct slot_task task)
 {
     task.permanent = slot_find_declaration(planning->input, task.slot.name) != NULL ||
                      slots_is_managed(planning->input->managed, task.slot.name);
+    task.room = planning->uncopied;
     struct slot_tasks *tasks = planning->tasks;
     *list_append(tasks->item, tasks->n, tasks->capacity) = task;
 }
@@ -482,7 +496,8 @@ static void plan_undeclared_slot(struct planning *planning, const struct pg_slot
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
 {
     enum task_role role = slots_task_role(input);
-    struct planning planning = { input, input->view, role == TASK_ROLE_LEAD, tasks };
+    struct planning planning = { input, input->view, role == TASK_ROLE_LEAD, tasks,
+                                 count_uncopied_slots(input) };
     struct slot_member member;
     tasks->n = 0;
     bool no_cluster_state = !input->view->dcs.loaded && input->view->dcs.n_peers == 0;

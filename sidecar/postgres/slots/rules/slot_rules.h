@@ -48,6 +48,7 @@ struct slot_task {
     bool permanent;     /* a failure raises an alarm */
     bool trial;         /* SLOT_CREATE: only find out whether the slot can be created */
     lsn_t lsn;          /* SLOT_ADVANCE: the target; SLOT_WAKE_SYNC: the slot's current LSN */
+    size_t room;        /* SLOT_WAKE_SYNC: the free slots that a synchronization may need */
     const char *why;    /* reason for a drop or an alarm; a static string */
     const char *keeper; /* for an alarm: the member that has a usable copy, or NULL; in the view */
 };

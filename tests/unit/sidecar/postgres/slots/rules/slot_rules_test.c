@@ -417,6 +417,10 @@ START_TEST(standby_synchronizes)
     slot->stale = false;
     slot->synced = true;
     PLANS("wake cdc");
+    ck_assert_uint_eq(tasks.item[0].room, 0);
+    status_add_undeclared(&status, "by_hand");
+    PLANS("wake cdc");
+    ck_assert_uint_eq(tasks.item[0].room, 1);
     slots_start_managing(managed, "cdc");
     specs.n = 0;
     PLANS("");
