@@ -31,6 +31,11 @@ static void print_help(void)
                row->fallback != NULL ? row->fallback : "");
 }
 
+/* Of all builds, only this release's reports own sessions. */
+#define LACKS_FIXES                                                                                \
+    "%s lacks this release's fixes, so clients can get wrong results or lose writes; remove "      \
+    "pgbouncer.bin to use pgvigil's build"
+
 struct version_query {
     struct loop *loop;
     struct pgbouncer_build build;
@@ -71,8 +76,8 @@ static enum err_code query_pgbouncer_build(const char *bin, struct pgbouncer_bui
         code = err_set(err, ERR_INVALID, "%s is PgBouncer %d.%d, and 1.24 or later is required",
                        bin, query.build.version / 100, query.build.version % 100);
     if (code != ERR_OK)
-        return err_wrap(err, "remove pgbouncer.bin to use the PgBouncer that the package and "
-                             "\"make install\" provide, or set it to another");
+        return err_wrap(err, "set pgbouncer.bin to a PgBouncer 1.24 or later, or leave it out if "
+                             "the package or \"make install\" has provided pgvigil's build");
     *ret_build = query.build;
     return ERR_OK;
 }
@@ -92,6 +97,8 @@ static int run_agent(const char *path, struct pooler_config *config, struct pgbo
     struct err err;
     log_info("start: pgvigil-pooler " PGVIGIL_VERSION " for cluster %s, in %s mode", config->scope,
              pooler_config_mode_name(config));
+    if (!build.own_sessions)
+        log_warn("start: " LACKS_FIXES, config->bin);
     struct loop *loop = loop_new();
     if (agent_new(loop, path, config, build, &agent, &err) != ERR_OK) {
         log_error("start: %s; exiting", err.text);
@@ -133,6 +140,8 @@ static int load_config_and_run(const char *path, bool only_check)
         code = err_set(&err, ERR_REFUSED, "PgBouncer does not run as root; use another user");
     if (code != ERR_OK)
         fprintf(stderr, "pgvigil-pooler: %s\n", err.text);
+    else if (only_check && !build.own_sessions)
+        fprintf(stderr, "pgvigil-pooler: warning: " LACKS_FIXES "\n", config->bin);
     if (code != ERR_OK || only_check) {
         pooler_config_free(config);
         return code == ERR_OK ? EXIT_SUCCESS : EXIT_FAILURE;
