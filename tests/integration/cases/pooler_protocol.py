@@ -107,6 +107,83 @@ def statement_settings(_, connect):
         assert run_statement(client, "noon") == [[f"2020-01-01 12:00:00{offset}"]]
 
 
+def step(sql):
+    return parse("", sql) + bind("") + execute()
+
+
+def local_settings(_, connect):
+    """PostgreSQL reports no change that is undone in the same batch."""
+    one, other = connect(TimeZone="UTC"), connect(TimeZone="UTC")
+    one.value("create table dated as select 1 as n")
+    noon = "select '2020-01-01 12:00'::timestamptz from dated"
+    other.ask(parse("noon", noon), SYNC)
+    for change in ("set local timezone = 'Asia/Tokyo'", "select set_config('timezone', 'Asia/Tokyo', true)"):
+        rows_of(one.ask(close("noon"), step("begin"), step(change), parse("noon", noon), step("commit"), SYNC))
+        assert run_statement(other, "noon") == [["2020-01-01 12:00:00+00"]]
+        one.value("analyze dated")  # so the next Bind analyzes the statement again
+        rows_of(one.ask(step("begin"), step(change), bind("noon"), execute(), step("commit"), SYNC))
+        assert run_statement(other, "noon") == [["2020-01-01 12:00:00+00"]]
+
+    one.value("create temp table dated as select 'text' as n")
+    other.value(f"set search_path = {APP}, pg_temp")
+    other.ask(parse("all", "select * from dated"), SYNC)
+    one.value("begin; set local search_path = pg_temp")
+    one.ask(parse("all", "select * from dated"), SYNC)
+    one.value("commit")
+    assert run_statement(other, "all") == [["1"]]
+    other.value("reset search_path; drop table pg_temp.dated")
+
+
+def reset_parameters(_, connect):
+    client = connect(TimeZone="Asia/Tokyo", client_encoding="latin1", application_name="mine")
+    seen = "select concat_ws(' ', " + ", ".join(
+        f"current_setting('{name}')" for name in ("timezone", "client_encoding", "application_name")) + ")"
+    default = connect().value("show timezone")
+    for command in ("reset all", "discard all", "reset timezone"):
+        client.value("set timezone = 'America/Lima'")
+        reports = [reply.body for reply in client.ask(query(command)) if reply.body.startswith(b"TimeZone")]
+        assert reports[-1] == b"TimeZone\0Asia/Tokyo\0"
+        assert client.value(seen) == "Asia/Tokyo LATIN1 mine"
+        assert connect().value("show timezone") == default
+    client.value(f"set timezone = '{default}'; reset work_mem")
+    assert client.value("show timezone") == default
+
+
+def terminate(pooler, connect):
+    """The client closes at once, whether it has a server, waits for one, or waits for its settings."""
+    other, insert = connect(), "insert into parting values (1)"
+    other.value("create table parting (n int)")
+    batches = (query(insert), step(insert) + SYNC, step("begin") + step(insert) + step("commit"),
+               query("copy parting from stdin") + wire.copy_data("1\n") + COPY_DONE)
+    rows = 0
+    for batch in batches:
+        for busy, settings in ((False, {}), (True, {}), (False, {"TimeZone": "Asia/Tokyo"})):
+            with connect(**settings) as client:
+                other.value("begin" if busy else "")
+                client.send(batch, wire.message("X"))
+            other.value("commit")
+            rows += 1
+            wait_for("the row", lambda n=rows: other.value("select count(*) from parting") == str(n), 5, 0.05)
+    with connect() as client:
+        client.send(query("copy parting from stdin"), wire.message("X"))
+    assert other.value("select count(*) from parting") == str(rows)
+    wait_released(pooler)
+
+
+def copy_sync(_, connect):
+    """PostgreSQL answers the Sync within a COPY only if the COPY fails before it reads."""
+    client = connect()
+    client.value("""create table late (n int); create table early (n int);
+        create function refuse() returns trigger language plpgsql as 'begin raise ''no''; end';
+        create trigger refuse before insert on early execute function refuse()""")
+    backend = client.value("select pg_backend_pid()")
+    for table, failure in (("late", "12GEZ"), ("early", "12GEZZ")):
+        for after, answer in ((query("select pg_sleep(0.1)"), "TDCZ"), (step("select 1") + SYNC, "12DCZ"), (b"", "")):
+            client.send(step(f"copy {table} from stdin"), SYNC, wire.copy_data("x\n"), COPY_DONE, SYNC, after)
+            assert kinds([client.receive() for _ in failure + answer]) == failure + answer
+            assert client.value("select pg_backend_pid()") == backend
+
+
 def failed_copy(pooler, connect):
     client, row = connect(), wire.copy_data("1\n" * 30_000)
     client.value("create table copied (n int)")
@@ -162,8 +239,27 @@ def login_at_a_limit(pooler, connect):
         list(busy)
 
 
+def connection_limit(pooler, connect):
+    """A changed role makes the pool replace its connection, which is busy and the only one that the role may have."""
+    primary = pooler.cluster.leader()
+    running, waiting = connect(), connect()
+    running.value("begin")
+    waiting.send(query("select 1"))
+    primary.sql(f"alter role {APP} connection limit 1; alter role {APP} set work_mem = '5MB'")
+    with ThreadPoolExecutor() as threads:
+        try:
+            joining = threads.submit(connect)
+            wait_for("PostgreSQL's refusal", lambda: "too many connections for role" in pooler.logs(), 10, 0.1)
+            running.value("commit")
+            assert rows_of(waiting.ask()) == [["1"]]
+            assert joining.result().value("show work_mem") == running.value("show work_mem") == "5MB"
+        finally:
+            primary.sql(f"alter role {APP} connection limit -1")
+
+
 PROBES = (unnamed_statement, unnamed_statement_too_large_to_keep, deallocate, statement_settings, failed_copy,
-          tls_pending, statement_replies, negotiate_once, default_parameters, login_at_a_limit)
+          tls_pending, statement_replies, negotiate_once, default_parameters, local_settings, reset_parameters,
+          terminate, copy_sync, connection_limit, login_at_a_limit)
 
 
 @case("pooler-protocol")

@@ -3,6 +3,7 @@ import contextlib
 import signal
 import subprocess
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
@@ -11,7 +12,7 @@ import pytest
 from lab.cluster import BIN, wait_for
 from lab.pooler import AGENT, APP, APP_PASSWORD, DEBIANS, PGBOUNCER, Clients, accept_poolers, start_pooler
 from lab.tls import put_files
-from lab.wire import Refused, Wire, query
+from lab.wire import Refused, Wire, kinds, query
 from scenarios.certificates import Authority
 from scenarios.pooler import CHART_LIMITS, login_at, rejoined, request_switchover, set_up, set_up_with_tls, switch_over
 from scenarios.settings import HBA, cluster_wide_hba, patch
@@ -130,9 +131,13 @@ def farewell(client):
 def sessions_switchover(context):
     """A planned stop lets a transaction finish, closes idle and busy sessions and holds logins. None moves."""
     cluster, pooler = set_up(context, config=SESSION, dcs={"pooler_pause_timeout": 20})
-    with connect(pooler) as idle, connect(pooler) as running, ThreadPoolExecutor() as threads:
+    with (connect(pooler) as idle, connect(pooler) as running, connect(pooler) as pipelining,
+          ThreadPoolExecutor() as threads):
+        cluster.leader().ctl("reconnect")  # marks the sessions, but closes none
         running.value("create table finished (n int)")
         running.value("begin; insert into finished values (1)")
+        running.value("select pg_advisory_xact_lock(7)")
+        pipelining.ask(query("select 1"), query("select pg_advisory_xact_lock(7)"))
         with Clients(pooler, pause=0) as busy:
             old = request_switchover(cluster)
             assert farewell(idle) == "57P01"
@@ -141,7 +146,9 @@ def sessions_switchover(context):
             wait_for(
                 "the login to be held", lambda: pooler.metric("pgvigil_pooler_clients_waiting") > len(busy.threads), 10
             )
+            time.sleep(0.7)  # two rounds of PgBouncer's janitor
             assert running.ask(query("commit"))[0].body == b"COMMIT\0"
+            assert kinds(pipelining.ask()) == "TDCZ"
             assert farewell(running) == "57P01"
             new = rejoined(cluster, old)
             busy.wait_writes()
@@ -172,6 +179,7 @@ def sessions_other_build(context):
         switch_over(cluster)
         assert farewell(client) and not refusal(pooler)
     assert not pooler.metric("pgvigil_pooler_config_rejected")
+    assert "lacks this release's fixes" in pooler.logs()
     context.settle()
 
 
