@@ -85,12 +85,12 @@ bool last_leader_decide_wait(const struct view *view, struct decision *decision)
 
 /* ---- a restart in place ---- */
 
-/* A pause leaves time to replace the files, and a copy of a running server looks like a crash. */
-static bool may_have_lost_wal(const struct view *view)
+/* Only a pause leaves the server down for long enough that its files can be replaced. After another
+ * crash, a slow or inconclusive check would cause an asynchronous failover, and lose commits. */
+static bool files_may_have_changed(const struct view *view)
 {
-    const struct pg_view *pg = &view->pg;
-    return (view->memory.pause.exposed || !pg->down.clean_stop) && pg->down.was_primary &&
-           !pg->in_recovery && cluster_kind(view)->leader_is_primary;
+    return view->memory.pause.exposed && view->pg.down.was_primary && !view->pg.in_recovery &&
+           cluster_kind(view)->leader_is_primary;
 }
 
 /* Such data would be promoted with the leader key, and so without a leader race. */
@@ -106,7 +106,7 @@ static const struct peer *find_member_past_verified_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t end = pg->position + (pg->down.clean_stop ? SHUTDOWN_RECORD_MAX : 0);
-    if (!may_have_lost_wal(view))
+    if (!files_may_have_changed(view))
         return NULL;
     return find_member_ahead(view, pg->down.wal_verified_to > end ? pg->down.wal_verified_to : end);
 }
@@ -122,7 +122,7 @@ bool last_leader_decide_check(const struct view *view, struct decision *decision
 {
     if (returns_as_standby(view))
         return set_decision(decision, ACT_RELEASE, "the data is no longer that of the primary");
-    if (!may_have_lost_wal(view))
+    if (!files_may_have_changed(view))
         return false;
     if (decide_ask_members(view, decision, ""))
         return true;

@@ -108,20 +108,6 @@ def returns_as_standby(context):
     follow_advice(context, primary, standby, refused_restart(primary))
 
 
-@case("last-leader-lost-wal-in-crash")
-def in_crash(context):
-    """Without a pause, the sidecar keeps the key through a crash that loses WAL. It does not restart in place."""
-    primary, standby = up(context, ttl=20, dcs=ASYNC)
-    take_snapshot(context, primary)
-    commit_unpublished(primary, standby)
-    kill_postmaster(primary)
-    primary.exec("sh", "-ec", RETURN)
-    primary.signal(SIDECAR, signal.SIGCONT)
-    wait_for("the promotion", lambda: standby.rest("/primary")[0] == 200, 60, 0.2)
-    assert standby.sql("select count(*) from last") == [(50,)]
-    context.compare_copies()
-
-
 @case("last-leader-lost-wal-beside-nofailover")
 def beside_nofailover(context):
     """Without a pause, the only member with the commits may not lead by itself. The last leader waits for a choice."""

@@ -136,7 +136,6 @@ void view_of_lost_postmaster(struct view *view)
     down(view);
     view->pg.down.clean_stop = false;
     view->pg.down.was_primary = true;
-    view_edit_peer(view, "b")->asked = true;
 }
 
 void view_of_stopped(struct view *view)

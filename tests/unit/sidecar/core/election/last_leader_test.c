@@ -128,14 +128,12 @@ START_TEST(a_restart_in_place_reads_its_wal_after_a_pause)
 }
 END_TEST
 
-START_TEST(a_restart_in_place_reads_its_wal_after_a_crash)
+START_TEST(a_crash_outside_a_pause_delays_no_restart)
 {
     view_of_lost_postmaster(&view);
     view.dcs.sync.standbys.n = 0;
     answers(VIEW_LSN + 56)->member.tags.nofailover = true;
-    DECIDES(&view, "read-wal", ACT_READ_WAL);
-    view.pg.down.wal_read = true;
-    DECIDES(&view, "read-wal", ACT_RELEASE);
+    DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
 END_TEST
 
@@ -162,7 +160,7 @@ int main(void)
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
     tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
-    tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_crash);
+    tcase_add_test(tests, a_crash_outside_a_pause_delays_no_restart);
     tcase_add_loop_test(tests, data_of_a_standby_gives_up_the_key, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

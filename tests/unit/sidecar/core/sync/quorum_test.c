@@ -339,7 +339,6 @@ START_TEST(crash_with_too_few_voters_restarts_in_place)
     view_add_peer(&view, "c");
     settled("bc", 1);
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
-    view_edit_peer(&view, "c")->asked = true;
     view_edit_peer(&view, "c")->has_key = _i == 0;
     view_edit_peer(&view, "c")->member.state = _i == 0 ? MEMBER_STOPPED : MEMBER_RUNNING;
     PLANS(&view, ACT_START_PRIMARY,
