@@ -59,6 +59,7 @@ class Pair(NamedTuple):
         with open(Path(tempfile.gettempdir()) / "pgvigil-majors.lock", "w", encoding="ascii") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             recipe = (f"FROM {self._base()}\nCOPY --from={IMAGE} /usr/local/bin/pgvigil* /usr/local/bin/\n"
+                      f"COPY --from={IMAGE} /usr/local/lib/pgvigil /usr/local/lib/pgvigil\n"
                       f"ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:{bin_dir(self.old)}\n")
             docker("build", "-q", "-t", image, "-", stdin=recipe, timeout=600)
         return image
