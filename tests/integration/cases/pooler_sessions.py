@@ -199,7 +199,8 @@ def check_read_only(primary, poolers, lock, unlock):
                 reply.body for reply in client.welcome if reply.body.startswith(b"default_transaction_read_only")
             ]
             wrote = writes(client)
-            assert announced == [b"default_transaction_read_only\0%s\0" % (b"off" if wrote else b"on")]
+            if server is not primary:  # there, the reload can arrive after the login
+                assert announced == [b"default_transaction_read_only\0%s\0" % (b"off" if wrote else b"on")]
             return wrote
 
     for pooler in poolers:
