@@ -9,6 +9,7 @@ from .history import Round
 
 REJECTED = "pg_rewind is rejected"
 REWOUND = "pg_rewind: Done!"
+MEMBER_LACKS_WAL = re.compile(r"\b[ns]\d no longer has the WAL that this standby needs")
 DIVERGED = "servers diverged at WAL location"
 LSN = r"([0-9A-F]+/[0-9A-F]+)"
 

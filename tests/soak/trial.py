@@ -294,6 +294,9 @@ class Trial:
             if due and (returns.REJECTED in logs[node] or not self.configuration.rewind):
                 reason = reason or "it has reached an earlier round's fork, and no rewind could repair it"
             reason = reason or self._reason_for_delayed(node)
+            site_was_cloned = node in self.site.second_site and set(self.site.second_site) <= set(replaced)
+            if site_was_cloned and returns.MEMBER_LACKS_WAL.search(logs[node]):
+                reason = reason or "the standby leader is a new clone, which lacks older WAL"
             if node in self.site.second_site and self.configuration.site_source == "archive":
                 reason = self._reason_without_host(primary)
             if not reason:
