@@ -279,7 +279,8 @@ def backup_verify(context):
 
     primary.ctl("switchover", "--force")
     new = cluster.wait_leader(other_than=primary)
-    wait_for("the result on the new primary", lambda: "backup-verify-failed" in new.alarms(), 90, 0.5)
+    wait_for("the latest result on the new primary",
+             lambda: "t_f_idx" in new.alarms().get("backup-verify-failed", ""), 90, 0.5)
     assert new.metric("pgvigil_backup_verify_success") == 0
     assert new.metric("pgvigil_backup_verify_duration_seconds") == result["duration_seconds"]
     context.settle()
