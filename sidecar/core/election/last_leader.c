@@ -96,10 +96,8 @@ static bool files_may_have_changed(const struct view *view)
 /* Such data would be promoted with the leader key, and so without a leader race. */
 static bool returns_as_standby(const struct view *view)
 {
-    const struct pg_view *pg = &view->pg;
     return view->memory.pause.exposed && view->memory.promotion.last_primary &&
-           ((!pg->down.was_primary && !pg->down.restoring) || pg->in_recovery) &&
-           cluster_kind(view)->leader_is_primary;
+           view_restarts_as_standby(view) && cluster_kind(view)->leader_is_primary;
 }
 
 static const struct peer *find_member_past_verified_wal(const struct view *view)

@@ -144,9 +144,7 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_START_STANDBY,
                             "PostgreSQL is down, and this member leads a standby cluster");
     }
-    /* Data with standby.signal starts as a standby even if it last ran as primary, because its last
-     * WAL segment may be in the archive already. */
-    if ((!view->pg.down.was_primary && !view->pg.down.restoring) || view->pg.in_recovery)
+    if (view_restarts_as_standby(view))
         return set_decision(decision, ACT_START_STANDBY,
                             "this member holds the leader key but has not been promoted yet");
     const struct peer *other = view_ready_successor(view);

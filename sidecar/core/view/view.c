@@ -308,6 +308,13 @@ const struct peer *view_ready_successor(const struct view *view)
     return best;
 }
 
+/* Data with standby.signal starts as a standby even if it last ran as primary, because its last WAL
+ * segment may be in the archive already. */
+bool view_restarts_as_standby(const struct view *view)
+{
+    return (!view->pg.down.was_primary && !view->pg.down.restoring) || view->pg.in_recovery;
+}
+
 bool view_is_intact_last_primary(const struct view *view)
 {
     return view->memory.promotion.last_primary && view->pg.position >= view->dcs.optime;

@@ -384,6 +384,8 @@ bool view_peer_can_take_over(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
 /* This member may be promoted next, and the archive may have commits that it lacks (I2). */
 bool view_needs_archive(const struct view *view);
+/* A restart in place would start this stopped leader's data as a standby. */
+bool view_restarts_as_standby(const struct view *view);
 /* This member was the last primary, and has the WAL that it published. */
 bool view_is_intact_last_primary(const struct view *view);
 /* This member needs the archive, and restore_command makes its server exit. */
