@@ -137,7 +137,7 @@ def earlier_timeline(context):
 
 @case("foreign-remote-set-back")
 def set_back(context):
-    """The remote's primary has lost WAL, and goes on with the same timeline. The site keeps its data, and says so."""
+    """The remote's primary has lost WAL, and stays on its timeline. The site keeps its data, and raises an alarm."""
     cluster, a, b = two_sites(context, dcs={"postgresql": {"auto_reclone": True}})
     context.load().stop()
     primary = cluster.wait_leader()
