@@ -20,7 +20,7 @@ FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
           "guard": 34, "sidecar/observe": 89, "sidecar/postgres": 45, "sidecar/postgres/storage": 28, "ctl/doctor": 54}
 # Folders that share one floor.
-COUNTED_WITH = {"lib/postgres": "sidecar/postgres",
+COUNTED_WITH = {"lib/postgres": "sidecar/postgres", "lib/pki": "controller/pki",
                 "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/core/{part}": "sidecar/core" for part in
                    ("view", "rules", "plan", "lease", "election", "sync", "rejoin", "health", "upkeep", "operations",

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "controller/pki/pki.h"
+#include "pki/pki.h"
 
 enum { SPREAD_MS = 600000 }; /* time for a new ca.crt bundle to reach newly created pods */
 

@@ -10,10 +10,10 @@
 #include "controller/kube/refresh.h"
 #include "controller/kube/secret.h"
 #include "controller/kube/watch.h"
-#include "controller/pki/pki.h"
 #include "controller/secrets/credentials.h"
 #include "controller/secrets/login_secret.h"
 #include "controller/secrets/tls_secrets.h"
+#include "pki/pki.h"
 #include "status/prometheus.h"
 
 enum {

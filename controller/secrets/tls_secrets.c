@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/tls.h"
-#include "controller/pki/pki.h"
 #include "http/certificate.h"
+#include "pki/pki.h"
 #include "json/json.h"
 
 enum { CLOCK_SKEW_MS = 2000 };

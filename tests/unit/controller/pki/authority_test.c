@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "controller/pki/pki.h"
+#include "pki/pki.h"
 #include "tests/unit/support/suite.h"
 
 static const int64_t DAY_MS = 86400000;

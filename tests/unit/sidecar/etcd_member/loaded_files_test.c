@@ -7,7 +7,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "controller/pki/pki.h"
+#include "pki/pki.h"
 #include "tests/unit/support/etcd_server.h"
 #include "tests/unit/support/suite.h"
 

@@ -1,5 +1,5 @@
 #pragma once
-/* Generates the release's CA and leaf certificates (ECDSA P-256, PEM). Keeps no state. */
+/* Generates a cluster's CA and leaf certificates (ECDSA P-256, PEM). Keeps no state. */
 #include <stdbool.h>
 
 #include "base/err.h"

@@ -1,4 +1,4 @@
-#include "controller/pki/pki.h"
+#include "pki/pki.h"
 
 #include <openssl/ec.h>
 #include <openssl/err.h>

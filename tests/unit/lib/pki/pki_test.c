@@ -1,4 +1,4 @@
-#include "controller/pki/pki.h"
+#include "pki/pki.h"
 
 #include <check.h>
 #include <stdlib.h>
