@@ -71,6 +71,13 @@ def chart_copy():
 
 
 @contextlib.contextmanager
+def with_defaults_of(version):
+    with chart_copy() as chart:
+        shutil.copy(pathlib.Path(__file__).parent / "released-values" / f"{version}.yaml", chart / "values.yaml")
+        yield chart
+
+
+@contextlib.contextmanager
 def parent_chart(*aliases):
     with chart_copy() as chart:
         parent = chart.parents[1]

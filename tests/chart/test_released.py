@@ -1,22 +1,12 @@
 """Checks of `helm upgrade --reuse-values`, which renders this chart with the defaults of the installed release."""
 
-import contextlib
-import shutil
-
 from kubelab import images
-from rendering import chart_copy, refused
-from soundness import ALL, BACKUP, HERE, ROLES, VOLUME, assert_sound, containers, load, workloads
+from rendering import refused, with_defaults_of
+from soundness import ALL, BACKUP, ROLES, VOLUME, assert_sound, containers, load, workloads
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0")
 FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True, "mode": "transaction"}}, {"roles": ROLES}, VOLUME,
             {"restore": ALL["restore"]}, ALL)
-
-
-@contextlib.contextmanager
-def with_defaults_of(version):
-    with chart_copy() as chart:
-        shutil.copy(HERE / "released-values" / f"{version}.yaml", chart / "values.yaml")
-        yield chart
 
 
 def pgvigil_images(objects):

@@ -53,6 +53,8 @@ pgvigil:
   roles_file: /etc/pgvigil/roles/roles.json
   {{- if include "pgvigil.certificates" . }}
   tls: {{ include "pgvigil.tlsConfig" . | nindent 4 }}
+  {{- else if include "pgvigil.chosePlaintext" . }}
+  tls: {mode: "off"}
   {{- end }}
   cpu_limited: {{ if (((.Values.postgres.resources).limits).cpu) }}true{{ else }}false{{ end }}
   {{- if not (include "pgvigil.external" .) }}

@@ -24,6 +24,11 @@
 {{ if or (include "pgvigil.certificates" .) (hasKey .Values "enabled") }}{{ include "pgvigil.tlsMode" . }}{{ else }}inherited{{ end }}
 {{- end }}
 
+{{/* An inherited off is nobody's choice, so the members' files state no mode, and the members raise their alarm. */}}
+{{- define "pgvigil.chosePlaintext" -}}
+{{ if eq (include "pgvigil.tlsAnnotation" .) "off" }}true{{ end }}
+{{- end }}
+
 {{/* A release that had no certificates may use the usual path or volume name for its own. */}}
 {{- define "pgvigil.tlsDir" -}}
 {{- $dir := "/etc/pgvigil/tls" }}

@@ -5,6 +5,8 @@ pgvigil:
     etcd_socket: /run/pgvigil/etcd.sock
   {{- if include "pgvigil.certificates" . }}
   tls: {{ include "pgvigil.tlsConfig" . | nindent 4 }}
+  {{- else if include "pgvigil.chosePlaintext" . }}
+  tls: {mode: "off"}
   {{- end }}
   state_dir: /var/lib/etcd/pgvigil
   etcd: {{ include "pgvigil.etcdMembers" . | nindent 4 }}
