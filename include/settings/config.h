@@ -104,6 +104,7 @@ struct config_tls_use {
 struct config_tls {
     int mode; /* enum config_tls_mode; unless it is OFF, the managed members' etcd URLs are https */
     char *cert, *key, *ca;
+    bool restapi; /* the REST API serves HTTPS beside HTTP, and announces that */
     bool sets_replication, sets_rewind; /* pgvigil sets sslmode, as the user did not */
     struct config_tls_use use;          /* the only mutable part; set by config_use_tls */
 };

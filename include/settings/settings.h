@@ -46,6 +46,7 @@ struct settings {
     json_t *ignore_slots;
     int64_t pooler_pause_timeout_s;
     bool pooler_track_parameters;
+    bool require_client_tls, require_https;
     char *archive_ignore_before;
     char *acknowledged_timeline_skip;
     struct standby_cluster standby;

@@ -223,6 +223,9 @@ static const struct option rows[] = {
             .help = "private key for the certificate"),
     ENV_ROW("pgvigil.tls.ca", OPTION_TEXT, tls.ca, "TLS_CA",
             .help = "CA of all members; every certificate that it issues has full access to etcd"),
+    ENV_ROW("pgvigil.tls.restapi", OPTION_BOOL, tls.restapi, "TLS_RESTAPI", .fallback = "false",
+            .help = "the REST API serves HTTPS with this certificate beside HTTP, and pgvigil's "
+                    "programs send passwords only by HTTPS"),
 
     FILE_ROW("bootstrap.dcs", OPTION_TREE, bootstrap.dcs, .shape = OPTION_OBJECT,
              .help = "initial dynamic settings of a new cluster"),
@@ -434,6 +437,12 @@ static const struct option rows[] = {
     DCS_ROW("pooler_track_parameters", OPTION_BOOL, pooler_track_parameters, .fallback = "false",
             .help = "poolers that start from now on keep default_transaction_read_only and, from "
                     "PostgreSQL 18 on, search_path for each client; true in a new cluster"),
+    DCS_ROW("require_client_tls", OPTION_BOOL, require_client_tls, .fallback = "false",
+            .help = "in a cluster with TLS, the chart's default lines for clients and the poolers "
+                    "require it; true in a cluster that the chart began with initdb"),
+    DCS_ROW("require_https", OPTION_BOOL, require_https, .fallback = "false",
+            .help = "a REST API that uses pgvigil.tls refuses plain HTTP on protected routes, "
+                    "except from loopback; true in a new cluster"),
     DCS_ROW("member_slots_ttl", OPTION_DURATION, member_slots_ttl_s, .fallback = "30min",
             .help = "how long the slot of an absent member is kept"),
     DCS_ROW("slots", OPTION_TREE, slots,
