@@ -300,9 +300,9 @@ images: all
 
 manifests:
 	@cp deploy/prometheus/pgvigil.rules.yml charts/pgvigil/files/
-	@echo '# The chart with localImages=true, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
+	@echo '# The chart with its defaults, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
 	@echo '---' >>deploy/kubernetes/pgvigil.yaml
-	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests --set localImages=true | \
+	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests | \
 		sed 1d >>deploy/kubernetes/pgvigil.yaml
 endif
 

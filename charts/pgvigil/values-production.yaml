@@ -2,7 +2,7 @@
 #
 #   kubectl create secret generic s3-login --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
 #   helm install db charts/pgvigil -f charts/pgvigil/values-production.yaml --set backup.s3.bucket=BUCKET \
-#     --set pooler.mode=session --set localImages=true --wait
+#     --set pooler.mode=session --wait
 
 postgres:
   resources:

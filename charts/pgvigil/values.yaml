@@ -386,8 +386,9 @@ restapi:
   # `required` is rejected because Kubernetes probes send no certificate.
   verifyClient: none
 
+# Images named pgvigil/… are never pulled without a digest, because on Docker Hub these names are not ours.
 imagePullPolicy: IfNotPresent
-# Never pull images named pgvigil/…. Set it if you load them on the nodes: on Docker Hub, these names are not ours.
+# Do not pull them even with a digest.
 localImages: false
 imagePullSecrets: []
 clusterDomain: cluster.local

@@ -4,41 +4,50 @@ import re
 import pytest
 
 from kubelab.release import CHART
-from rendering import chart_copy, refused, render
-from soundness import ALL, ROOT, containers, load, workloads
+from rendering import chart_copy, refused, render, with_defaults_of
+from soundness import ALL, containers, load, workloads
 
 
-def policies(release, values):
-    return {(c["image"], c["imagePullPolicy"]) for _, pod in workloads(load(release, values)) for c in containers(pod)}
+def policies(release, values, chart=CHART):
+    pods = workloads(load(release, values, chart))
+    return {(c["image"], c["imagePullPolicy"]) for _, pod in pods for c in containers(pod)}
 
 
-@pytest.mark.parametrize("more", [{}, {"upgrade": {"from": "postgres:16.14-trixie"}}])
+@pytest.mark.parametrize("more", [{}, {"upgrade": {"from": "postgres:16.14-trixie"}}, {"imagePullPolicy": "Always"}])
 def test_only_local_images_are_never_pulled(release, more):
-    found = policies(release, {**ALL, **more, "global": {}, "localImages": True})
+    extra = [{"name": "mine", "image": "pgvigil/sidecar:1", "imagePullPolicy": "Always"}]
+    found = policies(release, {**ALL, **more, "global": {}, "extraContainers": extra, "extraInitContainers": []})
     assert {(image.startswith("pgvigil/"), policy) for image, policy in found} == {
-        (True, "Never"), (False, "IfNotPresent")}, found
+        (True, "Never"), (False, more.get("imagePullPolicy", "IfNotPresent"))}, found
+
+
+@pytest.mark.parametrize("version", ["0.1.0", "1.1.0"])
+def test_reused_values_allow_no_pull(release, version):
+    with with_defaults_of(version) as chart:
+        found = policies(release, {"pooler": {"enabled": True, "mode": "transaction"}}, chart)
+    assert {policy for image, policy in found if image.startswith("pgvigil/")} == {"Never"}
+
+
+@pytest.mark.parametrize(("image", "local", "policy"), [
+    ("docker.io/pgvigil/sidecar:1", False, "Never"), ("index.docker.io/pgvigil/sidecar:1", False, "Never"),
+    ("registry-1.docker.io/pgvigil/sidecar:1", False, "Never"), ("r.test/pgvigil/sidecar:1", True, "IfNotPresent"),
+    (f"pgvigil/sidecar@sha256:{'1' * 64}", False, "IfNotPresent"), (f"pgvigil/sidecar@sha256:{'1' * 64}", True, "Never")])
+def test_spellings_and_digests(release, image, local, policy):
+    found = policies(release, {"sidecar": {"image": image}, "localImages": local})
+    assert {p for i, p in found if i == image} == {policy}
 
 
 def test_mirror_keeps_names_and_policy(release):
-    found = policies(release, {"localImages": True, "global": {"imageRegistry": "mirror.example"}})
+    found = policies(release, {"global": {"imageRegistry": "mirror.example"}})
     assert {policy for _, policy in found} == {"IfNotPresent"}
     assert any(image.startswith("mirror.example/postgres:") for image, _ in found), found
 
 
-@pytest.mark.parametrize(("value", "warns"), [("replicas=2", True), ("localImages=true", False),
-                                              ("imagePullPolicy=Never", False), ("global.imageRegistry=a.b", False)])
-def test_notes_warn_of_a_pull(release, value, warns):
+@pytest.mark.parametrize(("value", "explains"), [("replicas=2", True), ("global.imageRegistry=a.b", False)])
+def test_notes_explain_a_missing_image(release, value, explains):
     notes = release.helm("install", "db", CHART, "--dry-run=client", "--set", value).partition("NOTES:")[2]
-    assert ("Docker Hub" in notes) == warns
-
-
-def test_no_command_of_the_manual_allows_a_pull():
-    pages = (ROOT / "README.md", ROOT / "charts/pgvigil/README.md", *(ROOT / "docs").rglob("*.md"))
-    commands = [command for page in pages for command in re.findall(
-        r"helm (?:-n \S+ )?(?:install|upgrade) [^\n`]*charts/pgvigil[^\n`]*", page.read_text().replace("\\\n", " "))]
-    assert len(commands) > 20
-    for command in commands:
-        assert "localImages=true" in command or ("--reuse-values" in command and "--install" not in command), command
+    assert ("ErrImageNeverPull" in notes) == explains
+    assert "WARNING" not in notes
 
 
 def test_the_newer_pgbackrest_keeps_registry_and_digests(release):

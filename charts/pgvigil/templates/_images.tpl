@@ -22,33 +22,40 @@
 {{- end }}
 {{- end }}
 
-{{/* Not empty if `image` is in Docker Hub's namespace pgvigil, which is not this project's. */}}
+{{/* Not empty if `image` must already be on the node. Docker Hub's namespace pgvigil is not this project's, so only a
+     digest makes a pull from there safe. */}}
 {{- define "pgvigil.isLocalImage" -}}
-{{ if regexMatch "^((index[.])?docker[.]io/)?pgvigil/" (include "pgvigil.image" .) }}true{{ end }}
+{{- $foreign := regexMatch "^((((index|registry-1)[.])?docker[.]io|registry[.]hub[.]docker[.]com)(:443)?/)?pgvigil/" (include "pgvigil.image" .) }}
+{{- if and $foreign (or .root.Values.localImages (not (contains "@" .image))) }}true{{ end }}
 {{- end }}
 
 {{- define "pgvigil.pullPolicy" -}}
-{{ if and .root.Values.localImages (include "pgvigil.isLocalImage" .) }}Never{{ else }}{{ .root.Values.imagePullPolicy }}{{ end }}
+{{ if include "pgvigil.isLocalImage" . }}Never{{ else }}{{ .root.Values.imagePullPolicy }}{{ end }}
 {{- end }}
 
-{{/* The images that a node could pull from there. A digest fixes the content. */}}
-{{- define "pgvigil.foreignImages" -}}
+{{- define "pgvigil.imageNotes" -}}
 {{- $found := list }}
 {{- $etcd := ternary .Values.etcd.image "" (empty (include "pgvigil.external" .)) }}
-{{- range $image := list .Values.sidecar.image $etcd .Values.controller.image .Values.postgres.image (.Values.pooler).image | compact | uniq }}
-{{- $named := dict "root" $ "image" $image }}
-{{- if and (include "pgvigil.isLocalImage" $named) (not (contains "@" $image)) (ne (include "pgvigil.pullPolicy" $named) "Never") }}
-{{- $found = append $found $image }}
+{{- $pgbackrest := and (include "pgvigil.usesPgbackrest" .) (include "pgvigil.pgbackrestImage" .) }}
+{{- range $image := list .Values.sidecar.image $pgbackrest $etcd .Values.controller.image .Values.postgres.image (.Values.pooler).image | compact | uniq }}
+{{- if include "pgvigil.isLocalImage" (dict "root" $ "image" $image) }}{{ $found = append $found $image }}{{ end }}
 {{- end }}
+{{- with $found }}
+ErrImageNeverPull means that a node lacks one of {{ join ", " . }}.
+They are never pulled, because on Docker Hub these names are not this project's. Load them on every node, or name your
+registry in global.imageRegistry; see docs/getting-started.md#build-and-load-the-images
 {{- end }}
-{{- join ", " $found }}
 {{- end }}
 
-{{/* The user's `containers`, with global.imageRegistry applied. */}}
+{{/* The user's `containers`, with global.imageRegistry and the pull policy of local images applied. */}}
 {{- define "pgvigil.containers" -}}
 {{- $containers := deepCopy .containers }}
 {{- range $containers }}
-{{- if .image }}{{ $_ := set . "image" (include "pgvigil.image" (dict "root" $.root "image" .image)) }}{{ end }}
+{{- if .image }}
+{{- $named := dict "root" $.root "image" .image }}
+{{- $_ := set . "image" (include "pgvigil.image" $named) }}
+{{- if include "pgvigil.isLocalImage" $named }}{{ $_ := set . "imagePullPolicy" "Never" }}{{ end }}
+{{- end }}
 {{- end }}
 {{- toYaml $containers }}
 {{- end }}

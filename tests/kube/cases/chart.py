@@ -41,7 +41,7 @@ OPERATOR = "apiVersion: monitoring.coreos.com/"
 
 def rendered():
     return run(os.path.join(machine.cached("helm"), "helm"), "template", "db", CHART, "--namespace", "default",
-               "--skip-tests", "--set", "localImages=true") + "\n"
+               "--skip-tests") + "\n"
 
 
 def without_operator(text):

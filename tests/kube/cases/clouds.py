@@ -59,7 +59,7 @@ def backup_gcs(context):
 
 
 @case("voters-in-zones", own=True, replicas=3, spreadOver=ZONE, spreadRequired=True, spreadMinDomains=3, ttl="fast",
-      localImages=True, **{"controller.watchNodes": True})
+      **{"controller.watchNodes": True})
 def voters_in_zones(context):
     """Each voter gets a zone, and the quicker election. doctor reports a shared zone, which a new witness avoids."""
     release, zones = context.release, dict(zip(layout.WORKERS, "aabc", strict=True))

@@ -64,11 +64,11 @@ def rollback_without_quorum(context):
     standby = release.sync_standby()
     began = context.load().now()
     witness = release.pods("witness")[0]["metadata"]["name"]
-    release.upgrade(**{"sidecar.image": "pgvigil/sidecar:missing", "imagePullPolicy": "Never"})
+    release.upgrade(**{"sidecar.image": "pgvigil/sidecar:missing"})
     wait_for("the witness to be replaced", lambda: release.pod(witness) is None, 120, pause=1)
     release.kubectl("delete", "pod", standby, timeout=150)
     wait_for("the primary to step down", lambda: not release.rest(primary, "/primary")[0], 60, pause=1)
-    roll_back(release, "sidecar.image", "imagePullPolicy")
+    roll_back(release, "sidecar.image")
     wait_rolled_out(release)
     return context.settle(began, bound=180, moves=None)
 

@@ -71,7 +71,7 @@ def rollouts(context):
     release, pod = context.up()
     context.installed = None
     with under_load(context):
-        release.upgrade(**{"sidecar.image": "pgvigil/sidecar:absent", "localImages": True})
+        release.upgrade(**{"sidecar.image": "pgvigil/sidecar:absent"})
         wait_for("the bad image", lambda: "sidecar:absent" in str(release.pod(pod)), 90, 1)
         images.rename({images.own()["sidecar"]: "pgvigil/sidecar:next"})
         release.upgrade(**{"sidecar.image": "pgvigil/sidecar:next"})

@@ -97,6 +97,7 @@ static const struct {
     { "3 node(s) had untolerated taint", "", "", false, "tolerations" },
     { "didn't match pod anti-affinity rules", "", "", false, "antiAffinity=preferred" },
     { "", "prepare", "ImagePullBackOff", false, "sidecar.image" },
+    { "", "prepare", "ErrImageNeverPull", false, "global.imageRegistry" },
     { "", "etcd", "OOMKilled", true, "etcd.resources.limits.memory" },
     { "", "extra", "Error", true, "logs db-1 -c extra" },
     { "", "postgres", "CreateContainerConfigError", false, "rollback" },
