@@ -358,7 +358,7 @@ standbyCluster:
     # A Secret with the CA of the remote's certificate.
     caSecret: ""
     caKey: ca.crt
-    # Empty: verify-full with a caSecret, otherwise prefer.
+    # Empty: verify-full. A host needs a caSecret, or a mode that does not verify it: require, prefer or disable.
     sslmode: ""
   # NetworkPolicy peers of the other site. They limit egress to the remote, and are added to networkPolicy.clients.
   peers: []

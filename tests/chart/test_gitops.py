@@ -59,7 +59,7 @@ def test_a_second_source_is_refused_only_for_a_cluster_that_is_known_to_be_new(r
     other = {"kind": "StatefulSet", "metadata": {"name": "other"}}
     claim = {"kind": "PersistentVolumeClaim", "metadata": {"name": "data-shop-0"}}
     for source in ({"import": {"secret": "old"}}, {"restore": {"enabled": True, "source": {"s3": {"bucket": "b"}}}}):
-        values = {**source, "standbyCluster": {"enabled": True, "host": "remote"}}
+        values = {**source, "standbyCluster": {"enabled": True, "host": "remote", "tls": {"caSecret": "ca"}}}
         assert "standby_cluster" in settings(render(release, values))
         with chart_copy() as chart:
             mock_lookup(chart, [other])

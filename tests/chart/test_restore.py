@@ -5,6 +5,7 @@ import yaml
 from kubelab.release import CHART
 from rendering import one, pods, refused, render
 
+STANDBY = {"standbyCluster": {"enabled": True, "host": "old", "tls": {"caSecret": "ca"}}}
 REPOSITORY = {"s3": {"bucket": "b", "secret": "s3"}}
 
 
@@ -30,7 +31,7 @@ def test_restore_targets(release):
 
 
 def test_a_source_leaves_a_secret(release):
-    for values in (restore(), {"import": {"secret": "old"}}, {"standbyCluster": {"enabled": True, "host": "old"}}):
+    for values in (restore(), {"import": {"secret": "old"}}, STANDBY):
         secret = one(render(release, values), "Secret", "shop-source-named")
         assert secret["metadata"]["annotations"]["helm.sh/resource-policy"] == "keep"
     unswitched = render(release, {"restore": {"enabled": False, "source": REPOSITORY}})
@@ -38,7 +39,7 @@ def test_a_source_leaves_a_secret(release):
 
 
 def test_the_controller_learns_that_no_source_is_named(release):
-    for values in ({}, restore(), {"import": {"secret": "old"}}, {"standbyCluster": {"enabled": True, "host": "old"}}):
+    for values in ({}, restore(), {"import": {"secret": "old"}}, STANDBY):
         annotations = one(render(release, values), "ConfigMap", "shop-settings")["metadata"]["annotations"]
         assert ("pgvigil/no-source" in annotations) == (not values)
 

@@ -2,6 +2,7 @@
 
 import yaml
 
+from kubelab.release import CHART
 from rendering import one, pods, refused, render
 
 REMOTE = {
@@ -89,6 +90,19 @@ def test_standby_refusals(release):
         (standby(auth={"rewindUsername": "admin"}), "auth.secret"),
         (standby(auth={"secret": "s", "username": 'a" all trust'}), "username"),
         (standby(tls={"sslmode": "verify-ca"}), "caSecret"),
+        (standby(tls={}), "sslmode=prefer"),
+        ({"standbyCluster": {"enabled": False, "host": "other"}}, "sslmode=prefer"),
+        ({"standbyCluster": {"auth": {"secret": "s"}}, "settings": {"standby_cluster": {"host": "x"}}}, "sslmode=prefer"),
         ({**standby(), "settings": {"standby_cluster": {"host": "x"}}}, "settings.standby_cluster"),
     ):
         refused(release, values, word)
+
+
+def test_an_unverified_remote_is_a_choice(release):
+    logins = local_file(render(release, standby(tls={"sslmode": "prefer"})))["postgresql"]["authentication"]
+    assert logins["remote"]["sslmode"] == "prefer"
+    render(release, {"standbyCluster": {"enabled": True, "restoreCommand": "cp /a/%f %p", "auth": {"secret": "s"}}})
+
+
+def test_a_promotion_needs_no_ca(release):
+    release.helm("template", "shop", CHART, "--is-upgrade", "--set=standbyCluster.enabled=false,standbyCluster.host=old")

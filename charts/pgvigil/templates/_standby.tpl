@@ -140,4 +140,15 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- fail "standbyCluster.enabled: a standby cluster copies its data from the remote; set restore.enabled=false" }}
 {{- end }}
 {{- end }}
+{{- include "pgvigil.refuseUnverifiedRemote" . }}
+{{- end }}
+
+{{/* An upgrade that leaves or makes the release a primary is not refused, because a promotion may be urgent. */}}
+{{- define "pgvigil.refuseUnverifiedRemote" -}}
+{{- $values := .Values.standbyCluster | default dict }}
+{{- $connects := or (and $values.host (or $values.enabled .Release.IsInstall))
+    (and (include "pgvigil.standbyLogins" .) (kindIs "map" .Values.settings.standby_cluster) .Values.settings.standby_cluster.host) }}
+{{- if and $connects (not ($values.tls).caSecret) (not ($values.tls).sslmode) }}
+{{- fail "standbyCluster.tls: the remote would get the replication login without being verified. Set standbyCluster.tls.caSecret to a Secret with its CA. To connect unverified, as releases before 1.2.0 did, set standbyCluster.tls.sslmode=prefer" }}
+{{- end }}
 {{- end }}
