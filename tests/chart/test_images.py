@@ -77,10 +77,18 @@ def test_the_newer_pgbackrest_keeps_registry_and_digests(release):
         refused(release, values(f"r.test/sidecar:1@{other}"), "its own digest", chart)
 
 
-@pytest.mark.parametrize(("values", "warns"), [
-    ("postgres.image=postgres:19.0-trixie", True), ("postgres.image=postgres:17.19-trixie", False),
-    ("postgres.image=postgres:19.0-trixie,sidecar.newerPgbackrest=true", False)])
-def test_notes_warn_of_a_pgbackrest_that_is_too_old(release, values, warns):
-    said = release.helm("install", "db", CHART, "--dry-run=client", "--set",
-                        f"backup.enabled=true,backup.volume.size=1Gi,{values}")
-    assert ("sidecar.newerPgbackrest" in said.partition("NOTES:")[2]) == warns
+@pytest.mark.parametrize(("image", "bucket", "too_old"), [
+    ("postgres:19.0-trixie", "b", True), ("a.test/db:2.1-pg19", "b", True), ("postgres:17.19-trixie", "a.b", True),
+    ("postgres:17.19-trixie", "b", False), ("a.test/db:19.1-pg17", "b", False), ("a.test/db:24.04", "b", False)])
+def test_what_the_default_pgbackrest_cannot_do_is_refused(release, image, bucket, too_old):
+    repository = {"s3": {"bucket": bucket}}
+    for use in ({"backup": {"enabled": True, **repository}}, {"restore": {"enabled": True, "source": repository}}):
+        values = {"postgres": {"image": image}, **use}
+        if too_old:
+            refused(release, values, "sidecar.newerPgbackrest=true")
+        render(release, {**values, "sidecar": {"newerPgbackrest": too_old}})
+
+
+def test_a_dot_and_version_19_are_accepted_where_they_work(release):
+    render(release, {"backup": {"enabled": True, "s3": {"bucket": "a.b", "verifyTLS": False}}})
+    render(release, {"postgres": {"image": "postgres:19.0-trixie"}})

@@ -94,10 +94,10 @@ def test_witness_knows_the_ttl(release):
     assert f'{{"ttl":{settings(objects)["ttl"]}}}' in one(objects, "ConfigMap", "shop-config")["data"]["witness.yml"]
 
 
-def test_gcs_does_not_resume_unless_asked(release):
-    gcs = {"repo1-type": "gcs", "repo1-gcs-bucket": "b"}
-    for options, line in ((gcs, "resume=n"), ({**gcs, "resume": True}, "resume=y")):
-        assert line in json.dumps(render(release, {"backup": {"enabled": True, "options": options}}))
+def test_a_backup_is_not_resumed_unless_asked(release):
+    for options, line in (({}, "resume=n"), ({"resume": True}, "resume=y")):
+        backup = {"enabled": True, "s3": {"bucket": "b"}, "options": options}
+        assert line in json.dumps(render(release, {"backup": backup}))
 
 
 def test_images_of_0_5_0_keep_their_guard_against_a_second_import(release):

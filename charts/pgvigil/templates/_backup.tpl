@@ -46,8 +46,8 @@
 {{- end }}
 {{- if (.repo.encryption).secret }}{{ $_ := set $options "repo1-cipher-type" "aes-256-cbc" }}{{ end }}
 {{- if eq .name "backup" }}
-{{- /* For resuming, pgBackRest rewrites one object more often than GCS allows. */}}
-{{- if eq (toString (get (.repo.options | default dict) "repo1-type")) "gcs" }}{{ $_ := set $options "resume" false }}{{ end }}
+{{- /* A former primary that wakes from a freeze could write into a resumed backup, and GCS throttles the repeated writes. */}}
+{{- $_ := set $options "resume" false }}
 {{- $_ := set $options "repo1-retention-full" ((.repo.retention).days | default (.repo.retention).full | default 4) }}
 {{- if (.repo.retention).days }}{{ $_ := set $options "repo1-retention-full-type" "time" }}{{ end }}
 {{- end }}
@@ -120,6 +120,21 @@
 {{- end }}
 {{- end }}
 
+{{/* What the default pgBackRest cannot do. Only its name tells the version of an image. */}}
+{{- define "pgvigil.refuseOldPgbackrest" -}}
+{{- if not (contains "-newer-pgbackrest" (include "pgvigil.pgbackrestImage" .root)) }}
+{{- $options := include "pgvigil.repositoryOptions" . | fromYaml }}
+{{- $bucket := toString (get $options "repo1-s3-bucket") }}
+{{- if and (contains "." $bucket) (not (has (toString (get $options "repo1-storage-verify-tls")) (list "false" "n"))) }}
+{{- fail (printf "%s.s3.bucket=%s: the default pgBackRest refuses a bucket with a dot in its name. Use another bucket, or set sidecar.newerPgbackrest=true" (.key | default .name) $bucket) }}
+{{- end }}
+{{- $image := .root.Values.postgres.image }}
+{{- if or (ge (include "pgvigil.certainMajor" $image | int) 19) (and (regexMatch ":19[.][^/]*$|[:-]pg(19|2[0-9])" $image) (not (regexMatch "pg1[0-8]" $image))) }}
+{{- fail (printf "postgres.image=%s: the default pgBackRest can neither archive nor restore PostgreSQL 19 or later. Set sidecar.newerPgbackrest=true" $image) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* `key` is the repository's place in the values, if that is not its name. */}}
 {{- define "pgvigil.refuseRepository" -}}
 {{- $key := .key | default .name }}
@@ -134,6 +149,7 @@
 {{- if hasPrefix "http://" ((.repo.s3).endpoint | default "") }}
 {{- fail (printf "%[1]s.s3.endpoint: pgBackRest connects only with TLS; use the server's https address, with %[1]s.s3.caSecret for a private CA" $key) }}
 {{- end }}
+{{- include "pgvigil.refuseOldPgbackrest" . }}
 {{- range $option, $value := $options }}
 {{- if regexMatch "^repo[0-9]*-(s3-(key|key-secret|token|sse-customer-key)|azure-key|cipher-pass|sftp-private-key-passphrase)$" $option }}
 {{- fail (printf "%[1]s.options.%[2]s: this would store a credential in a ConfigMap; put it in a Secret and set %[1]s.secretOptions.%[2]s to {name: SECRET, key: KEY}" $key $option) }}
