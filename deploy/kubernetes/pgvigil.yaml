@@ -1,4 +1,4 @@
-# The chart with localImages=true, release db in namespace default; made by `make manifests`.
+# The chart with its defaults, release db in namespace default; made by `make manifests`.
 ---
 # Source: pgvigil/templates/policy.yaml
 apiVersion: networking.k8s.io/v1
