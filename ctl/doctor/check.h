@@ -64,3 +64,5 @@ check_fn check_certificates;                                              /* che
 check_fn check_other_alarms;                                              /* check_alarms.c */
 /* Adds the active alarms that belong to the check `id`. */
 void check_add_alarms(struct check *check, const char *id);
+/* Adds the members' pg_hba lines that trust a superuser (check_trust.c). */
+void check_add_trust_lines(struct check *check);

@@ -79,6 +79,7 @@ static void compare_standby(struct check *check, const json_t *member, const jso
 
 void check_installation(struct check *check)
 {
+    check_add_trust_lines(check);
     if (check_require_primary_details(check) == NULL)
         return;
     const json_t *primary = installation_of(check, check->primary), *member;

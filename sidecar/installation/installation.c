@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "cluster/installation.h"
 #include "cluster/rest.h"
+#include "sidecar/installation/trust_lines.h"
 #include "sidecar/postgres/installation/database_walk.h"
 #include "sidecar/postgres/installation/used_files.h"
 #include "json/json.h"
@@ -25,7 +26,8 @@ struct installation {
     struct mono last_at;
 };
 
-/* Each line is "-" and something that is missing, or "+", a key, a tab and something that is there. */
+/* Each line is "-" and something that is missing, or "+", a key, a tab and something that is there,
+ * or "!" and a trust line. */
 
 /* A collation's locale is loaded when it is first used. */
 #define TRY_COLLATIONS                                                                             \
@@ -77,7 +79,7 @@ struct installation {
 
 static const char inventory_sql[] =
     TRY_COLLATIONS MISSING_FILES " UNION ALL " MISSING_EXTENSIONS " UNION ALL " MISSING_COLLATIONS;
-static const char server_sql[] = SETTINGS " UNION ALL " HBA_RULES;
+static const char server_sql[] = SETTINGS " UNION ALL " HBA_RULES " UNION ALL " TRUST_LINES_SQL;
 
 static void reply_to_all(struct installation *installation, int status, const char *body)
 {
@@ -108,18 +110,20 @@ static void on_walked(void *arg, const char *lines, const char *error)
         return;
     }
     auto_free char *copy = mem_strdup(lines);
-    json_t *lacks = json_array(), *has = json_object();
+    json_t *lacks = json_array(), *has = json_object(), *trusts = json_array();
     for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;) {
         char *tab = strchr(line, '\t');
         text_make_printable(line);
         if (line[0] == '-') {
             json_array_append_new(lacks, json_string(line + 1));
+        } else if (line[0] == '!') {
+            json_array_append_new(trusts, json_string(line + 1));
         } else if (line[0] == '+' && tab != NULL) {
             *tab = '\0';
             json_object_set_new(has, line + 1, json_string(tab + 1));
         }
     }
-    installation->last = json_pack("{s:o,s:o}", "lacks", lacks, "has", has);
+    installation->last = json_pack("{s:o,s:o,s:o}", "lacks", lacks, "has", has, "trusts", trusts);
     installation->last_at = loop_now(installation->server->loop);
     reply_with_last(installation);
 }

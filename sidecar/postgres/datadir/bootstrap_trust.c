@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 
-static const char comment[] = " # pgvigil: until the password is set\n";
+static const char comment[] = BOOTSTRAP_TRUST_COMMENT "\n";
 
 static const char *trust_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {

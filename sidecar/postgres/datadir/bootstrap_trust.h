@@ -5,6 +5,8 @@
  * bootstrap_trust_line block, and must run in the thread pool. */
 #include "sidecar/postgres/datadir/paths.h"
 
+#define BOOTSTRAP_TRUST_COMMENT " # pgvigil: until the password is set"
+
 /* Returns the trust line, which the caller frees. Returns NULL if the login does not use a
  * password, or would refuse a server that asks for none. */
 char *bootstrap_trust_line(const struct pg_paths *paths, const struct config_login *superuser);

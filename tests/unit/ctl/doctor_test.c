@@ -63,6 +63,9 @@ static const struct {
 } cases[] = {
     { "{}", 0, "" },
     { "etcd: null", 0, "" },
+    { "members: {a: {installation: {trusts: []}}, b: {installation: {trusts: []}}}", 0, "" },
+    { "members: {b: {installation: {trusts: [line 1]}}}", 3,
+      "installation=warning(superuser-trusted)" },
     { "etcd: {controller: {at: 999999970}}", 0, "" },
     { "etcd: {controller: {at: 999999900}}", 1, "members=critical(controller-silent)" },
     { "etcd: {controller: {at: 1000000000, problems: [{code: c, critical: true, message: m, remedy: r.}]}}",
