@@ -75,6 +75,7 @@ configs:
         listen: 0.0.0.0:8008
         authentication: {username: admin, password: trial-rest}
       pgvigil:
+        tls: {mode: "off"}
         etcd:
           data_dir: /var/lib/pgvigil/etcd/data
           members:

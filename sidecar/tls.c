@@ -177,6 +177,12 @@ void sidecar_tls_add_alarms(const struct sidecar *sidecar, struct alarms *alarms
 {
     if (sidecar->tls != NULL)
         tls_raise_alarms(&sidecar->tls->state, &sidecar->tls->view, alarms);
+    else if (config_tls_is_undecided(sidecar->config))
+        alarm_raise(
+            alarms, ALARM_PLAINTEXT,
+            "anyone who reaches etcd can control this cluster, and pgvigil.tls.mode is not "
+            "set. Turn TLS on with the mode require on every member. If a firewall protects "
+            "etcd, set the mode to off and reload");
 }
 
 /* --- start, reload and cleanup --- */

@@ -223,6 +223,8 @@ struct config *config_free(struct config *config);
 /* Sets tls.use, and the sslmode of the replication and rewind logins to match. Returns true if
  * PostgreSQL's configuration files must be written again. */
 bool config_use_tls(struct config *config, const struct config_tls_use *use);
+/* True if managed etcd is open to anyone, and the file has not chosen that with pgvigil.tls.mode. */
+bool config_tls_is_undecided(const struct config *config);
 /* Returns the scheme that this member publishes for its REST API, "https" or "http". */
 const char *config_rest_scheme(const struct config *config);
 

@@ -204,6 +204,9 @@ void config_list_restart_keys(const struct config *startup, const struct config 
         const char *key = table.rows[i].path;
         bool fixed = is_read_only_at_start(config, key) ||
                      (switches_https && text_equal(key, "restapi.certfile"));
+        /* Stating the default changes nothing that runs. */
+        if (text_equal(key, "pgvigil.tls.mode") && startup->tls.mode == config->tls.mode)
+            continue;
         if (fixed && !same_section(startup, config, key))
             text_addf(to, "%s%s", to->len > 0 ? ", " : "", key);
     }

@@ -51,6 +51,22 @@ static bool has_no_tls_options(const struct config_login *login)
     return login->sslmode == NULL && login->sslrootcert == NULL;
 }
 
+static bool states_mode(const struct config *config)
+{
+    const json_t *mode = json_at_path(config->tree, "pgvigil.tls.mode");
+    return mode != NULL && !json_is_null(mode);
+}
+
+bool config_tls_is_undecided(const struct config *config)
+{
+    const struct config_managed_etcd *managed = &config->managed;
+    bool closed = managed->cert != NULL && managed->ca != NULL;
+    for (size_t i = 0; i < managed->n; i++)
+        closed &= text_starts_with(managed->members[i].peer_url, "https:") &&
+                  text_starts_with(managed->members[i].client_url, "https:");
+    return managed->n > 0 && !closed && !states_mode(config);
+}
+
 enum err_code config_complete_tls(struct config *config, struct err *err)
 {
     struct config_tls *tls = &config->tls;

@@ -216,7 +216,8 @@ static const struct option rows[] = {
     ENV_ROW("pgvigil.tls.mode", OPTION_CHOICE, tls.mode, "TLS_MODE", .choices = "off|auto|require",
             .fallback = "off",
             .help = "TLS for managed etcd and PostgreSQL: auto uses it in a new cluster; require "
-                    "also turns it on in a running one"),
+                    "also turns it on in a running one. Without TLS, managed etcd forms a new "
+                    "cluster only if off is stated"),
     ENV_ROW("pgvigil.tls.cert", OPTION_TEXT, tls.cert, "TLS_CERT",
             .help = "this member's certificate, for server and client use"),
     ENV_ROW("pgvigil.tls.key", OPTION_TEXT, tls.key, "TLS_KEY",

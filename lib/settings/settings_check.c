@@ -5,6 +5,7 @@
 
 #include "base/clean.h"
 #include "settings/data_dir.h"
+#include "settings/initdb.h"
 #include "settings/parameters.h"
 #include "settings/repair.h"
 #include "settings/settings.h"
@@ -39,6 +40,23 @@ static void warn_missing_password(struct text *report, const char *role,
                   "postgresql.authentication.%s: no password; pg_hba.conf must allow %s to "
                   "connect without one\n",
                   role, login->username);
+}
+
+/* Only the running members can tell whether a cluster exists, so these are not errors. */
+static void warn_no_new_cluster(struct text *report, const struct config *config,
+                                const struct settings *settings, bool witness)
+{
+    if (config_tls_is_undecided(config))
+        text_add(
+            report,
+            "pgvigil.tls.mode: not set, and without TLS anyone who reaches etcd can control "
+            "the cluster. No new cluster is created with this file, and an existing one raises "
+            "the alarm plaintext. Write the files with \"pgvigilctl init\", configure "
+            "pgvigil.tls, or set the mode to off\n");
+    if (!witness && text_equal(config->bootstrap.method, "initdb") &&
+        initdb_would_trust(config, settings))
+        text_add(report, "bootstrap: initdb is refused with this file, because every local account "
+                         "could log in as the superuser. " INITDB_TRUST_REMEDY "\n");
 }
 
 static void warn_unusable_data_dir(struct text *report, const char *data_dir)
@@ -87,6 +105,7 @@ static enum err_code check_settings(const struct config *config, bool witness, s
         warn_missing_password(report, "replication", &config->postgresql.replication);
         warn_invalid_parameters(report, settings, config);
     }
+    warn_no_new_cluster(report, config, settings, witness);
     text_addf(report, "%s is configured: member %s of cluster %s, REST on %s, ",
               witness ? "witness" : "data node", config->name, config->scope,
               config->restapi.listen);

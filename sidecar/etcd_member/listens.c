@@ -125,6 +125,7 @@ void listens_fill_view(const struct listens *listens, struct member_view *view)
 {
     const struct member_disk_facts *facts = member_disk_facts(listens->io->disk);
     view->tls = (struct member_tls){
+        .undecided = config_tls_is_undecided(listens->io->config),
         .negotiates = listens->io->config->tls.mode != CONFIG_TLS_OFF,
         .may_switch = listens->tls.may_switch,
         .established = listens->tls.established,

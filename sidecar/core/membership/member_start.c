@@ -329,13 +329,18 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
                                (unsigned long long)entry->id);
 }
 
-/* The first configured member bootstraps the cluster, alone and only once (E1). */
+/* The first configured member bootstraps the cluster, alone and only once (E1). Only here is it
+ * certain that no data exists, so only here does a missing choice of TLS hold anything up. */
 bool member_rule_bootstrap(const struct member_view *view, struct member_decision *decision)
 {
     struct peer_summary found = summarize_peer_status(view);
     if (view->self != 0 || view->list.current || !found.all_answered || found.with_data != NULL ||
         found.with_leftovers != NULL)
         return false;
+    if (view->tls.undecided)
+        return member_warn(
+            decision,
+            "no cluster is created, because without TLS anyone who reaches etcd could control it. Write the members' files with \"pgvigilctl init\", configure pgvigil.tls, or set pgvigil.tls.mode to off; then restart this member");
     return member_set_decision(decision, MEMBER_BOOTSTRAP,
                                "no member has etcd data, PGDATA or a marker file");
 }

@@ -124,6 +124,7 @@ enum member_listens {
 
 /* The state of turning TLS on (E6). */
 struct member_tls {
+    bool undecided;   /* the file neither configures TLS nor states that it is off */
     bool negotiates;  /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
     bool may_switch;  /* every member verifies the others' certificates */
     bool established; /* this node has seen the cluster on TLS */

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "settings/initdb.h"
 #include "settings/methods.h"
 #include "settings/password.h"
 #include "sidecar/postgres/conf/conf_write.h"
@@ -326,6 +327,10 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
         run_command(op, &method);
+    else if (initdb_would_trust(op->server->config, op->server->settings))
+        op_fail(op, ERR_INVALID,
+                "initdb is refused, because every local account could log in as the "
+                "superuser. " INITDB_TRUST_REMEDY);
     else
         run_initdb(op);
 }

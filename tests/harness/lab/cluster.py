@@ -353,6 +353,7 @@ class Cluster:
                                                  "parameters": {"max_connections": 60},
                                                  **self.dcs.get("postgresql", {})}}},
             "pgvigil": {
+                "tls": {"mode": "off"},
                 "state_dir": f"{DATA}/pgvigil" if not node.witness else f"{DATA}/etcd/pgvigil",
                 "etcd": {
                     "members": [{"name": v.name, "peer_url": f"http://{v.ip}:2380",

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/file.h"
 #include "settings/config.h"
 #include "settings/settings.h"
 #include "tests/unit/support/suite.h"
@@ -82,37 +81,6 @@ START_TEST(open_api)
     setenv("PGVIGIL_RESTAPI_LISTEN", "127.0.0.1:8008", 1);
     ck_assert(!reported("", "without restapi.authentication"));
     unsetenv("PGVIGIL_RESTAPI_LISTEN");
-}
-END_TEST
-
-/* The document has each node's whole file: nothing is to be said of it but what it makes. */
-static int check_examples(const char *path)
-{
-    static const char begin[] = "```yaml\nscope:";
-    struct text document = text_new(1 << 20), report = text_new(10000);
-    struct err err;
-    int n = 0;
-    ck_assert_int_eq(file_read(path, &document, &err), ERR_OK);
-    for (char *at = strstr(document.data, begin); at != NULL; at = strstr(at, begin), n++) {
-        at = strchr(at, '\n') + 1;
-        char *end = strstr(at, "```");
-        *end = '\0';
-        setenv("PGVIGIL_CONFIGURATION", at, 1);
-        bool witness = strstr(at, "postgresql:") == NULL;
-        text_clear(&report);
-        enum err_code code = settings_check(NULL, witness, &report, &err);
-        ck_assert_msg(code == ERR_OK, "%s", err.text);
-        ck_assert_msg(strchr(text_str(&report), '\n')[1] == '\0', "%s", text_str(&report));
-        at = end + 1;
-    }
-    text_done(&document);
-    text_done(&report);
-    return n;
-}
-
-START_TEST(examples_of_the_documents)
-{
-    ck_assert_int_eq(check_examples("docs/install/machines.md"), 2);
 }
 END_TEST
 
@@ -258,6 +226,82 @@ START_TEST(sections_of_methods)
 }
 END_TEST
 
+#define ETCD(scheme, more)                                                                         \
+    "etcd: {data_dir: /e, " more "members: [{name: n1, peer_url: '" scheme "://1:2380', "          \
+    "client_url: '" scheme "://1:2379', api_url: 'http://1:8008'}]}"
+#define FILES "cert: /dev/null, key: /dev/null, ca: /dev/null, "
+
+static const struct {
+    const char *etcd;
+    bool undecided;
+} tls_choices[] = {
+    { "pgvigil: {" ETCD("http", "") "}\n", true },
+    { "pgvigil: {tls: {mode: null}, " ETCD("http", "") "}\n", true },
+    { "pgvigil: {" ETCD("http", FILES) "}\n", true },
+    { "pgvigil: {" ETCD("https", "cert: /dev/null, key: /dev/null, ") "}\n", true },
+    { "pgvigil: {" ETCD("https", FILES) "}\n", false },
+    { "pgvigil: {tls: {mode: off}, " ETCD("http", "") "}\n", false },
+    { "pgvigil: {tls: {mode: 'off'}, " ETCD("http", "") "}\n", false },
+    { "pgvigil: {tls: {" FILES "mode: auto}, " ETCD("http", "") "}\n", false },
+    { external, false },
+};
+
+static bool check_reports(const char *warning)
+{
+    struct text report = text_new(10000);
+    struct err err;
+    ck_assert_msg(settings_check(NULL, false, &report, &err) == ERR_OK, "%s", err.text);
+    bool found = strstr(text_str(&report), warning) != NULL;
+    text_done(&report);
+    return found;
+}
+
+START_TEST(an_open_etcd_must_be_chosen)
+{
+    be_configured(tls_choices[_i].etcd, "");
+    ck_assert(check_reports("pgvigil.tls.mode") == tls_choices[_i].undecided);
+}
+END_TEST
+
+START_TEST(the_environment_can_state_off_and_that_needs_no_restart)
+{
+    struct config *before = config_of(managed, "");
+    setenv("PGVIGIL_TLS_MODE", "off", 1);
+    struct config *after = config_of(managed, "");
+    unsetenv("PGVIGIL_TLS_MODE");
+    ck_assert(config_tls_is_undecided(before) && !config_tls_is_undecided(after));
+    ck_assert_str_eq(restart_keys(before, after), "");
+    config_free(before);
+    config_free(after);
+}
+END_TEST
+
+static const struct {
+    const char *postgresql, *more;
+    bool refused;
+} authentications[] = {
+    { "", "", true },
+    { "", "bootstrap: {initdb: [data-checksums, {encoding: UTF8}]}\n", true },
+    { "", "bootstrap: {initdb: [{auth-host: md5}]}\n", true },
+    { "", "bootstrap: {initdb: [{auth: null}]}\n", true },
+    { "", "bootstrap: {pg_hba: [host all all all md5]}\n", true },
+    { ", authentication: {superuser: {username: postgres, password: p}}", "", false },
+    { "", "bootstrap: {initdb: [{auth: trust}]}\n", false },
+    { "", "bootstrap: {initdb: {auth: peer}}\n", false },
+    { "", "bootstrap: {initdb: [{auth-host: md5}], initdb_extra: [--auth-local=peer]}\n", false },
+    { ", pg_hba: [local all all peer]", "", false },
+    { "", "bootstrap: {dcs: {postgresql: {pg_hba: [local all all peer]}}}\n", false },
+    { ", parameters: {hba_file: /etc/hba}", "", false },
+    { "", "bootstrap: {method: r, r: {command: restore}}\n", false },
+};
+
+START_TEST(initdb_needs_a_password_or_a_choice)
+{
+    be_configured_with(external, authentications[_i].postgresql, authentications[_i].more);
+    ck_assert(check_reports("initdb is refused") == authentications[_i].refused);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("config_check");
@@ -265,12 +309,16 @@ int main(void)
     tcase_add_test(tc, what_needs_a_restart);
     tcase_add_test(tc, tags_without_effect);
     tcase_add_test(tc, open_api);
-    tcase_add_test(tc, examples_of_the_documents);
     tcase_add_test(tc, who_it_is);
     tcase_add_test(tc, parameters_of_the_file);
     tcase_add_test(tc, what_a_node_is);
     tcase_add_test(tc, commits_that_do_not_wait);
     tcase_add_test(tc, sections_of_methods);
+    tcase_add_loop_test(tc, an_open_etcd_must_be_chosen, 0,
+                        sizeof(tls_choices) / sizeof(tls_choices[0]));
+    tcase_add_test(tc, the_environment_can_state_off_and_that_needs_no_restart);
+    tcase_add_loop_test(tc, initdb_needs_a_password_or_a_choice, 0,
+                        sizeof(authentications) / sizeof(authentications[0]));
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

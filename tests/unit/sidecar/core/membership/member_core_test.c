@@ -20,6 +20,27 @@ START_TEST(founder_founds)
 }
 END_TEST
 
+/* Without a choice of TLS, only a new cluster is refused: any trace of one leaves the decision as it is. */
+START_TEST(undecided_tls_forbids_only_founding)
+{
+    struct member_view view = empty_view(FOUNDER);
+    view.tls.undecided = true;
+    expect(&view, "found", MEMBER_WAIT);
+    ck_assert(member_decide(&view).is_warning);
+    for (unsigned bits = 1; bits < 1U << (3 * N); bits++) {
+        view = empty_view(bits % N);
+        for (size_t at = 0; at < N; at++) {
+            view.peers[at].status.data = (bits >> (3 * at) & 1U) != 0;
+            view.peers[at].status.pgdata = (bits >> (3 * at) & 2U) != 0;
+            view.peers[at].status.marker = (bits >> (3 * at) & 4U) != 0;
+        }
+        const struct member_decision before = member_decide(&view);
+        view.tls.undecided = true;
+        expect(&view, before.rule, before.action);
+    }
+}
+END_TEST
+
 /* E1: any trace anywhere, or any silence, and nobody founds. All combinations of answered, data,
  * PGDATA and mark on the three. */
 START_TEST(any_trace_forbids_founding)
@@ -521,6 +542,7 @@ int main(void)
     Suite *suite = suite_create("member_core");
     TCase *tcase = tcase_create("rules");
     const TTest *const tests[] = { founder_founds,
+                                   undecided_tls_forbids_only_founding,
                                    any_trace_forbids_founding,
                                    half_founded,
                                    only_the_first_founds,
