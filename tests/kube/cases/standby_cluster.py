@@ -77,7 +77,8 @@ def follow_the_events_advice(stray, leading):
         assert stray.sql("select count(*) from pg_class where relname = 'discarded'", name) == ["0"]
 
 
-@case("standby-cluster-swap", X      **{"standbyCluster.host": "dr-primary", "standbyCluster.tls.sslmode": "require"})
+@case("standby-cluster-swap", existingSecret="sites",
+      **{"standbyCluster.host": "dr-primary", "standbyCluster.tls.sslmode": "require"})
 def standby_cluster_swap(context):
     """Two releases swap roles and swap back under load, with no lost row and no replaced pod."""
     first, _ = context.up(share_passwords)
