@@ -20,7 +20,8 @@ static void on_done(void *arg, const struct http_result *result)
     blocking_call->answer.code = result->code;
     blocking_call->answer.status = result->status;
     blocking_call->answer.body = mem_strdup(result->body != NULL ? result->body : "");
-    text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error), result->error);
+    (void)snprintf(blocking_call->answer.error, sizeof(blocking_call->answer.error), "%s%s",
+                   result->error, result->unverified ? "; set ctl.cacert to the members' CA" : "");
     loop_stop(blocking_call->loop);
 }
 
@@ -42,6 +43,7 @@ static struct ctl_answer send_request(struct ctl *ctl, const char *method, char 
         .timeout_ms = timeout_ms,
         .connect_timeout_ms = timeout_ms < 5000 ? timeout_ms : 5000,
         .tls = ctl->tls,
+        .upgrade = ctl_needs_https(ctl, url),
         .user = ctl->username,
         .password = ctl->password,
     };
@@ -93,7 +95,7 @@ char *ctl_url_with_path(const char *api_url, const char *path)
 }
 
 struct etcd_wait {
-    struct loop *loop;
+    struct ctl *ctl;
     etcd_range_fn *read;
     void *arg;
     struct err *err;
@@ -106,21 +108,23 @@ static void finish_etcd_request(struct etcd_wait *wait, const struct etcd_outcom
     wait->code = outcome->code;
     if (outcome->code != ERR_OK)
         err_set(wait->err, outcome->code, "%s", outcome->error);
-    loop_stop(wait->loop);
+    loop_stop(wait->ctl->loop);
 }
 
 static void on_range(void *arg, const struct etcd_range_result *result)
 {
     struct etcd_wait *wait = arg;
-    if (result->outcome.code == ERR_OK)
+    if (result->outcome.code == ERR_OK) {
+        ctl_note_https(wait->ctl, result);
         wait->read(wait->arg, result);
+    }
     finish_etcd_request(wait, &result->outcome);
 }
 
 enum err_code ctl_etcd_range(struct ctl *ctl, struct etcd_range range, struct etcd_options options,
                              etcd_range_fn *read, void *arg, struct err *err)
 {
-    struct etcd_wait wait = { .loop = ctl->loop, .read = read, .arg = arg, .err = err };
+    struct etcd_wait wait = { .ctl = ctl, .read = read, .arg = arg, .err = err };
     struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_range, &wait);
     loop_run(ctl->loop);
     etcd_call_free(call);
@@ -137,7 +141,7 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
 enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeout_ms,
                            bool *ret_succeeded, struct err *err)
 {
-    struct etcd_wait wait = { .loop = ctl->loop, .err = err };
+    struct etcd_wait wait = { .ctl = ctl, .err = err };
     const struct etcd_options options = { timeout_ms, ETCD_ANY };
     struct etcd_call *call = etcd_txn_send(ctl->etcd, txn, options, on_txn, &wait);
     loop_run(ctl->loop);

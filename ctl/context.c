@@ -66,7 +66,8 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
     struct http_tls_files etcd_files = { .insecure = ctl->args.insecure };
     const struct config *config = ctl->config;
     if (config != NULL) {
-        rest.ca = config->ctl.cacert;
+        rest.may_be_missing = config->ctl.cacert == NULL && config_rest_shares_certificate(config);
+        rest.ca = rest.may_be_missing ? config->tls.ca : config->ctl.cacert;
         rest.cert = config->ctl.certfile;
         rest.key = config->ctl.keyfile;
         rest.key_password = config->ctl.keyfile_password;
@@ -177,6 +178,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
     if (code != ERR_OK)
         return code;
     if (ctl->config != NULL) {
+        ctl_assume_https(ctl);
         ctl->username = ctl->config->ctl.username;
         ctl->password = ctl->config->ctl.password;
     }
@@ -197,6 +199,7 @@ void ctl_close(struct ctl *ctl)
     http_tls_free(ctl->etcd_tls);
     config_free(ctl->config);
     loop_free(ctl->loop);
+    json_decref(ctl->takes_https);
     free(ctl->scope);
     free(ctl->prefix);
 }

@@ -76,6 +76,8 @@ struct ctl {
     char *scope;
     char *prefix; /* etcd key prefix, such as "/service/demo/" */
     const char *username, *password;
+    json_t *takes_https; /* what the keys in etcd announce, by the origin of each api_url */
+    bool assumes_https;  /* for other addresses */
 };
 
 /* Reads the configuration and creates the clients. An error names the missing option. */
@@ -94,6 +96,14 @@ struct ctl_answer {
 };
 void ctl_answer_done(struct ctl_answer *answer);
 #define auto_answer __attribute__((cleanup(ctl_answer_done)))
+
+/* https.c. Remembers what the member keys among `keys` announce. */
+void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys);
+/* Decides for members whose key is not read. It may ask the member that -d names, so call it before
+ * the password is set. */
+void ctl_assume_https(struct ctl *ctl);
+/* True if the password may go to that URL only by HTTPS. */
+bool ctl_needs_https(const struct ctl *ctl, const char *url);
 
 /* Sends a request to a member. `path` replaces the path of `api_url`, unless it is NULL. `body` may
  * be NULL. */

@@ -18,7 +18,11 @@ enum {
     RETRY_MAX_MS = 1000,
     UNREGISTERED_MS = 250, /* between polls that a member does not keep open */
     LEAVE_MS = 500,
+    UNVERIFIED_MS = 5000, /* until a certificate that was rejected is tried again */
 };
+
+/* How the credential reaches a member. An http URL does not tell, so the member is asked first. */
+enum channel { CHANNEL_UNKNOWN, CHANNEL_AS_URL, CHANNEL_HTTPS };
 
 struct link {
     struct members *members; /* NULL: the slot is free */
@@ -33,6 +37,10 @@ struct link {
     char tag[LIMIT_NAME];
     int64_t paused, reconnected;
     int status; /* last HTTP status; 0 after a failure, -1 before the first poll */
+    enum channel channel;
+    struct mono anonymous_until; /* its certificate was rejected, so it gets no credential */
+    bool anonymous;              /* `call` has no credential for that reason */
+    bool unverified;             /* that was logged */
     int64_t retry_ms;
     struct http_call *call;
     struct source *timer;
@@ -51,7 +59,7 @@ struct members {
     struct member_report sightings[MEMBERS_MAX];
 };
 
-static void on_response(void *arg, const struct http_result *result);
+static http_done_fn on_response, on_channel_response;
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
@@ -67,9 +75,33 @@ static const char *cached_address(void *arg, const char *host)
     return NULL;
 }
 
+static void start_request(struct link *link, const char *url, const char *authorization,
+                          http_done_fn *done)
+{
+    const struct members *members = link->members;
+    /* After a failure, a kept connection may lead to the wrong server. */
+    const char *const headers[] = { "Connection: close", authorization, NULL };
+    const struct http_request request = {
+        .url = url,
+        .member = "",
+        .headers = link->status == 0 ? headers : headers + 1,
+        .timeout_ms = members->leaving ? LEAVE_MS : POOLER_VALID_MS,
+        .connect_timeout_ms = CONNECT_MS,
+        .tls = members->tls,
+        .upgrade = authorization != NULL && link->channel == CHANNEL_HTTPS,
+    };
+    source_disarm(link->timer);
+    http_call_abandon(link->call); /* keeps the connection for reuse */
+    link->call = http_start(members->http, &request, done, link);
+}
+
 static void send_poll(void *arg)
 {
     struct link *link = arg;
+    if (link->channel == CHANNEL_UNKNOWN && !text_starts_with(link->url, "https:")) {
+        start_request(link, link->url, NULL, on_channel_response);
+        return;
+    }
     const struct members *members = link->members;
     const struct pooler_config *config = *members->spec.config;
     char authorization[POOLER_AUTHORIZATION_MAX];
@@ -85,20 +117,8 @@ static void send_poll(void *arg)
     if (members->failure[0] != '\0')
         text_add(&url, "&failure=");
     url_add_encoded(&url, members->failure);
-    /* After a failure, a kept connection may lead to the wrong server. */
-    const char *const headers[] = { text_str(&header),
-                                    link->status == 0 ? "Connection: close" : NULL, NULL };
-    const struct http_request request = {
-        .url = text_str(&url),
-        .member = "",
-        .headers = headers,
-        .timeout_ms = members->leaving ? LEAVE_MS : POOLER_VALID_MS,
-        .connect_timeout_ms = CONNECT_MS,
-        .tls = members->tls,
-    };
-    source_disarm(link->timer);
-    http_call_abandon(link->call); /* keeps the connection for reuse */
-    link->call = http_start(members->http, &request, on_response, link);
+    link->anonymous = mono_before(loop_now(members->spec.loop), link->anonymous_until);
+    start_request(link, text_str(&url), link->anonymous ? NULL : text_str(&header), on_response);
 }
 
 static bool build_poll_url(const char *api_url, char ret_url[LIMIT_URL])
@@ -258,6 +278,7 @@ static void handle_poll_failure(struct link *link, const struct err *err)
     if (link->status != 0)
         log_warn("member: cannot follow %s: %s; retrying", link->url, err->text);
     link->status = 0;
+    link->channel = CHANNEL_UNKNOWN;
     link->tag[0] = '\0';
     link->sighting->at = (struct mono){ 0 };
     /* Unlike silence, a stranger at PostgreSQL's address shows that the member is not there. */
@@ -277,7 +298,7 @@ static void handle_poll_failure(struct link *link, const struct err *err)
 
 static void log_registration_change(const struct link *link, int status)
 {
-    if (status == link->status)
+    if (status == link->status || link->anonymous)
         return;
     if (status == 200)
         log_info("member: registered with %s", link->name);
@@ -299,6 +320,8 @@ static void handle_poll_success(struct link *link, const struct http_result *res
     (void)text_copy(link->address, sizeof(link->address), result->address);
     log_registration_change(link, result->status);
     link->status = result->status;
+    link->unverified &= link->anonymous;
+    link->channel = answer->takes_https ? CHANNEL_HTTPS : CHANNEL_AS_URL;
     if (link->paused != answer->report.pause)
         /* Stop repeating the acknowledgement, lest a delayed poll overwrite the next one. */
         link->paused = 0;
@@ -307,6 +330,34 @@ static void handle_poll_success(struct link *link, const struct http_result *res
     members->login_ready |= result->status == 200 && answer->login_ready;
     source_arm_in(link->timer, result->status == 200 ? 0 : UNREGISTERED_MS);
     discover_members(members, answer);
+}
+
+/* The member's state is public, so the pooler goes on following it, unregistered. */
+static void handle_unverified_member(struct link *link, const struct http_result *result)
+{
+    if (!link->unverified)
+        log_warn("member: %s; set rest.cacert to the cluster's CA. Until then, the member will not "
+                 "wait for this pooler before a planned stop",
+                 result->error);
+    link->unverified = true;
+    link->anonymous_until = mono_add(loop_now(link->members->spec.loop), UNVERIFIED_MS);
+    source_arm_in(link->timer, 0);
+}
+
+static void on_channel_response(void *arg, const struct http_result *result)
+{
+    struct link *link = arg;
+    struct members *members = link->members;
+    struct pooler_answer answer = { .n_members = 0 };
+    struct err err;
+    link->call = http_call_free(link->call);
+    if (parse_poll_response(link, result, &answer, &err) == ERR_OK) {
+        link->channel = answer.takes_https ? CHANNEL_HTTPS : CHANNEL_AS_URL;
+        send_poll(link);
+        return;
+    }
+    handle_poll_failure(link, &err);
+    members->spec.changed(members->spec.arg);
 }
 
 static void on_response(void *arg, const struct http_result *result)
@@ -318,6 +369,8 @@ static void on_response(void *arg, const struct http_result *result)
     link->call = http_call_free(link->call);
     if (members->leaving)
         stop_polling_member(link);
+    else if (result->unverified && !text_starts_with(link->url, "https:"))
+        handle_unverified_member(link, result);
     else if (parse_poll_response(link, result, &answer, &err) == ERR_OK &&
              read_server_address(link, &answer, result->address, &link->sighting->server, &err) ==
                  ERR_OK)

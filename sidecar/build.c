@@ -69,6 +69,10 @@ static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
             return code;
     }
     const char *ca = config->ctl.cacert != NULL ? config->ctl.cacert : config->restapi.cafile;
+    bool by_section =
+        ca == NULL && config->restapi.certfile == NULL && config->tls.mode != CONFIG_TLS_OFF;
+    if (by_section)
+        ca = config->tls.ca; /* another member may have pgvigil.tls.restapi before this one */
     if (config->restapi.certfile == NULL && ca == NULL)
         return ERR_OK;
     warn_about_rest_tls(config, ca);
@@ -78,8 +82,13 @@ static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
         .key = config->ctl.keyfile,
         .key_password = config->ctl.keyfile_password,
         .insecure = config->ctl.insecure || ca == NULL,
-        .remedy = "That member's restapi.certfile must be issued by ctl.cacert and have that host "
+        .remedy =
+            by_section
+                ? "That member's pgvigil.tls.cert must be issued by pgvigil.tls.ca and "
+                  "have that host in subjectAltName. Reissue it."
+                : "That member's restapi.certfile must be issued by ctl.cacert and have that host "
                   "in subjectAltName. Reissue it, or set ctl.insecure to skip verification.",
+        .may_be_missing = by_section,
     };
     return http_tls_load(&peer_files, &sidecar->peer_tls, err);
 }
@@ -270,8 +279,6 @@ static void build_postgres_components(struct sidecar *sidecar)
         .loop = sidecar->loop,
         .http = sidecar->http,
         .tls = sidecar->peer_tls,
-        .username = sidecar->config->ctl.username,
-        .password = sidecar->config->ctl.password,
         .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });

@@ -1,5 +1,9 @@
 /* Connects the REST server to the components that supply its state and execute its requests. */
+#include <string.h>
+
+#include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/keys.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
 #include "sidecar/relocation/progress.h"
@@ -17,6 +21,43 @@ static const struct api_state *get_refreshed_api_state(void *arg)
 {
     const struct sidecar *sidecar = arg;
     return snapshot_refreshed(sidecar->snapshot);
+}
+
+static void add_urls_of_keys(const struct cluster *cluster, const char *prefix, json_t *urls)
+{
+    struct cluster_key key = { .name = "" };
+    while (cluster_next(cluster, prefix, key.name, &key)) {
+        auto_json json_t *value = json_parse_or_null(key.value, strlen(key.value));
+        json_array_append(urls, json_object_get(value, "api_url"));
+        json_array_append(urls, json_object_get(value, "conn_url"));
+    }
+}
+
+static void list_members_for_accept(void *arg, struct known_members *list)
+{
+    const struct sidecar *sidecar = arg;
+    const struct member self = member_key_self(sidecar->config);
+    control_accept_list_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url,
+                                list);
+}
+
+/* The state file and the configuration know the members after a restart without etcd (L6). */
+static void list_member_urls(void *arg, json_t *urls)
+{
+    const struct sidecar *sidecar = arg;
+    const struct config *config = sidecar->config;
+    struct known_members known = { .n = 0 };
+    json_array_append_new(urls, json_sprintf("http://%s", config->restapi.connect_address));
+    add_urls_of_keys(sidecar->cluster, KEY_MEMBERS, urls);
+    add_urls_of_keys(sidecar->cluster, KEY_WITNESS, urls);
+    for (size_t i = 0; i < config->managed.n; i++) {
+        json_array_append_new(urls, json_string(config->managed.members[i].api_url));
+        json_array_append_new(urls, json_string(config->managed.members[i].peer_url));
+    }
+    if (!sidecar->options.witness)
+        list_members_for_accept(arg, &known);
+    for (size_t i = 0; i < known.n; i++)
+        json_array_append_new(urls, json_string(known.member[i].api_url));
 }
 
 /* --- control requests --- */
@@ -57,14 +98,6 @@ static void answer_failsafe(void *arg, const struct api_control_request *request
         slot_upkeep_set_failsafe_slots(postgres_slot_upkeep(sidecar->postgres),
                                        json_object_get(request->body, "slots"));
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
-}
-
-static void list_members_for_accept(void *arg, struct known_members *list)
-{
-    const struct sidecar *sidecar = arg;
-    const struct member self = member_key_self(sidecar->config);
-    control_accept_list_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url,
-                                list);
 }
 
 static void on_etcd_cluster_accepted(void *arg)
@@ -178,6 +211,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .loop = sidecar->loop,
         .state = get_refreshed_api_state,
         .cached_state = get_cached_api_state,
+        .members = list_member_urls,
         .state_arg = sidecar,
         .control = &sidecar->control,
     };

@@ -73,6 +73,7 @@ static void observe_cluster(struct sidecar *sidecar)
     view->policy.promoting = promoting;
     cluster_fill_view(sidecar->cluster, view->now, &view->dcs);
     sidecar_tls_update(sidecar);
+    api_server_note_members(sidecar->server);
 }
 
 static void observe_slots(struct sidecar *sidecar)

@@ -17,7 +17,7 @@ struct sidecar_tls {
     struct tls_record *record;
     struct tls_state state;
     struct tls_view view;
-    bool require; /* read at startup only, like the rest of the section */
+    bool require, shares; /* read at startup only, like the rest of the section */
 };
 
 /* --- observe --- */
@@ -83,6 +83,7 @@ static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
         .require = tls->require,
         .problem = tls->certificate.problem,
         .rest = sidecar->config->restapi.certfile != NULL,
+        .shares = tls->shares,
         .external = sidecar->config->etcd.external,
         .etcd_accepts = etcd == NULL || etcd->accepts_tls,
         .etcd_secure = etcd != NULL && etcd->secure,
@@ -105,6 +106,7 @@ static bool apply_tls_stage_to_config(const struct sidecar *sidecar, struct conf
 {
     const struct sidecar_tls *tls = sidecar->tls;
     bool ours = !user_overrides_ssl(sidecar);
+    bool takes_https = tls_takes_https(&tls->state, &tls->view);
     struct config_tls_use use = {
         .offer = ours && tls_postgres_offers_tls(&tls->state, &tls->view),
         .verify = ours && tls->state.stage >= TLS_STAGE_VERIFIED,
@@ -112,14 +114,18 @@ static bool apply_tls_stage_to_config(const struct sidecar *sidecar, struct conf
         .http =
             /* Other members treat an https URL as proof that all members can use HTTPS. */
         tls->state.rest < TLS_REST_HTTPS,
-        .report = { .stage = tls->state.stage, .rest = tls->view.rest },
+        .https_only = takes_https && live_settings_get(sidecar->settings)->require_https,
+        .report = { .stage = tls->state.stage, .rest = tls->view.rest, .takes_https = takes_https },
     };
     memcpy(use.report.ca, tls->certificate.ca, sizeof(use.report.ca));
     return config_use_tls(config, &use);
 }
 
-static enum api_plaintext allowed_plaintext_requests(enum tls_rest rest)
+static enum api_plaintext allowed_plaintext_requests(const struct sidecar_tls *tls)
 {
+    enum tls_rest rest = tls->state.rest;
+    if (!tls->view.rest)
+        return API_PLAINTEXT_ALL;
     if (rest == TLS_REST_UNKNOWN)
         return API_PLAINTEXT_READS;
     return rest == TLS_REST_CLOSED ? API_PLAINTEXT_NONE : API_PLAINTEXT_ALL;
@@ -134,7 +140,7 @@ static void apply_tls_state(struct sidecar *sidecar)
     http_tls_allow_plaintext(sidecar->etcd_tls, !on && !tls->view.external);
     http_tls_allow_plaintext(sidecar->peer_tls,
                              tls->view.rest && tls->state.rest != TLS_REST_CLOSED);
-    api_server_set_plaintext(sidecar->server, allowed_plaintext_requests(tls->state.rest));
+    api_server_set_plaintext(sidecar->server, allowed_plaintext_requests(tls));
     if (sidecar->etcd_member != NULL)
         etcd_member_set_tls(sidecar->etcd_member,
                             (struct etcd_member_tls){
@@ -203,6 +209,7 @@ void sidecar_tls_start(struct sidecar *sidecar)
     struct sidecar_tls *tls = mem_struct(struct sidecar_tls);
     sidecar->tls = tls;
     tls->require = config->tls.mode == CONFIG_TLS_REQUIRE;
+    tls->shares = config->tls.restapi;
     tls->record = tls_record_new(sidecar->loop, config->state_dir, &tls->state);
     read_certificate(tls, config);
     fill_tls_view(sidecar, &tls->view);

@@ -380,8 +380,8 @@ tls:
 existingSecret: ""
 
 restapi:
-  # Require the REST password for GET /config, which shows settings such as archive_command and pg_hba.
-  authenticateConfig: false
+  # Answer GET /config without the REST password. It shows settings such as archive_command and pg_hba.
+  anonymousConfig: false
   # With tls.mode make or given: none, or optional to require a client certificate for requests that change state.
   # `required` is rejected because Kubernetes probes send no certificate.
   verifyClient: none

@@ -106,8 +106,7 @@ void member_status_poll(struct member_status *status, const struct rest *rest,
         if (member == NULL || reading->call != NULL ||
             mono_diff(view->now, reading->sent) < POLL_MS)
             continue;
-        const struct rest_request request = { .api_url = member->api_url,
-                                              .member = member->name,
+        const struct rest_request request = { .member = member,
                                               .method = "GET",
                                               .path = REST_PATRONI "?details=1",
                                               .timeout_ms = ANSWER_MS };

@@ -64,12 +64,15 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_request *
 {
     auto_text struct text url = text_new(LIMIT_PATH);
     auto_text struct text text = json_to_text(rest_request->body, LIMIT_API_BODY);
-    (void)url_with_path(&url, rest_request->api_url, rest_request->path);
+    static const struct member nobody;
+    const struct member *member = rest_request->member != NULL ? rest_request->member : &nobody;
+    (void)url_with_path(&url, member->api_url, rest_request->path);
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     const struct http_request request = {
         .method = rest_request->method,
         .url = text_str(&url),
-        .member = rest_request->member,
+        .member = member->name,
+        .upgrade = member->takes_https,
         .headers = headers,
         .body = rest_request->body != NULL ? text_str(&text) : NULL,
         .body_len = text.len,

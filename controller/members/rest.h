@@ -1,5 +1,6 @@
 #pragma once
 /* Sends requests to the members' REST API, with the release's client certificate and password. */
+#include "cluster/member.h"
 #include "http/http.h"
 #include "json/json.h"
 
@@ -15,8 +16,7 @@ void rest_set_password(struct rest *rest, const char *password);
 void rest_set_tls(struct rest *rest, struct http_tls *tls);
 
 struct rest_request {
-    const char *api_url; /* api_url from the member key */
-    const char *member;  /* whose key that is; any other member refuses the request */
+    const struct member *member; /* any other member refuses the request; NULL: it fails */
     const char *method;
     const char *path;
     const json_t *body; /* borrowed; NULL: none */

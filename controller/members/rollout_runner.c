@@ -161,11 +161,10 @@ static bool move_budget_exemption(struct rollout_runner *runner, const struct po
     return true;
 }
 
-/* Returns the leader's api_url, or "" if there is no leader or its member key is missing. */
-static const char *leader_url(const struct cluster_view *cluster)
+/* Returns NULL if there is no leader or its member key is missing. */
+static const struct member *leader_of(const struct cluster_view *cluster)
 {
-    const struct member *leader = cluster_member(cluster, cluster->leader);
-    return cluster->known && leader != NULL ? leader->api_url : "";
+    return cluster->known ? cluster_member(cluster, cluster->leader) : NULL;
 }
 
 static void switch_over(struct rollout_runner *runner, const struct cluster_view *cluster,
@@ -178,11 +177,9 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
         json_pack("{s:s,s:s,s:b}", "leader", leader, "candidate", candidate, "force", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
-    const struct rest_request request = { .api_url = leader_url(cluster),
-                                          .member = cluster->leader,
-                                          .method = "POST",
-                                          .path = REST_SWITCHOVER,
-                                          .body = body };
+    const struct rest_request request = {
+        .member = leader_of(cluster), .method = "POST", .path = REST_SWITCHOVER, .body = body
+    };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
@@ -209,11 +206,9 @@ static void restart_member(struct rollout_runner *runner, const struct cluster_v
     auto_json json_t *body = json_pack("{s:b}", "restart_pending", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "restart"),
              "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
-    const struct rest_request request = { .api_url = member->api_url,
-                                          .member = member->name,
-                                          .method = "POST",
-                                          .path = REST_RESTART,
-                                          .body = body };
+    const struct rest_request request = {
+        .member = member, .method = "POST", .path = REST_RESTART, .body = body
+    };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
@@ -224,8 +219,7 @@ static void remove_member(struct rollout_runner *runner, const struct cluster_vi
     log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(runner->removing, sizeof(runner->removing), member);
-    const struct rest_request request = { .api_url = leader_url(cluster),
-                                          .member = cluster->leader,
+    const struct rest_request request = { .member = leader_of(cluster),
                                           .method = "DELETE",
                                           .path = text_str(&path) };
     runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
@@ -277,8 +271,7 @@ static void request_upgrade(struct rollout_runner *runner)
     json_object_del(body, "attempt");
     log_with(LOG_LEVEL_INFO, begin_action(runner, upgrade_action),
              "fleet: requesting the upgrade to PostgreSQL %d", major);
-    const struct rest_request request = { .api_url = leader_url(runner->view.cluster),
-                                          .member = runner->view.cluster->leader,
+    const struct rest_request request = { .member = leader_of(runner->view.cluster),
                                           .method = "POST",
                                           .path = REST_UPGRADE,
                                           .body = body,

@@ -427,8 +427,7 @@ static void send_patch(struct values *values, const struct member *target, const
         LIMIT_PATH,
         REST_CONFIG "?" ARG_VALUES_REVISION "=%" PRId64 "&" ARG_CONFIG_REVISION "=%" PRId64,
         dcs_revision(values->dcs, KEY_VALUES), dcs_revision(values->dcs, KEY_CONFIG));
-    const struct rest_request request = { .api_url = target->api_url,
-                                          .member = target->name,
+    const struct rest_request request = { .member = target,
                                           .method = "PATCH",
                                           .path = text_str(&path),
                                           .body = patch,

@@ -58,6 +58,18 @@ static void check_certificate(struct check *check, const json_t *certificate)
                           "%s expires on %s", text_str(&what), date_text(until, date));
 }
 
+static void advise_on_https(struct check *check)
+{
+    size_t i, offering = 0;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        offering += text_equal(json_text_at_path(member, "status.pgvigil.https"), "offered");
+    if (offering == json_array_size(check->members))
+        check->advice = printable(
+            "Port 8008 still accepts the REST password by plain HTTP. Once your own programs use "
+            "https://, run \"pgvigilctl edit-config -s require_https=true\".");
+}
+
 void check_certificates(struct check *check)
 {
     char date[CLOCK_ISO_MAX];
@@ -83,6 +95,7 @@ void check_certificates(struct check *check)
         first = json_int_at_path(item, "not_after") < first ? json_int_at_path(item, "not_after")
                                                             : first;
     }
+    advise_on_https(check);
     if (n == 0)
         check_skip(check, "TLS is not in use");
     else

@@ -128,6 +128,7 @@ static void query_installations(struct collector *collector)
                                            .timeout_ms =
                                                collector->timeout_ms + REST_INSTALLATION_MS,
                                            .tls = ctl->tls,
+                                           .upgrade = ctl_needs_https(ctl, url),
                                            .user = ctl->username,
                                            .password = ctl->password };
         struct request *request = request_new(collector, member);
@@ -243,6 +244,8 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
     const struct request *request = arg;
     const struct etcd_outcome *outcome = &result->outcome;
     size_t skip = strlen(request->collector->ctl->prefix);
+    if (outcome->code == ERR_OK)
+        ctl_note_https(request->collector->ctl, result);
     for (size_t i = 0; outcome->code == ERR_OK && i < result->n_kvs; i++)
         read_key(request, result->kvs[i].key + skip, &result->kvs[i]);
     if (outcome->code != ERR_OK)

@@ -232,6 +232,7 @@ data:
         cert: /etc/pgvigil/tls/tls.crt
         key: /etc/pgvigil/tls/tls.key
         ca: /etc/pgvigil/tls/ca.crt
+        restapi: true
       cpu_limited: false
       etcd: 
         data_dir: /var/lib/etcd/data
@@ -281,6 +282,7 @@ data:
         cert: /etc/pgvigil/tls/tls.crt
         key: /etc/pgvigil/tls/tls.key
         ca: /etc/pgvigil/tls/ca.crt
+        restapi: true
       state_dir: /var/lib/etcd/pgvigil
       etcd: 
         data_dir: /var/lib/etcd/data
@@ -428,11 +430,11 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "9bc0e1da030a6513"
+    pgvigil/revision: "2b86bec083f1e9a1"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
-    pgvigil/bootstrap: "fe2fcd7f1bbc5463"
+    pgvigil/bootstrap: "82c4aa52245b509e"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -485,7 +487,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"9bc0e1da030a6513\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"2b86bec083f1e9a1\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -848,7 +850,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 9bc0e1da030a6513 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 2b86bec083f1e9a1 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           securityContext: 
@@ -910,7 +912,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "9bc0e1da030a6513"
+    pgvigil/revision: "2b86bec083f1e9a1"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -939,7 +941,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,etcd
         kubectl.kubernetes.io/default-container: sidecar
-        pgvigil/config: "3ba40ed5c7a83f1d"
+        pgvigil/config: "c4aedc07d24d5e3f"
         linkerd.io/inject: disabled
     spec:
       hostname: db-witness
@@ -1032,6 +1034,7 @@ spec:
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
             - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
+            - {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: "true"}
           ports:
             - {name: rest, containerPort: 8008}
           livenessProbe:
@@ -1096,7 +1099,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "9bc0e1da030a6513"
+    pgvigil/revision: "2b86bec083f1e9a1"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1125,7 +1128,7 @@ spec:
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,socket,shm
         kubectl.kubernetes.io/default-container: postgres
-        pgvigil/config: "06e6336025f6a602"
+        pgvigil/config: "c58096a97d7bd441"
         linkerd.io/inject: disabled
     spec:
       automountServiceAccountToken: false
@@ -1221,6 +1224,7 @@ spec:
             - name: PGVIGIL_RESTAPI_PASSWORD
               valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
             - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
+            - {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: "true"}
             
           ports:
             - {name: rest, containerPort: 8008}

@@ -24,5 +24,9 @@ bool url_parse(const char *text, struct url *ret_url);
  * fails. */
 bool url_with_path(struct text *to, const char *base, const char *path);
 
+/* Appends `url` with the scheme https, and the port that it had or implied. A malformed URL appends
+ * nothing and returns false. */
+bool url_with_https(struct text *to, const char *url);
+
 /* Appends `value` with every byte but letters, digits and "-._~" percent-encoded. */
 void url_add_encoded(struct text *to, const char *value);

@@ -22,6 +22,7 @@ struct pooler_answer {
     char database[LIMIT_NAME]; /* the database that contains POOLER_LOOKUP */
     bool login_ready;          /* this primary has set up POOLER_ROLE */
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
+    bool takes_https;          /* the credential must reach this member by HTTPS */
     int major;                 /* of PostgreSQL; 0: not known */
     bool track_parameters;     /* the setting pooler_track_parameters */
     struct pooler_report report;

@@ -17,7 +17,8 @@ enum { TLS_DIGEST_MAX = 17 };
 struct tls_report {
     enum tls_stage stage;
     char ca[TLS_DIGEST_MAX]; /* digest of the member's CA file; "": unknown */
-    bool rest;               /* the member's REST API accepts HTTPS */
+    bool rest;               /* the member has restapi.certfile, so its api_url may become https */
+    bool takes_https;        /* a password goes to it by HTTPS, whatever its api_url says */
     bool https;              /* the member's api_url is https */
 };
 

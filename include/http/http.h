@@ -98,6 +98,7 @@ struct http_result {
     size_t body_len;
     const char *content_type; /* "" when none was given */
     const char *address;      /* the IP address that responded; "" when none did */
+    bool unverified;          /* the failure is that the server's certificate was rejected */
     int64_t retry_after_ms;   /* Retry-After (seconds or a date), at most one hour; 0: none */
 };
 
@@ -124,6 +125,7 @@ struct http_request {
     http_line_fn *line;            /* NULL: the body is buffered, up to LIMIT_HTTP_BODY */
     bool new_connection;           /* use a new connection and close it afterwards */
     bool tls_only;                 /* never fall back to plaintext */
+    bool upgrade; /* use https on the same port if `url` is http; implies tls_only */
 };
 
 /* Starts a request, which is copied, and always returns a new handle; errors are reported through

@@ -29,6 +29,8 @@ struct config_login {
 
 /* restapi.verify_client */
 enum config_verify { CONFIG_VERIFY_NONE, CONFIG_VERIFY_OPTIONAL, CONFIG_VERIFY_REQUIRED };
+/* Which values in pending_restart_reason are hidden; all, if the file states authenticate_config. */
+enum config_hide { CONFIG_HIDE_NONE, CONFIG_HIDE_TEXTS, CONFIG_HIDE_ALL };
 /* log.type */
 enum config_log_type { CONFIG_LOG_PLAIN, CONFIG_LOG_JSON };
 
@@ -48,6 +50,7 @@ struct config_restapi {
     char *password_file, *previous_password; /* as in config_login */
     struct mono previous_until;              /* previous_password is accepted until then */
     bool authenticate_config;
+    enum config_hide hide_pending;
 };
 
 /* How the sidecar and pgvigilctl call other members' REST APIs. */
@@ -97,7 +100,8 @@ struct config_tls_use {
     bool verify; /* replication and rewind connect with verify-full */
     /* pg_hba.conf requires TLS for replication, unless the user set that login's sslmode. */
     bool enforce;
-    bool http; /* api_url is published as http although the REST API has a certificate */
+    bool http;       /* api_url is published as http although the REST API has a certificate */
+    bool https_only; /* protected routes refuse plain HTTP from other hosts */
     struct tls_report report;
 };
 
@@ -227,6 +231,8 @@ bool config_use_tls(struct config *config, const struct config_tls_use *use);
 bool config_tls_is_undecided(const struct config *config);
 /* Returns the scheme that this member publishes for its REST API, "https" or "http". */
 const char *config_rest_scheme(const struct config *config);
+/* True if the REST API uses the certificate of pgvigil.tls, having none of its own. */
+bool config_rest_shares_certificate(const struct config *config);
 
 /* Appends the keys that differ and that a sidecar reads only at its start, separated by commas. */
 void config_list_restart_keys(const struct config *startup, const struct config *config,

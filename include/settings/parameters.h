@@ -73,3 +73,5 @@ bool parameters_needs_restart(const char *name);
  * both "262144kB" and "32768" become "256MB". Values of unknown parameters are unchanged. The
  * caller frees the result. */
 char *parameters_format_value(const char *name, const char *value);
+/* False for a built-in parameter that takes only numbers or keywords. */
+bool parameters_may_hold_secret(const char *name);

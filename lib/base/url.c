@@ -81,6 +81,23 @@ bool url_with_path(struct text *to, const char *base, const char *path)
     return ok && !to->overflow;
 }
 
+bool url_with_https(struct text *to, const char *url)
+{
+    char *port = NULL, *whole = NULL;
+    CURLU *parsed = parse_with_curl(url);
+    bool ok = parsed != NULL &&
+              curl_url_get(parsed, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) == CURLUE_OK &&
+              curl_url_set(parsed, CURLUPART_PORT, port, 0) == CURLUE_OK &&
+              curl_url_set(parsed, CURLUPART_SCHEME, "https", 0) == CURLUE_OK &&
+              curl_url_get(parsed, CURLUPART_URL, &whole, 0) == CURLUE_OK;
+    if (ok)
+        text_add(to, whole);
+    curl_free(port);
+    curl_free(whole);
+    curl_url_cleanup(parsed);
+    return ok && !to->overflow;
+}
+
 void url_add_encoded(struct text *to, const char *value)
 {
     char *encoded = curl_easy_escape(NULL, value, 0);

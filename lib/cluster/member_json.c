@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
+#include "cluster/tls_json.h"
 #include "cluster/upgrade_json.h"
 #include "json/json.h"
 
@@ -136,6 +137,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     member->log_blocked = json_true_at(reader.object, "pgvigil_log_blocked");
     (void)text_copy(member->backup, sizeof(member->backup),
                     json_string_or_empty(reader.object, "pgvigil_backup"));
+    member->takes_https = tls_key_takes_https(reader.object);
     member->warming = json_true_at(reader.object, "pgvigil_warming");
     member->searched = json_int_at(reader.object, "pgvigil_searched");
     member->checked = json_int_at(reader.object, "pgvigil_checked");

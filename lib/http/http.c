@@ -125,6 +125,7 @@ static void deliver_result(struct http_call *call)
         .body_len = response.len,
         .content_type = type,
         .address = address,
+        .unverified = call->unverified,
         .retry_after_ms = retry_after_ms(call),
     };
     call->done(call->arg, &result);
@@ -206,7 +207,7 @@ static void fail_certificate_verification(struct http_call *call, enum err_code 
     struct http *http = call->http;
     struct mono now = loop_now(http->loop);
     text_make_printable(call->detail);
-    call->failed = true;
+    call->failed = call->unverified = true;
     err_set(&call->failure, code, "could not verify the certificate of %s:%s: %s",
             call->target.host, call->target.port, call->detail);
     if (call->tls_remedy == NULL || mono_before(now, http->next_tls_warning))
@@ -561,6 +562,7 @@ struct http_call *http_call_free(struct http_call *call)
     source_free(call->dns_wait);
     free(call->body);
     free(call->previous_password);
+    free(call->upgraded_url);
     free(call->plain_url);
     free(call->tls_detail);
     text_done(&call->response);

@@ -47,6 +47,7 @@ struct http_call {
     int64_t timeout_ms;
     int64_t connect_timeout_ms;
     const char *tls_remedy;
+    char *upgraded_url;
     char *plain_url;   /* NULL: the call must not fall back to plaintext */
     bool plain;        /* the call uses plain_url */
     CURLcode tls_code; /* error of the failed TLS handshake, if any */
@@ -67,6 +68,7 @@ struct http_call {
     bool delivered;
     struct err failure; /* valid when finished */
     bool failed;
+    bool unverified;
     int status;
 };
 

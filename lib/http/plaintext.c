@@ -1,8 +1,10 @@
-/* The fallback from https to http (http_tls_allow_plaintext). TLS is tried first, because a failed
- * handshake sends nothing, so even a write can be repeated safely. */
+/* Chooses between https and http where the URL does not decide. In the fallback to http
+ * (http_tls_allow_plaintext), TLS is tried first, because a failed handshake sends nothing, so even
+ * a write can be repeated safely. */
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/url.h"
 #include "http_internal.h"
 
 enum { REMEMBER_MS = 10000 };
@@ -41,6 +43,11 @@ static void remember_plaintext(const struct http_call *call, int64_t for_ms)
 const char *plaintext_first_url(struct http_call *call, const struct http_request *request)
 {
     static const char https[] = "https://";
+    if (request->upgrade) {
+        struct text url = text_new(LIMIT_HTTP_HEADER);
+        (void)url_with_https(&url, request->url);
+        return call->upgraded_url = text_take(&url);
+    }
     enum plaintext plaintext = http_tls_plaintext_policy(request->tls);
     if (plaintext == PLAINTEXT_NEVER || request->tls_only || request->user != NULL ||
         !text_starts_with(request->url, https) || !host_port_from_url(request->url, &call->target))

@@ -239,11 +239,9 @@ static enum err_code validate_restapi_section(struct config *config, struct err 
     if (api->verify_client != CONFIG_VERIFY_NONE && (api->certfile == NULL || api->cafile == NULL))
         return err_set(err, ERR_INVALID,
                        "restapi.verify_client: needs restapi.certfile and restapi.cafile");
-    if (api->authenticate_config && api->username == NULL &&
-        api->verify_client == CONFIG_VERIFY_NONE)
-        return err_set(
-            err, ERR_INVALID,
-            "restapi.authenticate_config: needs restapi.authentication or restapi.verify_client");
+    bool stated = json_at_path(config->tree, "restapi.authenticate_config") != NULL;
+    if (api->authenticate_config)
+        api->hide_pending = stated ? CONFIG_HIDE_ALL : CONFIG_HIDE_TEXTS;
     if (api->certfile == NULL && api->keyfile != NULL)
         return err_set(err, ERR_INVALID, "restapi.keyfile: needs restapi.certfile");
     return build_extra_headers(api, err);
@@ -352,22 +350,6 @@ static enum err_code check_required_options(struct config *config, bool witness,
 
 /* Warns if the REST API is reachable from other hosts without access control, because any client
  * could then switch over, restart, reinitialize and change the settings. */
-static void warn_unprotected_api(const struct config_restapi *api, struct text *warnings)
-{
-    char host[LIMIT_URL];
-    int port;
-    bool guarded = api->username != NULL || api->verify_client != CONFIG_VERIFY_NONE ||
-                   api->allowlist.n > 0 || api->allowlist_include_members;
-    if (guarded || !config_split_address(api->listen, 0, host, &port) ||
-        text_starts_with(host, "127.") || strcmp(host, "::1") == 0 ||
-        strcmp(host, "localhost") == 0)
-        return;
-    text_addf(warnings,
-              "restapi: %s without restapi.authentication: any client that reaches "
-              "this port can request switchovers and restarts and change the settings\n",
-              api->listen);
-}
-
 static void warn_ineffective_tags(const struct config *config, const struct tags *tags,
                                   struct text *warnings)
 {
@@ -453,7 +435,6 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = read_tags(config, &tags, err);
     if (code != ERR_OK)
         return code;
-    warn_unprotected_api(&config->restapi, warnings);
     warn_ineffective_tags(config, &tags, warnings);
     if (!witness) {
         config_warn_methods(config, warnings);

@@ -72,6 +72,7 @@ enum err_code config_complete_tls(struct config *config, struct err *err)
     struct config_tls *tls = &config->tls;
     const struct config_postgresql *pg = &config->postgresql;
     if (tls->mode == CONFIG_TLS_OFF) {
+        tls->restapi = false;
         bool forgotten = json_at_path(config->tree, "pgvigil.tls.mode") == NULL &&
                          (tls->cert != NULL || tls->key != NULL || tls->ca != NULL);
         return forgotten ? err_set(err, ERR_INVALID,
@@ -105,7 +106,16 @@ bool config_use_tls(struct config *config, const struct config_tls_use *use)
            before.enforce != use->enforce;
 }
 
+bool config_rest_shares_certificate(const struct config *config)
+{
+    return config->tls.restapi && config->restapi.certfile == NULL;
+}
+
 const char *config_rest_scheme(const struct config *config)
 {
+    const struct config_managed_etcd *managed = &config->managed;
+    if (config_rest_shares_certificate(config) && managed->n > 0 &&
+        text_starts_with(managed->members[0].api_url, "https:"))
+        return "https";
     return config->restapi.certfile != NULL && !config->tls.use.http ? "https" : "http";
 }

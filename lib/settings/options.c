@@ -120,9 +120,9 @@ static const struct option rows[] = {
             "RESTAPI_PASSWORD_FILE",
             .help = "file with the password; overrides password and is watched for changes"),
     ENV_ROW("restapi.authenticate_config", OPTION_BOOL, restapi.authenticate_config,
-            "RESTAPI_AUTHENTICATE_CONFIG", .fallback = "false",
-            .help = "protect `GET /config` like requests that change state, and hide the values "
-                    "in pending_restart_reason"),
+            "RESTAPI_AUTHENTICATE_CONFIG", .fallback = "true",
+            .help = "protect `GET /config` like requests that change state, and hide the texts "
+                    "in pending_restart_reason; if it is stated, the numbers too"),
     IGNORED("restapi.request_queue_size", "the kernel's limit is used"),
     IGNORED("restapi.thread_pool_size", "the REST API has no thread pool"),
 

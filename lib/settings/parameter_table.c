@@ -107,6 +107,12 @@ bool parameters_needs_restart(const char *name)
     return known != NULL && known->restart;
 }
 
+bool parameters_may_hold_secret(const char *name)
+{
+    const struct known_parameter *known = known_parameter(name);
+    return known == NULL || known->kind == PARAMETER_TEXT;
+}
+
 char *parameters_format_value(const char *name, const char *value)
 {
     const struct known_parameter *known = known_parameter(name);

@@ -54,7 +54,8 @@ void failsafe_key_publish(struct publish *publish, const struct cluster *cluster
 /* --- failsafe rounds --- */
 
 static void fill_failsafe_list(const struct cluster *cluster, const struct member *self,
-                               const struct names *others, struct failsafe_list *list)
+                               const struct view *view, const struct names *others,
+                               struct failsafe_list *list)
 {
     auto_json json_t *present = parse_failsafe_key(cluster);
     list->usable = true;
@@ -66,6 +67,9 @@ static void fill_failsafe_list(const struct cluster *cluster, const struct membe
         const char *url = json_string_or_empty(present, others->name[i]);
         (void)text_copy(member->name, sizeof(member->name), others->name[i]);
         (void)text_copy(member->api_url, sizeof(member->api_url), url);
+        /* A member without a key has stated nothing, and is taken to be like this one. */
+        const struct peer *peer = view_peer(view, others->name[i]);
+        member->takes_https = (peer != NULL && peer->has_key ? &peer->member : self)->takes_https;
     }
 }
 
@@ -78,6 +82,6 @@ void failsafe_key_set_round_members(struct failsafe_round *round, const struct c
      * (G1). */
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
         failsafe_members_to_ask(view, &others))
-        fill_failsafe_list(cluster, self, &others, &list);
+        fill_failsafe_list(cluster, self, view, &others, &list);
     failsafe_round_set_members(round, &list);
 }

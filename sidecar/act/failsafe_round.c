@@ -211,6 +211,7 @@ static void send_failsafe_request(struct failsafe_round *round, size_t at)
         .body_len = body.len,
         .timeout_ms = failsafe_rounds_timeout_ms(&round->state),
         .tls = round->spec.tls,
+        .upgrade = round->list.members[at].takes_https,
         .user = round->spec.username,
         .password = round->spec.password,
         .previous_password = round->previous_password,
@@ -242,7 +243,8 @@ static bool same_list(const struct failsafe_list *a, const struct failsafe_list 
         return false;
     for (size_t at = 0; at < a->n; at++)
         if (strcmp(a->members[at].name, b->members[at].name) != 0 ||
-            strcmp(a->members[at].api_url, b->members[at].api_url) != 0)
+            strcmp(a->members[at].api_url, b->members[at].api_url) != 0 ||
+            a->members[at].takes_https != b->members[at].takes_https)
             return false;
     return true;
 }

@@ -34,6 +34,7 @@ struct failsafe_list {
     struct failsafe_member {
         char name[LIMIT_NAME];
         char api_url[LIMIT_URL];
+        bool takes_https;
     } members[LIMIT_MEMBERS];
 };
 

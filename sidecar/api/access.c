@@ -1,4 +1,5 @@
-/* Checks the allow-list, the client certificate and basic authentication, in Patroni's order. */
+/* Checks the allow-list, the client certificate and basic authentication, in Patroni's order. Where
+ * none of them applies, the client's address decides. */
 #include "sidecar/api/access.h"
 
 #include <arpa/inet.h>
@@ -106,6 +107,32 @@ static bool is_allowlisted(const struct api_settings *settings, const struct api
     return members && client_is_member(origin, state);
 }
 
+static bool is_loopback(const struct origin *origin)
+{
+    return access_matches("127.0.0.0/8", origin->address) || access_matches("::1", origin->address);
+}
+
+static bool requires_certificate(const struct api_settings *settings)
+{
+    return settings->certfile != NULL && settings->verify_client != API_VERIFY_NONE;
+}
+
+bool access_rests_on_members(const struct api_settings *settings, bool open_to_peers)
+{
+    return settings->username == NULL && !requires_certificate(settings) &&
+           settings->n_allowlist == 0 && !(open_to_peers && settings->allowlist_include_members);
+}
+
+static bool is_known_member(const struct origin *origin)
+{
+    size_t i;
+    const json_t *host;
+    json_array_foreach (origin->members, i, host)
+        if (client_matches_host(origin, json_string_value(host)))
+            return true;
+    return false;
+}
+
 /* Compares two secrets in constant time. Only the length can leak. */
 static bool same_secret(const char *a, size_t a_len, const char *b)
 {
@@ -158,8 +185,24 @@ bool access_granted(const struct api_settings *settings, const struct api_state 
         *ret_reply = reply_text(403, "Access is denied");
         return false;
     }
-    if (settings->certfile != NULL && settings->verify_client != API_VERIFY_NONE &&
-        !origin->client_certificate) {
+    if (access_rests_on_members(settings, open_to_peers) && !is_loopback(origin) &&
+        !is_known_member(origin)) {
+        *ret_reply = reply_textf(
+            403,
+            "Access is denied: without a REST password, only members may use this route, and %s is "
+            "not one. Run the command on a member, or set restapi.authentication or "
+            "restapi.allowlist on all members and reload them",
+            origin->address);
+        return false;
+    }
+    if (state->https_only && !origin->encrypted && !is_loopback(origin)) {
+        *ret_reply = reply_text(
+            403, "HTTPS is required: use https:// on the same port, with the cluster's CA. If this "
+                 "request had the password, it was sent in clear. For a program that cannot use "
+                 "HTTPS, run \"pgvigilctl edit-config -s require_https=false\"");
+        return false;
+    }
+    if (requires_certificate(settings) && !origin->client_certificate) {
         *ret_reply = reply_text(403, "client certificate required");
         return false;
     }

@@ -8,9 +8,11 @@
 
 struct origin {
     const char *address;       /* of the client, as text: "10.0.0.7", "::1" */
+    bool encrypted;            /* the request came by HTTPS */
     bool client_certificate;   /* the client presented a certificate, and it was verified */
     const char *authorization; /* the header; NULL: none */
     const json_t *hosts;       /* maps host names to arrays of addresses; NULL: none resolved */
+    const json_t *members;     /* hosts of all known members, if access_rests_on_members */
     struct mono now;
 };
 
@@ -18,6 +20,9 @@ struct origin {
  * returns false, `ret_reply` is the refusal. */
 bool access_granted(const struct api_settings *settings, const struct api_state *state,
                     const struct origin *origin, bool open_to_peers, struct reply *ret_reply);
+
+/* True if no setting protects the route, so that only loopback and the members may use it. */
+bool access_rests_on_members(const struct api_settings *settings, bool open_to_peers);
 
 /* True if `address` matches a pattern such as "a.b.c.d", "a.b.c.d/n", "::1" or "fd00::/8". The
  * comparison is numeric, and an IPv4 address that came over an IPv6 socket counts as IPv4. */

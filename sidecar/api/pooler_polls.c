@@ -89,6 +89,7 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
     struct member self;
     int64_t connections;
     spec->describe(spec->arg, &self, &connections, &answer.track_parameters);
+    answer.takes_https = self.takes_https;
     answer.login_ready = connections > 0;
     answer.major = state->postgres.server_version / 10000;
     if (state->view != NULL)

@@ -124,9 +124,11 @@ static void fill_tls_options(const struct api_settings *settings,
     if (settings->certfile == NULL)
         return;
     info->options |= LWS_SERVER_OPTION_CREATE_VHOST_SSL_CTX;
-    info->ssl_cert_filepath = settings->certfile;
-    info->ssl_private_key_filepath =
-        settings->keyfile != NULL ? settings->keyfile : settings->certfile;
+    if (!settings->shares_certificate) {
+        info->ssl_cert_filepath = settings->certfile;
+        info->ssl_private_key_filepath =
+            settings->keyfile != NULL ? settings->keyfile : settings->certfile;
+    }
     info->ssl_private_key_password = settings->keyfile_password;
     info->ssl_ca_filepath = settings->cafile;
     info->ssl_cipher_list = settings->ciphers;
@@ -211,11 +213,28 @@ static enum err_code listen_on_name(struct api_server *server, const char *name,
     return ERR_OK;
 }
 
+static enum err_code load_certificate(const struct api_server *server,
+                                      const struct api_settings *settings, struct err *err)
+{
+    enum err_code code = server_tls_check(settings, err);
+    return code == ERR_OK && server->tls != NULL ? server_tls_apply(server->tls, settings, err)
+                                                 : code;
+}
+
+static void load_shared_certificate(const struct api_server *server)
+{
+    struct err err;
+    if (server->spec.settings.shares_certificate &&
+        load_certificate(server, &server->spec.settings, &err) != ERR_OK)
+        log_warn("tls: the REST API cannot load pgvigil.tls's %s; correct the file", err.text);
+}
+
 static enum err_code start_server(struct api_server *server, struct err *err)
 {
     const struct api_settings *settings = &server->spec.settings;
     const char *host = settings->host != NULL ? settings->host : "";
-    if (settings->certfile != NULL && server_tls_check(settings, err) != ERR_OK)
+    if (settings->certfile != NULL && !settings->shares_certificate &&
+        server_tls_check(settings, err) != ERR_OK)
         return err_wrap(err, "restapi");
     bool named = host[0] != '\0' && strcmp(host, "*") != 0 && strcmp(host, "localhost") != 0 &&
                  !text_is_address(host);
@@ -238,6 +257,7 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
         api_server_free(server);
         return code;
     }
+    load_shared_certificate(server);
     server_hosts_start(server);
     *ret_server = server;
     return ERR_OK;
@@ -291,22 +311,20 @@ enum err_code api_server_reload(struct api_server *server, const struct api_sett
     const struct api_settings *old = &server->spec.settings;
     if (!text_equal(old->host, settings->host) || old->port != settings->port ||
         (old->certfile == NULL) != (settings->certfile == NULL) ||
+        old->shares_certificate != settings->shares_certificate ||
         old->verify_client != settings->verify_client)
         return err_set(
             err, ERR_REFUSED,
             "restapi: changing listen or verify_client, or turning TLS on or off, requires a sidecar restart");
     struct api_settings copy = server_settings_copy(settings);
-    if (copy.certfile != NULL) {
-        enum err_code code = server_tls_check(&copy, err);
-        if (code == ERR_OK && server->tls != NULL)
-            code = server_tls_apply(server->tls, &copy, err);
-        if (code != ERR_OK) {
-            server_settings_done(&copy);
-            return err_wrap(err, "restapi: keeping the previous certificate");
-        }
+    if (copy.certfile != NULL && !copy.shares_certificate &&
+        load_certificate(server, &copy, err) != ERR_OK) {
+        server_settings_done(&copy);
+        return err_wrap(err, "restapi: keeping the previous certificate");
     }
     server_settings_done(&server->spec.settings);
     server->spec.settings = copy;
+    load_shared_certificate(server);
     server_hosts_start(server);
     return ERR_OK;
 }

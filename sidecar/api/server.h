@@ -27,7 +27,9 @@ struct api_settings {
     const char *ciphers;
     enum api_verify verify_client;
     bool may_serve_plaintext; /* plain HTTP beside TLS, if api_server_set_plaintext allows it */
-    const char *username;     /* NULL: no basic authentication */
+    /* certfile is that of pgvigil.tls. While it is unusable, the server still runs. */
+    bool shares_certificate;
+    const char *username; /* NULL: no basic authentication */
     const char *password;
     const char *previous_password; /* also accepted, until previous_until; NULL: none */
     struct mono previous_until;
@@ -49,6 +51,9 @@ enum err_code api_settings_from_config(const struct config *config, char host[LI
  * changes between cycles, such as etcd keys. Must not block or fail. */
 typedef const struct api_state *api_state_fn(void *arg);
 
+/* Appends to the array `urls` every URL of a member or witness that is known, also without etcd. */
+typedef void api_members_fn(void *arg, json_t *urls);
+
 struct api_server;
 
 struct api_server_spec {
@@ -57,6 +62,7 @@ struct api_server_spec {
     api_state_fn *state; /* the newest snapshot; never NULL */
     /* for routes that need no current WAL position; NULL: use `state` */
     api_state_fn *cached_state;
+    api_members_fn *members; /* NULL: none is known */
     void *state_arg;
     const struct api_control *control; /* borrowed */
 };
@@ -72,6 +78,9 @@ struct api_server *api_server_free(struct api_server *server);
 /* Which plain HTTP requests a server with a certificate answers; initially none. */
 enum api_plaintext { API_PLAINTEXT_NONE, API_PLAINTEXT_READS, API_PLAINTEXT_ALL };
 void api_server_set_plaintext(struct api_server *server, enum api_plaintext plaintext);
+
+/* Resolves the names of new members at once, if access depends on them. Call it in every cycle. */
+void api_server_note_members(struct api_server *server);
 
 int api_server_port(const struct api_server *server);
 

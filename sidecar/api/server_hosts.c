@@ -5,8 +5,10 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "server_internal.h"
 #include "json/json.h"
 
@@ -24,12 +26,38 @@ static void add_host_name(json_t *hosts, const char *host)
         json_object_set_new(hosts, host, json_array());
 }
 
+json_t *server_hosts_of_members(const struct api_server *server)
+{
+    const struct api_server_spec *spec = &server->spec;
+    if (spec->members == NULL || !access_rests_on_members(&spec->settings, false))
+        return NULL;
+    auto_json json_t *urls = json_array();
+    json_t *hosts = json_array(), *url;
+    size_t i;
+    struct url parts;
+    spec->members(spec->state_arg, urls);
+    json_array_foreach (urls, i, url)
+        if (json_is_string(url) && url_parse(json_string_value(url), &parts))
+            json_array_append_new(hosts, json_string(parts.host));
+    return hosts;
+}
+
+static void add_member_names(const struct api_server *server, json_t *hosts)
+{
+    auto_json json_t *members = server_hosts_of_members(server);
+    size_t i;
+    json_t *host;
+    json_array_foreach (members, i, host)
+        add_host_name(hosts, json_string_value(host));
+}
+
 /* Adds all names to be resolved. Returns false if the members are not known yet. */
 static bool collect_host_names(const struct api_server *server, json_t *hosts)
 {
     const struct api_server_spec *spec = &server->spec;
     for (size_t i = 0; i < spec->settings.n_allowlist; i++)
         add_host_name(hosts, spec->settings.allowlist[i]);
+    add_member_names(server, hosts);
     if (!spec->settings.allowlist_include_members)
         return true;
     const struct api_state *state = spec->cached_state(spec->state_arg);
@@ -118,6 +146,17 @@ void server_hosts_start(struct api_server *server)
     if (server->hosts_timer == NULL)
         server->hosts_timer = loop_timer(server->spec.loop, start_lookup, server);
     source_arm_in(server->hosts_timer, 0);
+}
+
+void api_server_note_members(struct api_server *server)
+{
+    auto_json json_t *names = json_object();
+    const char *name;
+    json_t *none;
+    add_member_names(server, names);
+    json_object_foreach (names, name, none)
+        if (json_object_get(server->hosts, name) == NULL && server->hosts_work == NULL)
+            source_arm_in(server->hosts_timer, 0);
 }
 
 void server_hosts_refresh_after_refusal(struct api_server *server)

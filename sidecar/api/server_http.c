@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server_internal.h"
+#include "json/json.h"
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
@@ -104,16 +105,20 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
     lws_get_peer_simple(wsi, address, sizeof(address));
     SSL *ssl = exchange->server->tls != NULL ? lws_get_ssl(wsi) : NULL;
     X509 *certificate = ssl != NULL ? SSL_get_peer_certificate(ssl) : NULL;
+    bool open_to_peers = exchange->route.access == ROUTE_CHECKED;
+    auto_json json_t *members = server_hosts_of_members(exchange->server);
     struct origin origin = {
         .address = address,
+        .encrypted = ssl != NULL,
+        .members = members,
         .client_certificate = certificate != NULL && SSL_get_verify_result(ssl) == X509_V_OK,
         .authorization = exchange->head.authorization,
         .hosts = exchange->server->hosts,
         .now = clock_mono(),
     };
     X509_free(certificate);
-    if (!access_granted(&exchange->server->spec.settings, state, &origin,
-                        exchange->route.access == ROUTE_CHECKED, &exchange->refusal) &&
+    if (!access_granted(&exchange->server->spec.settings, state, &origin, open_to_peers,
+                        &exchange->refusal) &&
         exchange->refusal.status == 403)
         server_hosts_refresh_after_refusal(exchange->server);
 }

@@ -120,6 +120,8 @@ void server_settings_done(struct api_settings *settings);
 /* server_hosts.c: resolves the host names that may use protected routes. Call server_hosts_start
  * again when the settings change. */
 void server_hosts_start(struct api_server *server);
+/* Returns a new array of the members' hosts, or NULL if settings protect every route. */
+json_t *server_hosts_of_members(const struct api_server *server);
 /* Schedules an early lookup after a client was refused, because a name may have a new address. */
 void server_hosts_refresh_after_refusal(struct api_server *server);
 void server_hosts_end(struct api_server *server);

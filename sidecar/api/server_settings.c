@@ -8,6 +8,7 @@ enum err_code api_settings_from_config(const struct config *config, char host[LI
                                        struct api_settings *ret_settings, struct err *err)
 {
     const struct config_restapi *rest = &config->restapi;
+    bool shares = config_rest_shares_certificate(config);
     int port;
     if (!config_split_address(rest->listen, 0, host, &port))
         return err_set(err, ERR_INVALID, "restapi.listen: expected host:port, not \"%s\"",
@@ -15,10 +16,11 @@ enum err_code api_settings_from_config(const struct config *config, char host[LI
     *ret_settings = (struct api_settings){
         .host = host,
         .port = port,
-        .certfile = rest->certfile,
-        .keyfile = rest->keyfile,
+        .certfile = shares ? config->tls.cert : rest->certfile,
+        .keyfile = shares ? config->tls.key : rest->keyfile,
         .keyfile_password = rest->keyfile_password,
-        .cafile = rest->cafile,
+        .cafile = shares ? NULL : rest->cafile,
+        .shares_certificate = shares,
         .ciphers = rest->ciphers,
         .verify_client = rest->verify_client == CONFIG_VERIFY_REQUIRED   ? API_VERIFY_REQUIRED
                          : rest->verify_client == CONFIG_VERIFY_OPTIONAL ? API_VERIFY_OPTIONAL

@@ -248,6 +248,8 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
         add_text(object, "action", action_name(state->decision->action));
         add_reason(object, state);
     }
+    if (state->takes_https)
+        add_text(object, "https", state->https_only ? "required" : "offered");
     add_text(object, "running", state->running);
     add_text(object, "step", state->running_step);
     add_text(object, "progress", state->postgres.progress);

@@ -17,8 +17,8 @@
 
 struct hosts {
     size_t n;
-    char name[3][LIMIT_URL];
-    const char *list[4];
+    char name[4][LIMIT_URL];
+    const char *list[5];
 };
 
 static void add_host(struct hosts *hosts, const char *host)
@@ -35,6 +35,9 @@ static void collect_certificate_hosts(const struct config *config, struct hosts 
     int port;
     const char *address = config->postgresql.connect_address;
     if (address != NULL && config_split_address(address, 0, host, &port))
+        add_host(hosts, host);
+    if (config_rest_shares_certificate(config) &&
+        config_split_address(config->restapi.connect_address, 0, host, &port))
         add_host(hosts, host);
     for (size_t i = 0; i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];

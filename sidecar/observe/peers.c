@@ -118,8 +118,6 @@ static void query_member(struct peers *peers, const struct member *member, int64
         .member = member->name,
         .timeout_ms = PEER_TIMEOUT_MS,
         .tls = peers->spec.tls,
-        .user = peers->spec.username,
-        .password = peers->spec.password,
     };
     query->sent = now;
     query->call = http_start(peers->spec.http, &request, on_answer, query);

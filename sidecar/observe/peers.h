@@ -18,9 +18,7 @@ struct peers_spec {
     struct loop *loop;
     struct http *http;
     const struct http_tls *tls; /* from config.ctl, else from restapi; NULL: none; borrowed */
-    const char *username;       /* NULL: none; borrowed */
-    const char *password;
-    loop_fn *changed; /* called when a request has succeeded or failed */
+    loop_fn *changed;           /* called when a request has succeeded or failed */
     void *arg;
 };
 

@@ -116,6 +116,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     TEXT(name, LIMIT_NAME)                                                                         \
     TEXT(conn_url, LIMIT_URL)                                                                      \
     TEXT(api_url, LIMIT_URL)                                                                       \
+    FIELD(bool, takes_https)                                                                       \
     FIELD(enum member_state, state)                                                                \
     FIELD(enum member_role, role)                                                                  \
     TEXT(version, LIMIT_NAME)                                                                      \

@@ -20,7 +20,7 @@ static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
 
 struct member member_key_self(const struct config *config)
 {
-    struct member self = { .pause = false };
+    struct member self = { .takes_https = config->tls.use.report.takes_https };
     (void)text_copy(self.name, sizeof(self.name), config->name);
     (void)snprintf(self.conn_url, sizeof(self.conn_url), "postgres://%s/%s",
                    config->postgresql.connect_address, config->postgresql.database);
@@ -54,10 +54,13 @@ json_t *member_key_pending_restart(const struct pg_facts *facts)
     for (size_t i = 0; i < facts->n_pending; i++) {
         const struct pg_pending *pending = &facts->pending[i];
         auto_free char *wanted = parameters_format_value(pending->name, pending->new_value);
+        bool hide =
+            facts->hide_pending == CONFIG_HIDE_ALL ||
+            (facts->hide_pending == CONFIG_HIDE_TEXTS && parameters_may_hold_secret(pending->name));
         json_object_set_new(reason, pending->name,
                             json_pack("{s:s,s:s}", "old_value",
-                                      facts->hide_pending ? "(hidden)" : pending->old_value,
-                                      "new_value", facts->hide_pending ? "(hidden)" : wanted));
+                                      hide ? "(hidden)" : pending->old_value, "new_value",
+                                      hide ? "(hidden)" : wanted));
     }
     return reason;
 }

@@ -272,6 +272,9 @@ static bool failsafe_is_active(const struct snapshot *shot)
 void snapshot_update(struct snapshot *shot)
 {
     struct api_state *state = &shot->state;
+    const struct config_tls_use *tls = &(*shot->spec.config)->tls.use;
+    state->takes_https = tls->report.takes_https;
+    state->https_only = tls->https_only;
     state->view = shot->spec.machine->view;
     state->decision = &shot->spec.machine->decision;
     if (shot->spec.postgres != NULL)

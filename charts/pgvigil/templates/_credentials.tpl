@@ -5,9 +5,9 @@
 {{ include "pgvigil.secretEnv" (dict "root" $.root "name" (printf "PGVIGIL_%s_PASSWORD" (upper .)) "key" (printf "%s-password" .)) }}
 - {name: PGVIGIL_{{ upper . }}_PASSWORD_FILE, value: /etc/pgvigil/passwords/{{ . }}-password}
 {{- end }}
-{{- if .root.Values.restapi.authenticateConfig }}
-- {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: "true"}
-{{- end }}
+{{- /* authenticateConfig=false opens nothing, because --reuse-values and copied files carry that former default. */}}
+{{- $anonymous := and .root.Values.restapi.anonymousConfig (not .root.Values.restapi.authenticateConfig) }}
+- {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: {{ not $anonymous | quote }}}
 {{- end }}
 
 {{- define "pgvigil.passwordMount" -}}

@@ -65,6 +65,7 @@ mode: {{ ternary "auto" "require" (eq (include "pgvigil.tlsMode" .) "auto") }}
 cert: {{ $dir }}/tls.crt
 key: {{ $dir }}/tls.key
 ca: {{ $dir }}/ca.crt
+restapi: true
 {{- end }}
 
 {{/* The sidecar verifies only the chart's own server certificate by itself. make and given verify any. */}}

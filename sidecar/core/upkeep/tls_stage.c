@@ -115,6 +115,11 @@ bool tls_postgres_offers_tls(const struct tls_state *state, const struct tls_vie
     return state->stage >= TLS_STAGE_VERIFIED || (view->require && certificate_is_valid(view));
 }
 
+bool tls_takes_https(const struct tls_state *state, const struct tls_view *view)
+{
+    return view->shares && state->stage >= TLS_STAGE_VERIFIED;
+}
+
 bool tls_etcd_may_switch(const struct tls_state *state, const struct tls_view *view)
 {
     return state->stage >= TLS_STAGE_VERIFIED &&

@@ -32,6 +32,7 @@ struct tls_view {
     const char *problem;     /* why our certificate is unusable; "" if it is valid */
     char ca[TLS_DIGEST_MAX]; /* digest of our CA file */
     bool rest;               /* our REST API has a certificate */
+    bool shares;             /* pgvigil.tls.restapi */
     bool external;           /* etcd is not managed */
     bool etcd_accepts;       /* our etcd member accepts TLS, or we have none */
     bool etcd_secure;        /* managed etcd refuses plaintext */
@@ -53,6 +54,9 @@ struct tls_state {
 struct tls_state tls_next_state(struct tls_state state, const struct tls_view *view);
 /* Does PostgreSQL use the certificate? */
 bool tls_postgres_offers_tls(const struct tls_state *state, const struct tls_view *view);
+/* Must passwords reach this member by HTTPS? Before the cluster uses TLS, its members need not
+ * trust each other's certificates. */
+bool tls_takes_https(const struct tls_state *state, const struct tls_view *view);
 /* May etcd's members change to TLS? */
 bool tls_etcd_may_switch(const struct tls_state *state, const struct tls_view *view);
 /* Raises the alarms `plaintext` and `tls-refused` where they apply. */

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "cluster/lsn.h"
 #include "cluster/member.h"
+#include "settings/config.h"
 
 /* A row of pg_stat_replication. */
 struct pg_walsender_fact {
@@ -105,7 +106,7 @@ struct pg_facts {
     struct pg_slot_fact *slots; /* all but temporary ones, sorted by name */
     size_t n_pending;           /* > 0: pending_restart */
     struct pg_pending *pending;
-    bool hide_pending;                 /* the values of pending parameters must not be published */
+    enum config_hide hide_pending;     /* which values of pending parameters are not published */
     char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
     const char *weak_commit_level;     /* in effect; see parameters_weak_commit_level */
     int subscriptions;                 /* logical replication subscriptions with a running worker */

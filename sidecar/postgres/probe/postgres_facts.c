@@ -146,7 +146,7 @@ static void fill_pending_restart(struct postgres *postgres, const struct probe_s
         return;
     find_pending_restart(postgres, probe);
     facts->n_pending = postgres->pending.n;
-    facts->hide_pending = postgres->server.config->restapi.authenticate_config;
+    facts->hide_pending = postgres->server.config->restapi.hide_pending;
     facts->pending = postgres->pending.item;
 }
 

@@ -37,6 +37,7 @@ struct pg_op {
     char host[LIMIT_URL]; /* host of member step.name; "": not known */
     int port;
     char api_url[LIMIT_URL];
+    bool takes_https;
     char source_lost[LIMIT_REASON]; /* its findings of damage (H2) */
     bool remote;           /* step.name is a standby cluster's remote; without a host, an archive */
     bool source_recovers;  /* the source may be in recovery, and need not be a primary */

@@ -146,6 +146,7 @@ static void request_piece(struct pg_op *op)
         .timeout_ms = left_ms > 1 ? left_ms : 1,
         .tls = fetch->tls,
         .tls_only = seal_needs_https(config),
+        .upgrade = op->takes_https,
         .user = config->ctl.username,
         .password = config->ctl.password,
         .previous_password = config->ctl.previous_password,

@@ -96,6 +96,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     else
         op->host[0] = '\0';
     text_copy(op->api_url, sizeof(op->api_url), peer != NULL ? peer->member.api_url : "");
+    op->takes_https = peer != NULL && peer->member.takes_https;
     text_copy(op->source_lost, sizeof(op->source_lost), peer != NULL ? peer->member.lost : "");
     op->nostream = view->tags.nostream;
     op->remote = is_remote_primary_name(op->step.name);

@@ -255,7 +255,7 @@ class Node:
     def rest(self, path, method="GET", body=None, timeout=2.0, auth=True):
         """(status, parsed JSON or text)."""
         request = urllib.request.Request(f"http://{self.ip}:{self.rest_port}{path}", method=method)
-        if auth and method != "GET":
+        if auth and (method != "GET" or path == "/config"):
             import base64
             request.add_header("Authorization", "Basic " + base64.b64encode(b"admin:demo-rest").decode())
         if body is not None:

@@ -116,7 +116,6 @@ def members_are_not_superusers(node, config):
         config["postgresql"]["pg_hba"][:0] = [f"host all postgres {other.ip}/32 reject" for other in node.cluster.data
                                               if other.ip != "127.0.0.1"]
         config["postgresql"]["parameters"]["log_statement"] = "ddl"
-    config["restapi"]["authenticate_config"] = True
 
 
 @case("password-rotation")
@@ -127,7 +126,7 @@ def password_rotation(context):
     old = cluster.leader()
     standby = other_than(cluster, old)
     processes = [(node.postmaster(), node.pids(SIDECAR)) for node in cluster.data]
-    assert [config_status(old, "demo-rest"), config_status(old, "wrong"), old.rest("/config")[0]] == [200, 401, 401]
+    assert [config_status(old, "demo-rest"), config_status(old, "wrong"), old.rest("/config", auth=False)[0]] == [200, 401, 401]
 
     # The standby is first: it must go on with the previous passwords.
     write_files(standby, AWKWARD)

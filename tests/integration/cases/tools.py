@@ -201,7 +201,8 @@ class CheckPatroni:
         """The plugin's words; want: 0 OK, 1 WARNING, 2 CRITICAL, and 3, UNKNOWN, where it stumbles: over a member that is
         just stopping and tells no timeline, of Patroni as of us."""
         wanted = want if isinstance(want, tuple) else (want,)
-        ends = [part for n in ([node] if node else self.nodes) for part in ("-e", f"http://{n.ip}:8008")]
+        login = "admin:demo-rest@" if argv[0] == "cluster_config_has_changed" else ""
+        ends = [part for n in ([node] if node else self.nodes) for part in ("-e", f"http://{login}{n.ip}:8008")]
         done = subprocess.run(["check_patroni", *ends, *argv], capture_output=True, text=True, timeout=30)
         assert done.returncode in wanted, f"check_patroni {' '.join(argv)}: exit {done.returncode}, not {want}: {done.stdout}{done.stderr}"
         return done.stdout

@@ -35,7 +35,7 @@ DECLARED = {
 
 
 def edit(node, config):
-    config["pgvigil"]["tls"] = {"mode": "require", **FILES}
+    config["pgvigil"]["tls"] = {"mode": "require", "restapi": True, **FILES}  # as the chart writes it for any image
     use_file(node, config)
     accept_poolers(node, config)
 
@@ -97,7 +97,8 @@ class Installation:
     def start(self, node):
         put_files(node.container, self.certificates[node])
         if node is self.pooler:
-            node.configure({**node.default_config(), "pgbouncer": {"settings": POOLER_TLS}})
+            node.configure({**node.default_config(), "rest": {"cacert": FILES["ca"]},
+                            "pgbouncer": {"settings": POOLER_TLS}})
             node.start()
             node.wait_ready(60)
             return

@@ -38,13 +38,13 @@ def containers(release):
                   for status in pod["status"]["containerStatuses"] + pod["status"].get("initContainerStatuses", []))
 
 
-@case("password-rotation", **{"existingSecret": SECRET, "restapi.authenticateConfig": True, "postgresql.hba": HBA})
+@case("password-rotation", **{"existingSecret": SECRET, "postgresql.hba": HBA})
 def password_rotation(context):
     """The user's Secret changes under load, and ours is lost: no restart, and a switchover works afterwards."""
     release, primary = context.up(lambda r: put(r, FIRST))
     assert logs_in(release, primary, "postgres", "first-superuser")
     assert not logs_in(release, primary, "postgres", "first-superuser", "template1")
-    assert not release.rest(primary, "/config")[0]
+    assert not release.rest(primary, "/config", anonymous=True)[0]
     before = containers(release)
     began = context.load().now()
 

@@ -95,14 +95,16 @@ class Release:
         taken = set(self.nodes_of_members().values())
         return next((n["metadata"]["name"] for n in self.get("nodes")["items"] if n["metadata"]["name"] not in taken), None)
 
-    def rest(self, pod, path):
+    def rest(self, pod, path, anonymous=False):
         """(works, parsed JSON or text): what a pod's REST API answers, by way of the API server."""
         scheme = "https:" if self.values.get("tls.mode") in ("make", "given") else ""
         try:
             text = self.kubectl("get", "--raw", f"/api/v1/namespaces/{self.namespace}/pods/{scheme}{pod}:8008/proxy{path}",
                                 timeout=10)
         except CommandFailed as error:
-            return False, str(error)
+            if path != "/config" or anonymous:
+                return False, str(error)
+            text = self.kubectl("exec", pod, "-c", "sidecar", "--", "pgvigilctl", "get", path)  # which has the password
         try:
             return True, json.loads(text)
         except ValueError:

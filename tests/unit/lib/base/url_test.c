@@ -87,6 +87,21 @@ START_TEST(path_that_does_not_fit)
 }
 END_TEST
 
+static const char *const upgraded[][2] = {
+    { "http://h:8008/a?b=%20", "https://h:8008/a?b=%20" },
+    { "http://h/a", "https://h:80/a" },
+    { "https://[fd00::1]:8008/", "https://[fd00::1]:8008/" },
+    { "", "" },
+};
+
+START_TEST(https_keeps_the_port)
+{
+    auto_text struct text url = text_new(LIMIT_URL);
+    ck_assert(url_with_https(&url, upgraded[_i][0]) == (upgraded[_i][1][0] != '\0'));
+    ck_assert_str_eq(text_str(&url), upgraded[_i][1]);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("base/url");
@@ -97,6 +112,7 @@ int main(void)
     tcase_add_test(tests, long_host_is_not_truncated);
     tcase_add_loop_test(tests, another_path, 0, sizeof(replaced) / sizeof(replaced[0]));
     tcase_add_test(tests, path_that_does_not_fit);
+    tcase_add_loop_test(tests, https_keeps_the_port, 0, sizeof(upgraded) / sizeof(upgraded[0]));
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

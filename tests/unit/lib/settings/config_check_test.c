@@ -70,20 +70,6 @@ START_TEST(tags_without_effect)
 }
 END_TEST
 
-/* Unsafe verbs for everybody are to be meant: an address of the machine's own, or one way to tell who asks. */
-START_TEST(open_api)
-{
-    static const char warning[] = "restapi: *:8008 without restapi.authentication";
-    ck_assert(reported("", warning));
-    setenv("PGVIGIL_RESTAPI_ALLOWLIST", "10.0.0.0/8", 1);
-    ck_assert(!reported("", warning));
-    unsetenv("PGVIGIL_RESTAPI_ALLOWLIST");
-    setenv("PGVIGIL_RESTAPI_LISTEN", "127.0.0.1:8008", 1);
-    ck_assert(!reported("", "without restapi.authentication"));
-    unsetenv("PGVIGIL_RESTAPI_LISTEN");
-}
-END_TEST
-
 static const char *restart_keys(const struct config *startup, const struct config *config)
 {
     static char keys[1000];
@@ -308,7 +294,6 @@ int main(void)
     TCase *tc = tcase_create("config_check");
     tcase_add_test(tc, what_needs_a_restart);
     tcase_add_test(tc, tags_without_effect);
-    tcase_add_test(tc, open_api);
     tcase_add_test(tc, who_it_is);
     tcase_add_test(tc, parameters_of_the_file);
     tcase_add_test(tc, what_a_node_is);

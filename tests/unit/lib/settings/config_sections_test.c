@@ -162,13 +162,16 @@ START_TEST(other_spellings_of_etcd3)
 }
 END_TEST
 
-START_TEST(a_protected_config_needs_a_login)
+START_TEST(config_is_protected_by_default)
 {
-    ck_assert_int_eq(load_with("authenticate_config: true", "", EXTERNAL), ERR_INVALID);
-    ck_assert_ptr_nonnull(strstr(err.text, "authenticate_config"));
-    load("authenticate_config: true, authentication: {username: a, password: b}", "", EXTERNAL);
-    load("authenticate_config: true, certfile: /a, cafile: /b, verify_client: optional", "",
-         EXTERNAL);
+    load("", "", EXTERNAL);
+    ck_assert(config->restapi.authenticate_config);
+    ck_assert_int_eq(config->restapi.hide_pending, CONFIG_HIDE_TEXTS);
+    load("authenticate_config: true", "", EXTERNAL);
+    ck_assert_int_eq(config->restapi.hide_pending, CONFIG_HIDE_ALL);
+    load("authenticate_config: false", "", EXTERNAL);
+    ck_assert(!config->restapi.authenticate_config);
+    ck_assert_int_eq(config->restapi.hide_pending, CONFIG_HIDE_NONE);
 }
 END_TEST
 
@@ -185,7 +188,7 @@ int main(void)
     tcase_add_test(tcase, a_login_keeps_its_own_tls_options);
     tcase_add_test(tcase, the_published_scheme_of_the_rest_api);
     tcase_add_test(tcase, other_spellings_of_etcd3);
-    tcase_add_test(tcase, a_protected_config_needs_a_login);
+    tcase_add_test(tcase, config_is_protected_by_default);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

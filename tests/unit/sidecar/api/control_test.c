@@ -369,10 +369,10 @@ START_TEST(members_are_allowed)
     ck_assert_int_eq(access_status(&settings, (struct origin){ .address = "10.0.0.5" }, true), 403);
     ck_assert_int_eq(access_status(&settings, (struct origin){ .address = "192.168.1.1" }, false),
                      200);
-    settings.n_allowlist = 0; /* /failsafe is then open to every address */
+    settings.n_allowlist = 0; /* nothing protects /failsafe then */
     ck_assert_int_eq(access_status(&settings, (struct origin){ .address = "10.0.0.5" }, true), 403);
     ck_assert_int_eq(access_status(&settings, (struct origin){ .address = "10.0.0.5" }, false),
-                     200);
+                     403);
 }
 END_TEST
 

@@ -40,8 +40,7 @@ static void setup(void)
     http_setup();
     loop = loop_new();
     http = http_new(loop, 2000);
-    peers = peers_new(&(struct peers_spec){
-        .loop = loop, .http = http, .username = "u", .password = "p", .changed = on_changed });
+    peers = peers_new(&(struct peers_spec){ .loop = loop, .http = http, .changed = on_changed });
     view = (struct dcs_view){ 0 };
     changes = 0;
     rest_stub_start(&stubs[0], loop,
@@ -93,7 +92,7 @@ START_TEST(all_are_asked_at_once)
     ck_assert(view.peers[2].asked && !view.peers[2].answered);
     ck_assert_int_ge(changes, 2);
     ck_assert(strncmp(stubs[0].request, "GET /patroni ", 13) == 0);
-    ck_assert_ptr_nonnull(strstr(stubs[0].request, "Authorization: Basic dTpw")); /* u:p */
+    ck_assert_ptr_null(strstr(stubs[0].request, "Authorization"));
 }
 END_TEST
 
