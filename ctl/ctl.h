@@ -61,6 +61,9 @@ struct ctl_args {
     bool latest, exclusive, cancel, finish, undo;
     const char *uri_file, *duration, *max_gap; /* options of "drill" */
     bool switchover;
+    struct ctl_list witnesses, poolers, alt_names; /* options of "init" */
+    const char *directory, *days;
+    bool add, renew;
     double watch_s;              /* repeat interval; 0 to run once */
     bool given[CTL_OPTIONS_MAX]; /* for each option in the table of usage.c */
 };
@@ -236,6 +239,7 @@ json_t *ctl_accept_request_body(const struct ctl_args *args);
 int ctl_take_backup(struct ctl *ctl, const char *type, int64_t since_s);
 
 typedef int ctl_cmd_fn(struct ctl *ctl);
+ctl_cmd_fn ctl_cmd_init;
 ctl_cmd_fn ctl_cmd_list;
 ctl_cmd_fn ctl_cmd_dsn;
 ctl_cmd_fn ctl_cmd_query;

@@ -12,8 +12,13 @@ static const struct {
     ctl_cmd_fn *run;
     const char *arguments;
     const char *help;
-    bool names; /* takes positional arguments, such as member names */
+    bool names;   /* takes positional arguments, such as member names */
+    bool offline; /* needs no configuration and no cluster */
 } subcommands[] = {
+    { "init", ctl_cmd_init,
+      "CLUSTER [--add] NAME=ADDRESS… [--witness NAME=ADDRESS] [--pooler NAME=ADDRESS]…\n"
+      "                  | CLUSTER --renew [NAME…]; also [--alt-name HOST]… [--days N] [--directory DIR]",
+      "Write the configuration, certificates and passwords for plain machines", true, true },
     { "list", ctl_cmd_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
     { "topology", ctl_cmd_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
@@ -175,9 +180,11 @@ int main(int argc, char **argv)
             continue;
         if (ctl.args.help)
             return print_help(subcommands[i].name);
-        return check_usage(&ctl.args)
-                   ? run_subcommand(&ctl, subcommands[i].run, subcommands[i].names)
-                   : CTL_USAGE;
+        if (!check_usage(&ctl.args))
+            return CTL_USAGE;
+        return subcommands[i].offline
+                   ? subcommands[i].run(&ctl)
+                   : run_subcommand(&ctl, subcommands[i].run, subcommands[i].names);
     }
     fprintf(stderr, "Error: unknown subcommand: %s (see --help)\n", ctl.args.subcommand);
     return CTL_USAGE;

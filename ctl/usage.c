@@ -87,6 +87,21 @@ static bool add_table(struct ctl_args *args, const char *name)
     return add_name(&args->tables, "--table", name);
 }
 
+static bool add_witness(struct ctl_args *args, const char *machine)
+{
+    return add_name(&args->witnesses, "--witness", machine);
+}
+
+static bool add_pooler(struct ctl_args *args, const char *machine)
+{
+    return add_name(&args->poolers, "--pooler", machine);
+}
+
+static bool add_alt_name(struct ctl_args *args, const char *host)
+{
+    return add_name(&args->alt_names, "--alt-name", host);
+}
+
 /* ---- the table ---- */
 
 #define ALL NULL
@@ -179,6 +194,13 @@ static const struct ctl_option {
     { "cancel", "restore", FLAG(cancel) },
     { "finish", "restore", FLAG(finish) },
     { "undo", "restore dismiss", FLAG(undo) },
+    { "witness", "init", PARSED(add_witness) },
+    { "pooler", "init", PARSED(add_pooler) },
+    { "alt-name", "init", PARSED(add_alt_name) },
+    { "add", "init", FLAG(add) },
+    { "renew", "init", FLAG(renew) },
+    { "days", "init", TEXT(days) },
+    { "directory", "init", TEXT(directory) },
 };
 
 enum {
@@ -363,8 +385,36 @@ static const char *drill_error(const struct ctl_args *args)
     return NULL;
 }
 
+static const char *init_error(const struct ctl_args *args)
+{
+    enum { DAYS_MAX = 3650 };
+    char *unit = NULL;
+    long days = args->days != NULL ? strtol(args->days, &unit, 10) : 1;
+    size_t others = args->witnesses.count + args->poolers.count;
+    if (args->n_names == 0 || args->scope != NULL)
+        return "init takes the cluster's name first, as in: init demo n1=10.0.0.11 n2=10.0.0.12 --witness w=10.0.0.19";
+    if (args->config != NULL || args->endpoints != NULL || args->rest != NULL)
+        return "init contacts no cluster, and takes no -c, -e or -d; --directory says where it writes";
+    if (args->directory != NULL &&
+        (args->directory[0] == '\0' || strlen(args->directory) > LIMIT_PATH / 2))
+        return "--directory: expected a path of 1 to 512 bytes";
+    if (days < 1 || days > DAYS_MAX || (unit != NULL && *unit != '\0'))
+        return "--days: expected 1 to 3650";
+    if (args->witnesses.count > 1)
+        return "a cluster has one witness at most";
+    if (args->renew && (args->add || others > 0))
+        return "--renew takes only the names of existing machines; use --add separately";
+    if (args->add && args->alt_names.count > 0)
+        return "--alt-name changes existing certificates too; give it with --renew";
+    if (args->add && args->n_names == 1 && others == 0)
+        return "--add needs NAME=ADDRESS, --witness or --pooler";
+    return NULL;
+}
+
 const char *ctl_usage_error(const struct ctl_args *args)
 {
+    if (strcmp(args->subcommand, "init") == 0)
+        return init_error(args);
     if (strcmp(args->subcommand, "drill") == 0)
         return drill_error(args);
     if (strcmp(args->subcommand, "remove") == 0)

@@ -19,9 +19,11 @@ struct pki_leaf {
     bool server; /* valid for servers and clients, as etcd members need; else only for clients */
     /* With `server`, omits clientAuth so that etcd and the REST API reject it from a client. */
     bool server_only;
+    int days;        /* the lifetime; 0: one year */
+    const char *key; /* PEM of the key to certify; NULL: a new one */
 };
 
-/* A CA is valid for ten years and a leaf certificate for one. Both functions fail with ERR_SYSTEM,
+/* A CA is valid for ten years. Both functions fail with ERR_SYSTEM,
  * or with ERR_INVALID if the CA or a name is unusable. */
 enum err_code pki_make_ca(const char *common_name, struct wall now, struct pki_pair *ret_ca,
                           struct err *err);

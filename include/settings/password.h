@@ -9,5 +9,7 @@ enum { PASSWORD_MAX = 512 }; /* bytes; it must fit into an Authorization header 
 enum err_code password_trim_and_validate(const char *text, char **ret_password, struct err *err);
 /* Reads, trims and validates the password in a file. Blocks. Errors name the file. */
 enum err_code password_read_file(const char *path, char **ret_password, struct err *err);
+/* Returns 32 random letters and digits, which need no quoting anywhere. */
+char *password_generate(void);
 /* Overwrites and frees the password. Accepts NULL, and returns NULL. */
 char *password_free(char *password);

@@ -172,10 +172,13 @@ enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struc
     auto_x509 *issuer = read_cert(ca_cert);
     auto_key *issuer_key = read_key(ca_key);
     if (issuer == NULL || issuer_key == NULL)
-        return err_set(err, ERR_INVALID, "certificate: the CA's tls.crt or tls.key is not PEM");
-    auto_key *key = EVP_EC_gen("P-256");
+        return err_set(err, ERR_INVALID, "certificate: the CA's certificate or key is not PEM");
+    auto_key *key = leaf->key != NULL ? read_key(leaf->key) : EVP_EC_gen("P-256");
+    if (key == NULL && leaf->key != NULL)
+        return err_set(err, ERR_INVALID, "certificate: its tls.key is not PEM");
     auto_x509 *cert = X509_new();
-    if (key == NULL || !set_basic_fields(cert, key, leaf->common_name, now, LEAF_DAYS) ||
+    long days = leaf->days > 0 ? leaf->days : LEAF_DAYS;
+    if (key == NULL || !set_basic_fields(cert, key, leaf->common_name, now, days) ||
         X509_set_issuer_name(cert, X509_get_subject_name(issuer)) != 1)
         return openssl_error(err, ERR_SYSTEM, leaf->common_name);
     if (!add_leaf_extensions(cert, issuer, leaf))

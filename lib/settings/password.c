@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/file.h"
@@ -41,6 +42,20 @@ enum err_code password_read_file(const char *path, char **ret_password, struct e
     if (content.data != NULL)
         explicit_bzero(content.data, content.len);
     return code == ERR_OK ? ERR_OK : err_wrap(err, "%s", path);
+}
+
+char *password_generate(void)
+{
+    enum { PASSWORD_LEN = 32 };
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    char *password = mem_new(PASSWORD_LEN + 1);
+    size_t len = 0;
+    while (len < PASSWORD_LEN) {
+        unsigned char byte;
+        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62 avoids modulo bias */
+            password[len++] = letters[byte % 62];
+    }
+    return password;
 }
 
 char *password_free(char *password)

@@ -89,8 +89,7 @@ def initdb_without_password(context):
 
     cluster = context.make(ttl=5, edit=no_password)
     cluster.start()
-    wait_for("the refusal", lambda: any("initdb is refused" in n.alarms().get("operation-failed", "") for n in cluster.data),
-             60, 0.3)
+    wait_for("the refusal", lambda: "initdb is refused" in str([node.alarms() for node in cluster.data]), 60, 0.3)
     for node in cluster.data:
         assert "initdb is refused" in check_config(node)
         assert not node.exec("find", "/var/lib/pgvigil/pg", "-name", "PG_VERSION")
@@ -144,7 +143,8 @@ def doctor_trust(context):
         config["postgresql"]["pg_hba"] = [*lines, *config["postgresql"]["pg_hba"], f"local mark{number} all reject"]
         primary.configure(config)
         assert primary.rest("/reload", "POST", {})[0] == 202
-        wait_for("the rules", lambda n=number: primary.sql(f"select from pg_hba_file_rules where database = '{{mark{n}}}'"), 30)
+        wait_for("the rules", lambda n=number: primary.sql("select from pg_hba_file_rules where database[1] = %s",
+                                                           f"mark{n}"), 30)
         found, = wait_for("a report", lambda: [trusted(primary)], 30)
         assert [message.split()[-1] for message in found] == [role] * bool(role), (lines, found)
     context.settle()

@@ -1,0 +1,6 @@
+#pragma once
+/* What "pgvigilctl init" prints for the files that it has written. It has no secret. */
+#include "ctl/init/site.h"
+
+/* `first_pooler`: the members of an existing cluster do not admit poolers yet. */
+void next_steps_write(struct text *to, const struct site *site, bool first_pooler);
