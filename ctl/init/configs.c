@@ -73,6 +73,7 @@ static json_t *login(const char *username, enum secret secret)
 
 /* ---- a member ---- */
 
+/* patronictl calls the api_url, and plain HTTP is refused on protected routes. */
 static json_t *pgvigil_section(const struct inventory *inventory)
 {
     json_t *voters = json_array();
@@ -83,7 +84,7 @@ static json_t *pgvigil_section(const struct inventory *inventory)
                                   json_pack("{s:s,s:o,s:o,s:o}", "name", voter->name, "peer_url",
                                             address("https://", voter, PORT_ETCD_PEER),
                                             "client_url", address("https://", voter, PORT_ETCD),
-                                            "api_url", address("http://", voter, PORT_REST)));
+                                            "api_url", address("https://", voter, PORT_REST)));
     }
     json_t *tls = json_pack("{s:s,s:b,s:s,s:s,s:s}", "mode", "require", "restapi", true, "cert",
                             MEMBER_FILE(FILE_CERT), "key", MEMBER_FILE(FILE_KEY), "ca",
