@@ -344,6 +344,7 @@ static void on_own_credentials_changed(void *arg, const struct secrets_own *own)
     struct controller *controller = arg;
     rest_set_password(controller->rest, own->rest_password);
     controller_check_user_certificates(controller, own);
+    roles_set_ca(controller->roles, own->server.ca);
     /* Keep the working certificate if its Secret was deleted or spoiled. */
     if (own->cert == NULL || (controller->tls.problem[0] != '\0' && controller->tls.seen.any_on &&
                               controller->dcs_known))

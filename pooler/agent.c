@@ -68,12 +68,16 @@ static void log_hold_transition(struct agent *agent, enum intent before)
 
 static struct pooler_risks current_risks(const struct agent *agent)
 {
-    return (struct pooler_risks){
+    struct pooler_risks risks = {
+        .own_rules = !files_follow_client_tls(agent->config),
         .auth_query = pooler_config_setting(agent->config, "auth_query") != NULL,
         .search_path =
             !agent->build.exact_parameters &&
             files_track_search_path(agent->config, &agent->follow.target, agent->build.version),
     };
+    const struct bouncer_status bouncer = bouncer_status(agent->bouncer);
+    plaintext_describe(&bouncer.plaintext, risks.plaintext);
+    return risks;
 }
 
 static void follow_primary(struct agent *agent)

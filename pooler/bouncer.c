@@ -18,6 +18,7 @@ enum {
     RECONNECT_MS = 10,
     RESIZE_MS = 1000,
     TOTALS_MS = 2000,
+    PLAINTEXT_MS = 10000,
     RESTART_MS = 1000,       /* minimum time between two starts */
     UNRESPONSIVE_MS = 10000, /* PgBouncer is killed after this long without a response */
     EVICT_MAX = 4096,        /* most clients disconnected in one pass */
@@ -34,6 +35,7 @@ enum task {
     TASK_RECONNECT,
     TASK_RESUME,
     TASK_REMAINING,
+    TASK_PLAINTEXT,
 };
 
 /* The clients of a departing pooler. */
@@ -51,6 +53,7 @@ struct bouncer {
     struct pool_demand demand;
     char database[LIMIT_NAME]; /* the last that `demand` has counted */
     struct remaining remaining;
+    struct plaintext_clients plaintext;
     struct adapted adapted;
     int64_t reconnecting; /* the request behind the last RECONNECT */
     size_t n_evictions;
@@ -62,6 +65,7 @@ struct bouncer {
     bool other_mode;   /* of an adopted PgBouncer, whose clients must not change over */
     unsigned restores; /* as in struct follow, when this PgBouncer was started */
     struct mono start_at, connect_at, totals_at, resize_at, remaining_at, close_idle_at;
+    struct mono plaintext_at;
     struct source *timer;      /* runs reconcile_pgbouncer() */
     struct source *kill_timer; /* fires if PgBouncer hangs or stop_timeout passes */
     struct source *changed;    /* calls spec.changed */
@@ -151,6 +155,9 @@ static void on_row(void *arg, const PGresult *row)
     }
     if (bouncer->task == TASK_REMAINING)
         add_remaining_client(&bouncer->remaining, row);
+    if (bouncer->task == TASK_PLAINTEXT)
+        plaintext_count(&bouncer->plaintext, console_value(row, "user"), console_value(row, "addr"),
+                        console_value(row, "tls"));
     if (bouncer->task == TASK_TOTALS)
         read_totals_row(&bouncer->status, row);
     if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0')
@@ -211,6 +218,8 @@ static void finish_command(struct bouncer *bouncer, bool succeeded, const char *
     }
     if (bouncer->task == TASK_REMAINING && succeeded)
         review_remaining_clients(bouncer);
+    if (bouncer->task == TASK_PLAINTEXT && succeeded)
+        bouncer->status.plaintext = bouncer->plaintext;
     if (bouncer->task == TASK_RECONNECT && succeeded) {
         bouncer->status.reconnected = bouncer->reconnecting;
         source_trigger(bouncer->changed);
@@ -332,6 +341,16 @@ static void send_resume(struct bouncer *bouncer)
     bouncer->pauses = connect_console(bouncer, on_pause_event);
 }
 
+/* Sessions from before TLS was required stay open. */
+static bool may_have_plaintext_clients(const struct bouncer *bouncer)
+{
+    const struct pooler_config *config = config_of(bouncer);
+    const struct target *target = &bouncer->spec.follow->target;
+    return target->verified_tls &&
+           (bouncer->status.plaintext.n > 0 || !target->require_client_tls ||
+            !files_follow_client_tls(config));
+}
+
 static void idle_and_poll(struct bouncer *bouncer, struct mono at)
 {
     if (bouncer->releasing && !mono_before(now_of(bouncer), bouncer->remaining_at)) {
@@ -345,6 +364,13 @@ static void idle_and_poll(struct bouncer *bouncer, struct mono at)
     source_arm_at(bouncer->timer, at);
     if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
         return;
+    if (may_have_plaintext_clients(bouncer) &&
+        !mono_before(now_of(bouncer), bouncer->plaintext_at)) {
+        bouncer->plaintext_at = mono_add(now_of(bouncer), PLAINTEXT_MS);
+        bouncer->plaintext = (struct plaintext_clients){ 0 };
+        send_command(bouncer, TASK_PLAINTEXT, "SHOW CLIENTS");
+        return;
+    }
     bouncer->totals_at = mono_add(now_of(bouncer), TOTALS_MS);
     send_command(bouncer, TASK_TOTALS, "SHOW TOTALS");
 }

@@ -2,6 +2,7 @@
 /* Keeps one PgBouncer running and brings it to the state that pooler/core/follow.h asks for. It is
  * first started when a primary is known. */
 #include "loop/loop.h"
+#include "pooler/core/plaintext.h"
 #include "pooler/files.h"
 
 struct bouncer;
@@ -22,6 +23,7 @@ struct bouncer_status {
     int64_t reconnected; /* the last request to reconnect that it carried out */
     int64_t sessions;    /* session mode: the most clients; 0: no such limit */
     struct pool_counts pools;
+    struct plaintext_clients plaintext;     /* as of the last search */
     int64_t transactions, queries, wait_us; /* since PgBouncer started */
     uint64_t starts, evicted;
 };

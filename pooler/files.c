@@ -15,7 +15,7 @@
 #define FILES_USERS "users.txt"
 #define FILES_HBA "pg_hba.conf"
 #define LOOKUP_DATABASE "pgvigil_lookup" /* session mode: an alias whose connections are reused */
-#define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
+#define TARGET_FIELDS "s:s,s:I,s:s,s:i,s:s,s:b"
 
 enum { SERVER_LIFETIME_S = 3600, SERVER_IDLE_S = 600 }; /* PgBouncer's defaults */
 
@@ -211,15 +211,22 @@ static void add_adapted_settings(const struct pooler_config *config, const struc
     }
 }
 
+bool files_follow_client_tls(const struct pooler_config *config)
+{
+    return config->hba.n == 0 &&
+           text_equal(pooler_config_setting(config, "client_tls_sslmode"), "prefer");
+}
+
 /* Appends the text of pgbouncer.ini. The user's settings come last: PgBouncer stops reading at an
  * invalid one, and must have seen the primary's address by then. */
 void files_render_ini(const struct pooler_config *config, const struct target *target,
                       const struct adapted *adapted, struct pgbouncer_build build, struct text *to)
 {
     auto_json json_t *record =
-        json_pack(TARGET_FORMAT, "member", target->member, "revision", (json_int_t)target->revision,
-                  "host", target->host, "port", target->port, "database", target->database,
-                  "verified_tls", target->verified_tls);
+        json_pack("{" TARGET_FIELDS ",s:b}", "member", target->member, "revision",
+                  (json_int_t)target->revision, "host", target->host, "port", target->port,
+                  "database", target->database, "verified_tls", target->verified_tls,
+                  "require_client_tls", target->require_client_tls);
     text_add(to, ";");
     json_write(to, record);
     text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
@@ -241,10 +248,14 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
         if (pooler_config_setting(config, defaults[i].name) == NULL)
             text_addf(to, "%s = %s\n", defaults[i].name, defaults[i].value);
     add_adapted_settings(config, adapted, build, to);
+    bool requires_tls = target->require_client_tls && files_follow_client_tls(config);
     const char *name;
     json_t *value;
     json_object_foreach (config->settings, name, value)
-        text_addf(to, "%s = %s\n", name, json_string_value(value));
+        text_addf(to, "%s = %s\n", name,
+                  requires_tls && text_equal(name, "client_tls_sslmode")
+                      ? "require"
+                      : json_string_value(value));
     /* Again, because of two lines for one setting PgBouncer takes the later. */
     add_adapted_settings(config, adapted, build, to);
 }
@@ -295,8 +306,9 @@ struct target files_read_target(const struct pooler_config *config)
     (void)snprintf(path, sizeof(path), "%s/" FILES_INI, config->run_dir);
     if (file_read(path, &ini, NULL) != ERR_OK || text_str(&ini)[0] != ';' ||
         json_parse(ini.data + 1, strcspn(ini.data + 1, "\n"), path, &record, NULL) != ERR_OK ||
-        json_unpack(record, TARGET_FORMAT, "member", &member, "revision", &revision, "host", &host,
-                    "port", &port, "database", &database, "verified_tls", &verified_tls) != 0)
+        json_unpack(record, "{" TARGET_FIELDS "}", "member", &member, "revision", &revision, "host",
+                    &host, "port", &port, "database", &database, "verified_tls",
+                    &verified_tls) != 0)
         return target;
     (void)text_copy(target.member, sizeof(target.member), member);
     (void)text_copy(target.host, sizeof(target.host), host);
@@ -304,5 +316,6 @@ struct target files_read_target(const struct pooler_config *config)
     target.revision = revision;
     target.port = port;
     target.verified_tls = verified_tls != 0;
+    target.require_client_tls = json_true_at(record, "require_client_tls");
     return target;
 }

@@ -34,6 +34,10 @@ size_t files_count_adapted(const struct pooler_config *config, struct pgbouncer_
 bool files_track_search_path(const struct pooler_config *config, const struct target *target,
                              int version);
 
+/* True if the cluster's require_client_tls decides for this pooler. The user's own pg_hba lines
+ * decide alone, and so does any client_tls_sslmode but prefer. */
+bool files_follow_client_tls(const struct pooler_config *config);
+
 void files_render_ini(const struct pooler_config *config, const struct target *target,
                       const struct adapted *adapted, struct pgbouncer_build build, struct text *to);
 enum err_code files_write(const struct pooler_config *config, const struct target *target,

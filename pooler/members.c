@@ -114,6 +114,9 @@ static void send_poll(void *arg)
     text_addf(&url, "&port=%d&reconnected=%" PRId64, config->clients.port, link->reconnected);
     text_addf(&url, "%s%s", members->risks.auth_query ? "&own_auth_query=1" : "",
               members->risks.search_path ? "&unsafe_search_path=1" : "");
+    if (members->risks.plaintext[0] != '\0')
+        text_addf(&url, "%s&plaintext=", members->risks.own_rules ? "&own_rules=1" : "");
+    url_add_encoded(&url, members->risks.plaintext);
     if (members->failure[0] != '\0')
         text_add(&url, "&failure=");
     url_add_encoded(&url, members->failure);
@@ -219,6 +222,7 @@ static enum err_code read_server_address(const struct link *link,
                       !text_equal(sslmode, "verify-full");
     *ret_server = (struct target){ .port = parts.port != 0 ? parts.port : 5432,
                                    .verified_tls = answer->verified_tls,
+                                   .require_client_tls = answer->require_client_tls,
                                    .major = answer->major,
                                    .track_parameters = answer->track_parameters };
     (void)text_copy(ret_server->member, sizeof(ret_server->member), answer->name);

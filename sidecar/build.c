@@ -165,7 +165,8 @@ static bool format_config_key(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     bool new_cluster = run_current_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
-    live_settings_format_config_key(sidecar->settings, sidecar->config, new_cluster, to);
+    live_settings_format_config_key(sidecar->settings, sidecar->config, new_cluster,
+                                    postgres_created_data(sidecar->postgres), to);
     return true;
 }
 

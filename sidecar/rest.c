@@ -6,6 +6,7 @@
 #include "cluster/keys.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
@@ -111,12 +112,14 @@ static void on_upgrade_reverted(void *arg)
 }
 
 static void describe_self_to_poolers(void *arg, struct member *ret_self, int64_t *ret_connections,
-                                     bool *ret_track_parameters)
+                                     struct pooler_answer *answer)
 {
     const struct sidecar *sidecar = arg;
     *ret_self = member_key_self(sidecar->config);
     *ret_connections = pooler_role_connections(sidecar->pooler_role);
-    *ret_track_parameters = live_settings_get(sidecar->settings)->pooler_track_parameters;
+    const struct settings *settings = live_settings_get(sidecar->settings);
+    answer->track_parameters = settings->pooler_track_parameters;
+    answer->require_client_tls = client_tls_is_required(sidecar->config, settings);
 }
 
 static void create_control_handlers(struct sidecar *sidecar)
@@ -152,7 +155,6 @@ static void create_control_handlers(struct sidecar *sidecar)
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
     sidecar->wal_offer = wal_offer_new(sidecar->postgres, &sidecar->control);
-    sidecar->installation = installation_new(postgres_server(sidecar->postgres), &sidecar->control);
     backups_register_api(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
     const struct control_accept_spec accept = {
@@ -176,6 +178,9 @@ static void create_control_handlers(struct sidecar *sidecar)
         .arg = sidecar,
     };
     sidecar->pooler_polls = pooler_polls_new(&poolers, &sidecar->control);
+    sidecar->installation =
+        installation_new(postgres_server(sidecar->postgres),
+                         pooler_polls_roster(sidecar->pooler_polls), &sidecar->control);
     sidecar->pooler_logins = pooler_logins_new(postgres_server(sidecar->postgres),
                                                pooler_polls_roster(sidecar->pooler_polls));
 }

@@ -47,6 +47,9 @@ topology: spread
 # leaves other keys unchanged.
 settings:
   maximum_lag_on_failover: 1048576
+  # Whether clients must use TLS, also at the pooler. Unless it is set here, a cluster that starts empty requires it, and
+  # a restored, imported, standby or earlier one does not. The lines of postgresql.hba and pooler.hba apply as written.
+  # require_client_tls: true
   # Seconds within which a synchronous standby replaces a primary whose disk hangs. The default is three times
   # ttl; 0 only raises the alarm.
   # primary_stall_timeout: 30
@@ -364,8 +367,9 @@ standbyCluster:
   peers: []
 
 tls:
-  # auto     A new cluster has mutual TLS for etcd and verified TLS for replication, and offers TLS to clients. A
-  #          cluster that was installed without TLS keeps running without it, and raises the alarm "plaintext".
+  # auto     A new cluster has mutual TLS for etcd and verified TLS for replication. Clients must use TLS if it starts
+  #          empty; see settings.require_client_tls. A cluster that was installed without TLS keeps running without
+  #          it, and raises the alarm "plaintext".
   # require  Like auto, and turns TLS on online in such a cluster.
   # make     Like require; in addition port 8008 uses HTTPS and clients must use TLS.
   # given    Like make, with your own Secrets <release>-server and <release>-client. In the modes above the

@@ -8,6 +8,8 @@
 #include "controller/kube/kube.h"
 #include "settings/password.h"
 
+#define CA_KEY "ca.crt"
+
 enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
 
 json_t *login_secret_generate_password(void)
@@ -124,8 +126,9 @@ bool login_secret_is_recognized(const json_t *data, const char *release, const c
     static const char *const address[] = { "host", "uri", "jdbc-uri", NULL };
     auto_text struct text service = text_newf(LIMIT_PATH, "%s-primary.", release);
     size_t logins = count_keys(data, login), addresses = count_keys(data, address);
+    size_t cas = json_object_get(data, CA_KEY) != NULL;
     bool prepared = addresses == 0 && (text_equal(json_string_at(data, "user"), user) ||
-                                       (logins >= 3 && logins == json_object_size(data)));
+                                       (logins >= 3 && logins == json_object_size(data) - cas));
     /* CloudNativePG's Secret of the same name has all of these keys, and pgpass. */
     bool complete = logins == 4 && addresses == 3 && json_object_get(data, "pgpass") == NULL;
     return prepared || complete ||
@@ -145,6 +148,8 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
                             value_or_default(updates, data, "user", json_string(defaults->user)));
     kube_append_url_encoded(
         &database, value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
+    if (defaults->ca != NULL && !text_equal(defaults->ca, json_string_at(data, CA_KEY)))
+        json_object_set_new(updates, CA_KEY, json_string(defaults->ca));
     const char *given = defaults->password;
     if (given == NULL)
         given = value_or_default(updates, data, "password", login_secret_generate_password());

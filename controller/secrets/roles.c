@@ -37,6 +37,7 @@ struct roles {
     /* Makes the ConfigMap own the Secret, so that a later installation finds no stale one. */
     json_t *owner;
     json_t *member; /* owns the string that roles_wait_reason returns */
+    char *ca;
     char last_error[ERR_TEXT_MAX];
 
     /* State of the current pass, which reads each password Secret, then writes <release>-roles. */
@@ -129,6 +130,7 @@ static json_t *password_secret_updates(void *arg, const json_t *data)
                                              .ns = roles->spec.ns,
                                              .port = roles->spec.options->postgres_port,
                                              .pooler = roles->spec.options->pooler,
+                                             .ca = roles->ca,
                                              .user = json_string_at(reference, "user"),
                                              .dbname = json_string_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)
@@ -248,6 +250,16 @@ void roles_set_active(struct roles *roles, bool active)
     restart_secrets_pass(roles);
 }
 
+void roles_set_ca(struct roles *roles, const char *ca)
+{
+    if (roles == NULL || ca == NULL || text_equal(roles->ca, ca))
+        return;
+    free(roles->ca);
+    roles->ca = mem_strdup(ca);
+    if (source_armed(roles->timer))
+        source_arm_in(roles->timer, 0);
+}
+
 void roles_set_has_data(struct roles *roles, bool has_data)
 {
     if (roles == NULL)
@@ -282,6 +294,7 @@ struct roles *roles_free(struct roles *roles)
     json_decref(roles->member);
     json_decref(roles->references);
     json_decref(roles->secrets);
+    free(roles->ca);
     free(roles);
     return NULL;
 }

@@ -25,6 +25,8 @@ struct roles *roles_free(struct roles *roles);
 /* Sets whether this controller holds the Lease. Secrets are read and written only while it does.
  * `roles` may be NULL. */
 void roles_set_active(struct roles *roles, bool active);
+/* Sets the CA of the servers' certificates, for the generated Secrets. Both may be NULL. */
+void roles_set_ca(struct roles *roles, const char *ca);
 /* Once a release has data, the Secret gets the key "had-data". It outlasts the volumes, and keeps
  * the members from starting empty or importing an outdated source again. `roles` may be NULL. */
 void roles_set_has_data(struct roles *roles, bool has_data);

@@ -189,7 +189,9 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     bool keep = !secrets->can_rotate && json_string_at(data, "password") != NULL;
     auto_free char *password =
         keep ? NULL : credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
+    const char *ca = json_string_at(secrets->data[KIND_SERVER], "ca.crt");
     return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
+                                                                .ca = ca,
                                                                 .ns = secrets->spec.ns,
                                                                 .port = options->postgres_port,
                                                                 .pooler = options->pooler,
@@ -399,6 +401,8 @@ static void handle_secret_content(struct secrets *secrets, enum kind kind, const
     bool first = !secrets->read[kind];
     secrets->read[kind] = true;
     secrets->missing |= data == NULL && !optional;
+    secrets->changed |=
+        kind == KIND_SERVER && differs; /* <release>-app, which has its CA, came before */
     if (checked ? differs || first : differs && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))
         publish_own_credentials(secrets);
     if (!secrets->active || !secrets->spec.options->manages_secrets)

@@ -61,6 +61,7 @@ check_fn check_disk, check_archive, check_slots;                          /* che
 check_fn check_backup;                                                    /* check_backup.c */
 check_fn check_installation;                                              /* check_installation.c */
 check_fn check_certificates;                                              /* check_certificates.c */
+check_fn check_client_tls;                                                /* check_client_tls.c */
 check_fn check_other_alarms;                                              /* check_alarms.c */
 /* Adds the active alarms that belong to the check `id`. */
 void check_add_alarms(struct check *check, const char *id);

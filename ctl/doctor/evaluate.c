@@ -18,6 +18,7 @@ static const struct {
     { "slots", check_slots },
     { "installation", check_installation },
     { "certificates", check_certificates },
+    { "client-tls", check_client_tls },
     { "pending-restart", check_pending_restart },
     { "pause", check_pause },
     { "alarms", check_other_alarms },

@@ -260,9 +260,9 @@ data:
           - local all postgres peer
           - local all all scram-sha-256
           - host replication replicator all scram-sha-256
-          - host all rewinder all scram-sha-256
-          - host all postgres all scram-sha-256
-          - host all all all scram-sha-256
+          - 'host all rewinder all scram-sha-256 # hostssl with require_client_tls'
+          - 'host all postgres all scram-sha-256 # hostssl with require_client_tls'
+          - 'host all all all scram-sha-256 # hostssl with require_client_tls'
           use_pg_rewind: true
           use_slots: true
         synchronous_mode: true
@@ -430,11 +430,11 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "2b86bec083f1e9a1"
+    pgvigil/revision: "4b8a23b491516338"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
-    pgvigil/bootstrap: "82c4aa52245b509e"
+    pgvigil/bootstrap: "b33fe8c890f01385"
 data:
   config.yml: |
     maximum_lag_on_failover: 1048576
@@ -446,9 +446,9 @@ data:
       - local all postgres peer
       - local all all scram-sha-256
       - host replication replicator all scram-sha-256
-      - host all rewinder all scram-sha-256
-      - host all postgres all scram-sha-256
-      - host all all all scram-sha-256
+      - 'host all rewinder all scram-sha-256 # hostssl with require_client_tls'
+      - 'host all postgres all scram-sha-256 # hostssl with require_client_tls'
+      - 'host all all all scram-sha-256 # hostssl with require_client_tls'
       use_pg_rewind: true
       use_slots: true
     synchronous_mode: true
@@ -487,7 +487,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"2b86bec083f1e9a1\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"4b8a23b491516338\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -850,7 +850,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 2b86bec083f1e9a1 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 4b8a23b491516338 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.2.0
           imagePullPolicy: Never
           securityContext: 
@@ -912,7 +912,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "2b86bec083f1e9a1"
+    pgvigil/revision: "4b8a23b491516338"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1099,7 +1099,7 @@ metadata:
     app.kubernetes.io/version: "1.2.0"
     helm.sh/chart: pgvigil-1.2.0
   annotations:
-    pgvigil/revision: "2b86bec083f1e9a1"
+    pgvigil/revision: "4b8a23b491516338"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:

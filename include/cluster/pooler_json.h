@@ -24,6 +24,7 @@ struct pooler_answer {
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
     bool takes_https;          /* the credential must reach this member by HTTPS */
     int major;                 /* of PostgreSQL; 0: not known */
+    bool require_client_tls;   /* that setting is in effect */
     bool track_parameters;     /* the setting pooler_track_parameters */
     struct pooler_report report;
     size_t n_members; /* the other data members */

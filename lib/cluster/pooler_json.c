@@ -21,7 +21,7 @@ json_t *pooler_answer_to_json(const struct pooler_answer *answer)
                                                  member->api_url, "address", member->address));
     }
     return json_pack(
-        "{s:s,s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:s,s:I,s:I,s:I,s:I,s:o*,s:o*,s:o*,s:o*,s:o}", "tag",
+        "{s:s,s:s,s:s,s:s,s:s,s:s,s:b,s:b,s:s,s:I,s:I,s:I,s:I,s:o*,s:o*,s:o*,s:o*,s:o*,s:o}", "tag",
         answer->tag, "scope", answer->scope, "name", answer->name, "api_url", answer->api_url,
         "conn_url", answer->conn_url, "database", answer->database, "login_ready",
         answer->login_ready, "verified_tls", answer->verified_tls, "server",
@@ -31,7 +31,8 @@ json_t *pooler_answer_to_json(const struct pooler_answer *answer)
         report->restore != 0 ? json_integer(report->restore) : NULL, "major",
         answer->major != 0 ? json_integer(answer->major) : NULL, "track_parameters",
         answer->track_parameters ? json_true() : NULL, "https",
-        answer->takes_https ? json_true() : NULL, "members", members);
+        answer->takes_https ? json_true() : NULL, "require_client_tls",
+        answer->require_client_tls ? json_true() : NULL, "members", members);
 }
 
 struct text_field {
@@ -87,6 +88,7 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
         .verified_tls = json_true_at(json, "verified_tls"),
         .track_parameters = json_true_at(json, "track_parameters"),
         .takes_https = json_true_at(json, "https"),
+        .require_client_tls = json_true_at(json, "require_client_tls"),
         .major = (int)json_int_at(json, "major"),
         .report = {
             .server = server_state_from_name(json_string_at(json, "server")),

@@ -54,7 +54,8 @@ static enum target_change set_target(struct follow *follow, const struct member_
     follow->confirmed_at = primary->at;
     target->verified_tls |= former.verified_tls;
     bool same_login = strcmp(former.database, target->database) == 0 &&
-                      former.verified_tls == target->verified_tls;
+                      former.verified_tls == target->verified_tls &&
+                      former.require_client_tls == target->require_client_tls;
     if (strcmp(former.host, target->host) == 0 && former.port == target->port)
         return same_login ? TARGET_SAME : TARGET_READDRESSED;
     return former.revision == target->revision ? TARGET_READDRESSED : TARGET_REPLACED;

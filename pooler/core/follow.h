@@ -15,6 +15,7 @@ struct target {
     char database[LIMIT_NAME]; /* for auth_query */
     bool verified_tls;         /* verify the server's TLS; never cleared, even by a forged report */
     int major;                 /* of PostgreSQL; 0: not known */
+    bool require_client_tls;   /* that setting is in effect */
     bool track_parameters;     /* the setting pooler_track_parameters */
 };
 

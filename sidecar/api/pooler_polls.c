@@ -9,7 +9,6 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/pooler_json.h"
 
 /* A pooler can have two polls open, because it acknowledges a pause with a second one. */
 enum { OPEN_MAX = 2 * LIMIT_POOLERS, REFUSED_MS = 15000, RECONNECT_MS = 2 * POOLER_VALID_MS };
@@ -88,7 +87,7 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
                                     .verified_tls = config->tls.use.verify };
     struct member self;
     int64_t connections;
-    spec->describe(spec->arg, &self, &connections, &answer.track_parameters);
+    spec->describe(spec->arg, &self, &connections, &answer);
     answer.takes_https = self.takes_https;
     answer.login_ready = connections > 0;
     answer.major = state->postgres.server_version / 10000;

@@ -2,6 +2,7 @@
 /* GET /pgvigil/pooler: keeps the poolers' long polls open, and answers them when this member's
  * report changes. A poll with the poolers' credential also registers its sender and can acknowledge
  * a pause, or a POST /pgvigil/pooler/reconnect. */
+#include "cluster/pooler_json.h"
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/control.h"
@@ -16,9 +17,10 @@ struct pooler_polls_spec {
     const struct machine *machine;
     struct config *const *config; /* read at each use: a reload replaces it */
     api_state_fn *state;
-    /* `ret_connections`: how many ordinary roles can open; 0 until POOLER_ROLE is set up. */
+    /* `ret_connections`: how many ordinary roles can open; 0 until POOLER_ROLE is set up. Of
+     * `answer`, it sets the fields that follow the settings. */
     void (*describe)(void *arg, struct member *ret_self, int64_t *ret_connections,
-                     bool *ret_track_parameters);
+                     struct pooler_answer *answer);
     loop_fn *changed; /* requests a cycle, because the running plan may be able to continue */
     void *arg;
 };

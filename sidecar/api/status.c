@@ -342,9 +342,14 @@ static struct reply parse_pooler_poll(const struct request *request)
         .reconnected = number_arg(request, "reconnected"),
         .port = number_arg(request, "port"),
         .risks = { .auth_query = request_arg(request, "own_auth_query") != NULL,
-                   .search_path = request_arg(request, "unsafe_search_path") != NULL },
+                   .search_path = request_arg(request, "unsafe_search_path") != NULL,
+                   .own_rules = request_arg(request, "own_rules") != NULL },
         .leaving = request_arg(request, "leaving") != NULL,
     };
+    char *plaintext = reply.control.pooler.risks.plaintext;
+    if (request_arg(request, "plaintext") != NULL)
+        (void)text_copy(plaintext, POOLER_PLAINTEXT_MAX, request_arg(request, "plaintext"));
+    text_make_printable(plaintext);
     if (reply.control.pooler.name != NULL && !pooler_name_is_valid(reply.control.pooler.name))
         return reply_text(400, "name: expected " POOLER_NAME_RULE);
     return reply;

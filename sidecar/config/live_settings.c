@@ -14,6 +14,7 @@
 #include "settings/methods.h"
 #include "settings/repair.h"
 #include "settings/slots.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
@@ -298,10 +299,14 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
 }
 
 void live_settings_format_config_key(const struct live_settings *live, const struct config *local,
-                                     bool new_cluster, struct text *to)
+                                     bool new_cluster, bool created, struct text *to)
 {
     auto_json json_t *config = new_cluster ? NULL : json_incref(live->settings->config);
-    if (config == NULL)
+    if (config == NULL) {
         config = settings_default_config(local);
+        if (created && json_object_get(config, CLIENT_TLS_SETTING) == NULL &&
+            client_tls_suits_new_cluster(local, live->settings))
+            json_object_set_new(config, CLIENT_TLS_SETTING, json_true());
+    }
     json_write(to, config);
 }

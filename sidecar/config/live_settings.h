@@ -53,6 +53,6 @@ void live_settings_invalidate(struct live_settings *live);
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local);
 /* Writes the value for a missing /config. As in Patroni, a leader writes its cached copy back. A
- * new cluster gets the defaults. */
+ * new cluster gets the defaults, and require_client_tls if this member has `created` its data. */
 void live_settings_format_config_key(const struct live_settings *live, const struct config *local,
-                                     bool new_cluster, struct text *to);
+                                     bool new_cluster, bool created, struct text *to);

@@ -8,6 +8,7 @@
 #include "cluster/installation.h"
 #include "cluster/rest.h"
 #include "sidecar/installation/trust_lines.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/postgres/installation/database_walk.h"
 #include "sidecar/postgres/installation/used_files.h"
 #include "json/json.h"
@@ -16,6 +17,7 @@ enum { WAITING_MAX = 8, KEPT_MS = 600000 };
 
 struct installation {
     const struct pg_server *server;
+    const struct pooler_roster *poolers;
     struct api_op *op;
     struct database_walk *walk;
     bool walks;
@@ -27,7 +29,7 @@ struct installation {
 };
 
 /* Each line is "-" and something that is missing, or "+", a key, a tab and something that is there,
- * or "!" and a trust line. */
+ * or "!" and a trust line, or "?" and a client without TLS. */
 
 /* A collation's locale is loaded when it is first used. */
 #define TRY_COLLATIONS                                                                             \
@@ -77,9 +79,17 @@ struct installation {
     " encode(sha256(textsend((type, database, user_name, address, netmask, auth_method)::text)), 'hex')," \
     " line_number) FROM pg_hba_file_rules WHERE database <> '{replication}' AND error IS NULL"
 
+/* A session that is still logging in has no user. */
+#define PLAINTEXT_CLIENTS                                                                          \
+    "(SELECT DISTINCT format('?%s at %s', usename, host(client_addr)) FROM pg_stat_activity"       \
+    " JOIN pg_stat_ssl USING (pid) JOIN pg_stat_gssapi USING (pid)"                                \
+    " WHERE NOT ssl AND NOT encrypted AND usename IS NOT NULL AND backend_type = 'client backend'" \
+    " AND NOT client_addr <<= ANY ('{127.0.0.0/8,::1}'::inet[]) ORDER BY 1 LIMIT 100)"
+
 static const char inventory_sql[] =
     TRY_COLLATIONS MISSING_FILES " UNION ALL " MISSING_EXTENSIONS " UNION ALL " MISSING_COLLATIONS;
-static const char server_sql[] = SETTINGS " UNION ALL " HBA_RULES " UNION ALL " TRUST_LINES_SQL;
+static const char server_sql[] =
+    SETTINGS " UNION ALL " HBA_RULES " UNION ALL " TRUST_LINES_SQL " UNION ALL " PLAINTEXT_CLIENTS;
 
 static void reply_to_all(struct installation *installation, int status, const char *body)
 {
@@ -100,6 +110,28 @@ static void reply_with_last(void *arg)
         reply_to_all(installation, 202, "its databases are still being read");
 }
 
+/* NULL for a cluster without TLS. */
+static json_t *client_tls_json(const struct installation *installation, json_t *plaintext)
+{
+    const struct pg_server *server = installation->server;
+    if (server->config->tls.use.report.stage != TLS_STAGE_ON)
+        return NULL;
+    json_t *poolers = json_array();
+    for (size_t i = 0; i < installation->poolers->n; i++) {
+        const struct pooler_entry *pooler = &installation->poolers->entries[i];
+        if (pooler->risks.plaintext[0] != '\0')
+            json_array_append_new(poolers, json_pack("{s:s,s:s,s:b}", "name", pooler->name,
+                                                     "plaintext", pooler->risks.plaintext,
+                                                     "own_rules", pooler->risks.own_rules));
+    }
+    return json_pack("{s:O*,s:b,s:O,s:o}", "setting",
+                     json_object_get(server->settings->config, CLIENT_TLS_SETTING) == NULL
+                         ? NULL
+                         : json_boolean(server->settings->require_client_tls),
+                     "own_rules", !client_tls_decides_for_all(server->settings), "plaintext",
+                     plaintext, "poolers", poolers);
+}
+
 static void on_walked(void *arg, const char *lines, const char *error)
 {
     struct installation *installation = arg;
@@ -111,6 +143,7 @@ static void on_walked(void *arg, const char *lines, const char *error)
     }
     auto_free char *copy = mem_strdup(lines);
     json_t *lacks = json_array(), *has = json_object(), *trusts = json_array();
+    auto_json json_t *plaintext = json_array();
     for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;) {
         char *tab = strchr(line, '\t');
         text_make_printable(line);
@@ -118,12 +151,15 @@ static void on_walked(void *arg, const char *lines, const char *error)
             json_array_append_new(lacks, json_string(line + 1));
         } else if (line[0] == '!') {
             json_array_append_new(trusts, json_string(line + 1));
+        } else if (line[0] == '?') {
+            json_array_append_new(plaintext, json_string(line + 1));
         } else if (line[0] == '+' && tab != NULL) {
             *tab = '\0';
             json_object_set_new(has, line + 1, json_string(tab + 1));
         }
     }
-    installation->last = json_pack("{s:o,s:o,s:o}", "lacks", lacks, "has", has, "trusts", trusts);
+    installation->last = json_pack("{s:o,s:o,s:o,s:o*}", "lacks", lacks, "has", has, "trusts",
+                                   trusts, "client_tls", client_tls_json(installation, plaintext));
     installation->last_at = loop_now(installation->server->loop);
     reply_with_last(installation);
 }
@@ -151,10 +187,13 @@ static void serve(void *arg, const struct api_control_request *request, struct a
     installation->walk = database_walk_start(installation->server, &spec);
 }
 
-struct installation *installation_new(const struct pg_server *server, struct api_control *control)
+struct installation *installation_new(const struct pg_server *server,
+                                      const struct pooler_roster *poolers,
+                                      struct api_control *control)
 {
     struct installation *installation = mem_struct(struct installation);
     installation->server = server;
+    installation->poolers = poolers;
     installation->timer = loop_timer(server->loop, reply_with_last, installation);
     installation->op = &control->ops[API_INSTALLATION];
     *installation->op = (struct api_op){ serve, installation };

@@ -94,6 +94,7 @@ struct postgres {
     /* State of postgres_facts.c. */
     struct pg_facts facts;
     struct pending_restart pending;
+    bool created_data; /* see postgres_created_data */
 };
 
 /* Defined in postgres_facts.c. */

@@ -342,6 +342,11 @@ static bool slots_differ(struct postgres *postgres, const struct view *view)
     return plan.n_create > 0 || plan.n_drop > 0;
 }
 
+bool postgres_created_data(const struct postgres *postgres)
+{
+    return postgres->created_data;
+}
+
 const char *postgres_saved_dynamic_config(const struct postgres *postgres)
 {
     return datadir_scan_state(postgres->scan)->config;

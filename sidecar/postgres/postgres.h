@@ -73,6 +73,8 @@ struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_get_storage_usage(const struct postgres *postgres, struct storage_usage *ret_usage);
 
+/* True once this process has begun to finish a bootstrap that made new data. */
+bool postgres_created_data(const struct postgres *postgres);
 /* Returns the copy of etcd's /config in patroni.dynamic.json, or NULL if there is none. The result
  * is borrowed until the next iteration of the loop. */
 const char *postgres_saved_dynamic_config(const struct postgres *postgres);

@@ -1,7 +1,10 @@
 """What the chart tells the members about TLS."""
+import re
+
 import yaml
 
-from rendering import one, render, with_defaults_of
+from rendering import one, render, settings, with_defaults_of
+from soundness import ROOT
 
 
 def member_files(objects):
@@ -19,3 +22,21 @@ def test_an_inherited_default_is_no_choice(release):
     with with_defaults_of("0.1.0") as chart:
         for file in member_files(render(release, {}, chart)):
             assert "tls" not in file["pgvigil"]
+
+
+def marked_users(release, values):
+    lines = settings(render(release, values))["postgresql"]["pg_hba"]
+    mark = re.search(r'define CLIENT_TLS_MARK "(.*)"', (ROOT / "sidecar/postgres/conf/client_tls.h").read_text())[1]
+    return {line.split()[2] for line in lines if line.endswith(f"{mark}require_client_tls")}
+
+
+def test_only_the_charts_own_lines_follow_require_client_tls(release):
+    pooler = {"pooler": {"enabled": True, "mode": "session"}}
+    assert marked_users(release, pooler) == {"rewinder", "pgvigil_pooler", "postgres", "all"}
+    assert marked_users(release, {"postgresql": {"hba": ["host all all all scram-sha-256"]}}) == {"rewinder", "postgres"}
+    for mode in ("off", "make"):
+        assert not marked_users(release, {"tls": {"mode": mode}})
+
+
+def test_the_values_leave_require_client_tls_to_the_cluster(release):
+    assert "require_client_tls" not in settings(render(release, {}))

@@ -48,7 +48,7 @@
 {{/* The lines after those of the members, as a JSON list; .type is host or hostssl. The user's lines can restrict the
      superuser, but not waive its password: a trust or ident line that matches it is preceded by one that asks for it. */}}
 {{- define "pgvigil.clientHba" -}}
-{{- $lines := .root.Values.postgresql.hba | default (list (printf "%s all all all scram-sha-256" .type)) }}
+{{- $lines := .root.Values.postgresql.hba | default (list (printf "%s all all all %s" .type (include "pgvigil.hbaPassword" .root))) }}
 {{- if include "pgvigil.ownSuperuserRule" .root }}[
 {{- range $number, $text := $lines }}
 {{- if $number }},{{ end }}
@@ -67,7 +67,7 @@
 {{- toJson $text }}
 {{- end }}]
 {{- else }}
-{{- printf "%s all postgres all scram-sha-256" .type | prepend $lines | toJson }}
+{{- printf "%s all postgres all %s" .type (include "pgvigil.hbaPassword" .root) | prepend $lines | toJson }}
 {{- end }}
 {{- end }}
 

@@ -111,14 +111,15 @@ service/{{ .Release.Namespace }}
 {{- $mode := ternary true false (or (eq (toString .Values.synchronousMode) "on") (eq (toString .Values.synchronousMode) "true")) -}}
 {{- if eq (toString .Values.synchronousMode) "quorum" }}{{ $mode = "quorum" }}{{ end -}}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
+{{- $password := include "pgvigil.hbaPassword" . -}}
 {{- $hba := list "local all postgres peer" "local all all scram-sha-256"
-    (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all scram-sha-256" $all) -}}
+    (printf "%s replication replicator all scram-sha-256" $all) (printf "%s all rewinder all %s" $all $password) -}}
 {{- if (.Values.settings).slots -}}
 {{- /* Slot synchronization uses an ordinary connection. */ -}}
-{{- $hba = append $hba (printf "%s postgres replicator all scram-sha-256" $all) -}}
+{{- $hba = append $hba (printf "%s postgres replicator all %s" $all $password) -}}
 {{- end -}}
 {{- if include "pgvigil.pooler" . -}}
-{{- $hba = concat $hba (list (printf "%s postgres pgvigil_pooler all scram-sha-256" $all) "host all pgvigil_pooler all reject") -}}
+{{- $hba = concat $hba (list (printf "%s postgres pgvigil_pooler all %s" $all $password) "host all pgvigil_pooler all reject") -}}
 {{- end -}}
 {{- if .Values.monitoring.postgres -}}
 {{- $hba = concat $hba (list "host postgres postgres_exporter 127.0.0.1/32 scram-sha-256" "host all postgres_exporter all reject") -}}

@@ -14,6 +14,12 @@
 {{ if has (include "pgvigil.tlsMode" .) (list "make" "given") }}true{{ end }}
 {{- end }}
 
+{{/* The end of the chart's own lines of pg_hba.conf. The members render a line with this comment as hostssl while the
+     cluster has require_client_tls, which a new one gets at its bootstrap (sidecar/postgres/conf/client_tls.h). */}}
+{{- define "pgvigil.hbaPassword" -}}
+scram-sha-256{{ if and (include "pgvigil.certificates" .) (not (include "pgvigil.tls" .)) }} # hostssl with require_client_tls{{ end }}
+{{- end }}
+
 {{- define "pgvigil.scheme" -}}
 {{ if include "pgvigil.tls" . }}https{{ else }}http{{ end }}
 {{- end }}
@@ -105,5 +111,22 @@ restapi: true
 {{- end }}
 {{- if and (eq (int $https) 2) (not (include "pgvigil.tls" .)) }}
 {{- fail (printf "tls.mode=%s: this cluster serves HTTPS on port 8008, which cannot be turned off; set tls.mode to make or given" (include "pgvigil.tlsMode" .)) }}
+{{- end }}
+{{- end }}
+
+{{/* A new cluster decides at its bootstrap, so the values cannot tell whether an existing one requires TLS. */}}
+{{- define "pgvigil.clientTlsNotes" -}}
+{{- if include "pgvigil.certificates" . }}
+{{- $name := include "pgvigil.fullname" . }}
+
+{{ if include "pgvigil.tls" . }}Clients must use TLS.
+{{- else }}A cluster that starts empty requires TLS from clients; `pgvigilctl doctor` tells if this one does not.
+{{- end }}
+The URI alone does not verify the server. This does, from a pod that has ca.crt:
+
+  kubectl -n {{ .Release.Namespace }} get secret {{ $name }}-app -o jsonpath='{.data.ca\.crt}' | base64 -d >ca.crt
+  psql "host={{ $name }}-primary.{{ .Release.Namespace }}.svc port={{ .Values.service.port }} dbname={{ .Values.postgresql.database }} user={{ include "pgvigil.appRole" . }} sslmode=verify-full sslrootcert=ca.crt"
+
+node-postgres uses no TLS unless it is told to; see docs/configure/applications.md#tls
 {{- end }}
 {{- end }}

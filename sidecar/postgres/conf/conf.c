@@ -12,6 +12,7 @@
 #include "postgres/session_settings.h"
 #include "settings/password.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "json/json.h"
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };
@@ -413,8 +414,8 @@ static char *render_conf(const struct conf_input *input)
 }
 
 /* Renders pg_hba.conf or pg_ident.conf. The "host replication" lines of role `secured` (may be
- * NULL) become hostssl. */
-static char *render_auth_file(const struct text_list *lines, const char *secured)
+ * NULL) become hostssl, and with `client_tls` so do the marked ones. */
+static char *render_auth_file(const struct text_list *lines, const char *secured, bool client_tls)
 {
     auto_text struct text plain =
         text_newf(LIMIT_PATH, "host replication %s ", secured != NULL ? secured : "");
@@ -423,7 +424,8 @@ static char *render_auth_file(const struct text_list *lines, const char *secured
         return NULL;
     text_add(&text, CONF_FILE_HEADER ", changes are overwritten.\n");
     for (size_t i = 0; i < lines->n; i++) {
-        if (secured != NULL && text_starts_with(lines->item[i], text_str(&plain)))
+        if ((secured != NULL && text_starts_with(lines->item[i], text_str(&plain))) ||
+            (client_tls && client_tls_line_is_marked(lines->item[i])))
             text_addf(&text, "hostssl%s\n", lines->item[i] + strlen("host"));
         else
             text_addf(&text, "%s\n", lines->item[i]);
@@ -490,9 +492,11 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     const char *secured = config->tls.use.enforce && config->tls.sets_replication
                               ? config->postgresql.replication.username
                               : NULL;
+    bool client_tls = client_tls_is_required(config, input->settings);
     ret_files->conf = render_conf(input);
-    ret_files->hba = own_hba ? render_auth_file(&input->settings->pg_hba, secured) : NULL;
-    ret_files->ident = own_ident ? render_auth_file(&input->settings->pg_ident, NULL) : NULL;
+    ret_files->hba =
+        own_hba ? render_auth_file(&input->settings->pg_hba, secured, client_tls) : NULL;
+    ret_files->ident = own_ident ? render_auth_file(&input->settings->pg_ident, NULL, false) : NULL;
     ret_files->group_access = allows_group_access(config->bootstrap.initdb) ||
                               allows_group_access(config->bootstrap.initdb_extra);
     ret_files->pgpass = NULL;

@@ -22,7 +22,8 @@ void pg_archive_wal(struct pg_op *op, struct archiver *archiver);
 void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster);
 void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);
-void pg_post_bootstrap(struct pg_op *op, const struct declared *declared);
+/* Sets `created` if the data is new, and did not exist before the cluster. */
+void pg_post_bootstrap(struct pg_op *op, const struct declared *declared, bool *created);
 void pg_follow_upstream(struct pg_op *op, struct upstream *upstream);
 void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tls);
 /* Is a write of pg_fetch_wal still in progress, even if its step has ended? */

@@ -85,6 +85,7 @@ void pg_create_roles(struct pg_op *op)
 
 struct post_bootstrap {
     const struct declared *declared;
+    bool *created;
 };
 
 static void after_marker_removed(struct pg_op *op, enum err_code code, const struct err *err)
@@ -166,6 +167,8 @@ static enum err_code check_marker(const struct pg_paths *paths, void *arg, struc
 static void after_marker_checked(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const bool *due = op->job;
+    if (code == ERR_OK && *due)
+        *op_state(op, struct post_bootstrap)->created = true;
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else if (!*due)
@@ -176,8 +179,9 @@ static void after_marker_checked(struct pg_op *op, enum err_code code, const str
         run_command(op);
 }
 
-void pg_post_bootstrap(struct pg_op *op, const struct declared *declared)
+void pg_post_bootstrap(struct pg_op *op, const struct declared *declared, bool *created)
 {
     op_state(op, struct post_bootstrap)->declared = declared;
+    op_state(op, struct post_bootstrap)->created = created;
     op_work_with_job(op, mem_struct(bool), free, check_marker, after_marker_checked);
 }

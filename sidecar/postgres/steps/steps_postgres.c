@@ -160,7 +160,7 @@ static void stop_unmanaged(struct pg_op *op)
 
 static void post_bootstrap(struct pg_op *op)
 {
-    pg_post_bootstrap(op, op->steps->postgres->declared);
+    pg_post_bootstrap(op, op->steps->postgres->declared, &op->steps->postgres->created_data);
 }
 
 static void initdb(struct pg_op *op)

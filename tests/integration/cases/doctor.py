@@ -19,7 +19,7 @@ from scenarios.members import roles
 from . import case, now, within
 
 CHECKS = ["members", "quorum", "leader", "sync-standby", "lag", "disk", "archive", "backup", "slots",
-          "installation", "certificates", "pending-restart", "pause", "alarms"]
+          "installation", "certificates", "client-tls", "pending-restart", "pause", "alarms"]
 EXIT = {"ok": 0, "critical": 1, "warning": 3, "unknown": 4}
 
 
@@ -92,7 +92,7 @@ def degraded(context):
     for node, options in ((primary, ()), (standby, ()), (witness, ()), (witness, by_rest), (witness, by_etcd)):
         report = wait_healthy(node, *options)
         assert {name for name, status in report.checks.items() if status != "ok"} == {
-            "archive", "backup", "certificates", *(["installation"] if options else [])}
+            "archive", "backup", "certificates", "client-tls", *(["installation"] if options else [])}
     text = wait_for("exit status 0 with the text format", lambda: witness.ctl("doctor"), 60, 0.5)
     assert all(name in text for name in CHECKS), text
     for options in ("--wait", "--timeout 0", "--timeout soon", "n1"):

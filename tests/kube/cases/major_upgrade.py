@@ -13,6 +13,7 @@ from kubelab.major_images import NEW, NEWEST, OLD, provide_19, provide_images
 from kubelab.poolers import POOLER, PooledWriter, applications, postgres_image
 from kubelab.release import CHART
 from kubelab.rollouts import MAJOR, alarms, check_failover, wait_event, wait_rolled_out
+from kubelab.tls import requires_client_tls
 from lab.docker import CommandFailed
 
 from . import case
@@ -41,6 +42,7 @@ def assert_refused(release, option, cause):
 def assert_upgraded(release):
     assert [release.sql(MAJOR, pod) for pod in ("db-0", "db-1")] == [["18"], ["18"]]
     wait_event(release, "UpgradeCompleted", "17 to 18")
+    assert requires_client_tls(release)
 
 
 def roll_back_and_forward(context):

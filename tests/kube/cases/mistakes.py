@@ -2,6 +2,7 @@
 import json
 import time
 
+from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.rollouts import STARTED, alarms, check_failover, roll_back, wait_rolled_out, wait_warning
 
@@ -97,3 +98,18 @@ def bootstrap_parameter_corrected(context):
     wait_warning(release, ("BootstrapFailed",), "shop.region")
     release.upgrade(**{"postgresql.parameters": {"shop.region": "north"}})
     return check_failover(context)
+
+
+@case("image-not-loaded", own=True)
+def image_not_loaded(context):
+    """A default name is not pulled. The notes and an Event give the remedy, after which the pods start by themselves."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    name = f"pgvigil/etcd:{int(time.time())}"
+    assert "ErrImageNeverPull" in release.install(**{"etcd.image": name})
+    wait_for("the remedy", lambda: "Load the image on the node" in (release.event("MemberMissing") or ""), 150, 2)
+    assert not release.get("events", "--field-selector", "reason=Pulling")["items"]
+    images.rename({images.own()["etcd"]: name})
+    release.wait_healthy(180)
+    context.tear_down()

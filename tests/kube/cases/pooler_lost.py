@@ -3,7 +3,7 @@
 import time
 
 from kubelab.cluster import wait_for
-from kubelab.poolers import CLIENT_NODE, POOLER, in_service, pooler_nodes, switch_over, three_nodes
+from kubelab.poolers import CLIENT_NODE, POOLER, UNVERIFIED_TLS, in_service, pooler_nodes, switch_over, three_nodes
 from lab.docker import docker
 from lab.drivers import TABLE, Pools
 from suite.speed import within
@@ -25,7 +25,8 @@ def node_lost(context):
         node = release.node_of(release.sync_standby())
         release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
         login = {"PGHOST": release.get("service", "db-pooler")["spec"]["clusterIP"], "PGPORT": "5432", "PGUSER": "app",
-                 "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app", "RECYCLE": "1"}
+                 "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app", "RECYCLE": "1",
+                 **UNVERIFIED_TLS}
         # The Service's affinity keeps the applications on the pooler that they reach first.
         release.kubectl("label", "pod", poolers[node]["metadata"]["name"], "first=yes")
         release.kubectl("patch", "service", "db-pooler", "-p", '{"spec": {"selector": {"first": "yes"}}}')

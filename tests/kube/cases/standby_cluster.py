@@ -5,6 +5,7 @@ import pytest
 from kubelab.client import Writer
 from kubelab.cluster import wait_for
 from kubelab.release import CHART, Release, is_ready
+from kubelab.tls import requires_client_tls
 from lab.docker import CommandFailed
 
 from . import DEFAULTS, case
@@ -92,6 +93,10 @@ def standby_cluster_swap(context):
     second.install(**{**DEFAULTS, "existingSecret": "sites", **source})
     wait_standby_leader(second)
     second.test()
+    assert requires_client_tls(first)
+    assert requires_client_tls(second) is None
+    with pytest.raises(CommandFailed, match="sslmode=prefer"):
+        second.helm("upgrade", second.name, CHART, "--reuse-values", "--set=standbyCluster.tls.caSecret=")
     forgetful = ("upgrade", second.name, CHART, "--dry-run=server", "--set=standbyCluster.host=other")
     with pytest.raises(CommandFailed, match="would promote it"):
         second.helm(*forgetful)

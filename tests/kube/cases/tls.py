@@ -7,7 +7,7 @@ import yaml
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
-from kubelab.tls import alarms, assert_secure, can_write, wait_rollout
+from kubelab.tls import alarms, assert_secure, can_write, requires_client_tls, wait_rollout
 from lab import released
 
 from . import DEFAULTS, case
@@ -86,6 +86,7 @@ def upgrade(context):
     sync(release, CHART, **DEFAULTS, **{"tls.mode": "require"})
     wait_rollout(release)
     assert_secure(release)
+    assert requires_client_tls(release) is None
     return context.settle(began, moves=2)
 
 

@@ -11,8 +11,9 @@ READ_KEYS = ("read-uri", "read-jdbc-uri")
 
 
 def earlier_keys(release, name):
-    """A Secret's data, without the keys that it gains in an upgrade from 1.0.0 or earlier."""
-    return {key: value for key, value in release.get("secret", name)["data"].items() if key not in READ_KEYS}
+    """A Secret's data, without the keys that a login's Secret gains in an upgrade from 1.1.0 or earlier."""
+    data = release.get("secret", name)["data"]
+    return {key: value for key, value in data.items() if "uri" not in data or key not in (*READ_KEYS, "ca.crt")}
 
 
 def secret(release, name, **data):

@@ -14,6 +14,8 @@ from lab.drivers import TABLE, Pools
 from lab.pooler import read_pgbench
 
 POOLER = {"pooler.enabled": True, "pooler.mode": "transaction"}
+# For drivers that connect by address. node-postgres would otherwise use no TLS.
+UNVERIFIED_TLS = {"PGSSLMODE": "require", "NODE_TLS_REJECT_UNAUTHORIZED": "0"}
 *NODES, CLIENT_NODE = layout.WORKERS
 
 
@@ -147,7 +149,7 @@ def applications(context, advised=True):
     pooler_nodes(release)
     release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
     login = {"PGHOST": release.get("service", "db-pooler")["spec"]["clusterIP"], "PGPORT": "5432", "PGUSER": "app",
-             "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app"}
+             "PGPASSWORD": release.secret("db-app", "password"), "PGDATABASE": "app", **UNVERIFIED_TLS}
     if advised:
         login["RECYCLE"] = "1"
     with Pools(context.machine.container(CLIENT_NODE), login) as pools:

@@ -33,7 +33,7 @@ class Readers:
         release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
         hosts = {f"{name}.{release.namespace}.svc": release.get("service", name)["spec"]["clusterIP"]
                  for name in ("db-replicas", "db-primary")}
-        common = {"CA": release.secret("db-server", "ca.crt"),
+        common = {"CA": release.secret("db-app", "ca.crt"),
                   "HOSTS": "\n".join(f"{address} {name}" for name, address in hosts.items())}
 
         def start(driver, key, options, *argv):

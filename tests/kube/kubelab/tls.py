@@ -1,4 +1,6 @@
 """Checks that a release uses TLS, and waits for the rollout that enables it."""
+import yaml
+
 from kubelab.cluster import wait_for
 from lab.docker import CommandFailed
 
@@ -26,6 +28,12 @@ def can_log_in(release, pod, options):
         return False
 
 
+def requires_client_tls(release):
+    """The dynamic setting; None if it is not set."""
+    settings = release.in_container(release.wait_primary(), "sidecar", "pgvigilctl", "show-config")
+    return yaml.safe_load(settings).get("require_client_tls")
+
+
 def alarms(release, pod):
     fine, status = release.rest(pod, "/patroni")
     return [alarm["code"] for alarm in status["pgvigil"].get("alarms", [])] if fine else None
@@ -47,7 +55,7 @@ def assert_secure(release):
     verified = f"sslmode=verify-full sslrootcert={files}/ca.crt"
     wait_for("a verified login", lambda: can_log_in(release, standby, verified), DNS_S, 1)
     https = release.values.get("tls.mode") == "make"
-    assert can_log_in(release, standby, "sslmode=disable") != https
+    assert can_log_in(release, standby, "sslmode=disable") != (https or requires_client_tls(release))
     assert alarms(release, primary) == []
     if https:
         url = f"/api/v1/namespaces/{release.namespace}/pods/{primary}:8008/proxy/liveness"

@@ -24,6 +24,7 @@ static const char healthy[] =
     "  a:\n"
     "    name: a\n"
     "    etcd_url: ea\n"
+    "    installation: {client_tls: {}}\n"
     "    status:\n"
     "      {state: running, role: primary, pgvigil: {lease_left_ms: 8000, etcd_voter: true},\n"
     "       details: {etcd: {reachable: true}, leader: a, archiving: true,\n"
@@ -52,6 +53,7 @@ static const char healthy[] =
 #define CERTIFICATE(yaml) "certificates: {a: {" yaml "}}"
 #define BOTH_LACK(what)                                                                            \
     "members: {a: {installation: {lacks: [" what "]}}, b: {installation: {lacks: [" what "]}}}"
+#define CLIENT_TLS(yaml) "members: {a: {installation: {client_tls: {" yaml "}}}}"
 #define SILENT "{status: null, error: refused}"
 #define CUT_OFF "{status: {details: {etcd: {reachable: false}}}}"
 
@@ -77,10 +79,10 @@ static const struct {
     { "members: {a: " SILENT "}", 1,
       "members=warning(unreachable) leader=critical(leader-unreachable) "
       "sync-standby=unknown(blocked) lag=unknown(blocked) disk=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) installation=unknown(blocked) certificates=unknown(blocked) "
+      "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) installation=unknown(blocked) certificates=unknown(blocked) client-tls=unknown(blocked) "
       "pending-restart=unknown(blocked) alarms=unknown(blocked)" },
     { STATUS("b", "state: stopped"), 3,
-      "members=warning(postgres-down) slots=unknown(blocked) pending-restart=unknown(blocked)" },
+      "members=warning(postgres-down) slots=unknown(blocked) installation=unknown(blocked) pending-restart=unknown(blocked)" },
     { STATUS("b", "pgvigil: {warming_error: e}"), 3, "members=warning(warming-failed)" },
     { DETAILS("a", "seconds_since_crash: 0"), 3, "members=warning(postgres-crashed)" },
     { DETAILS("a", "seconds_since_crash: 3600"), 0, "" },
@@ -127,10 +129,10 @@ static const struct {
 
     { STATUS("a", "role: replica"), 1,
       "leader=critical(no-primary) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked) client-tls=unknown(blocked)" },
     { STATUS("b", "role: primary"), 1,
       "leader=critical(multiple-primaries) sync-standby=unknown(blocked) lag=unknown(blocked) "
-      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked)" },
+      "archive=unknown(blocked) backup=unknown(blocked) installation=unknown(blocked) client-tls=unknown(blocked)" },
     { STATUS("a", "pgvigil: {lease_left_ms: 0}"), 3, "leader=warning(no-lease)" },
     { STATUS("b", "tags: {nofailover: true}"), 3, "leader=warning(no-candidate)" },
     { STATUS("b", "tags: {failover_priority: 0}"), 3, "leader=warning(no-candidate)" },
@@ -155,6 +157,13 @@ static const struct {
     { DETAILS("b", "volumes: {data: null}"), 4, "disk=unknown(not-checked)" },
     { DETAILS("b", "old_data_directories: 1"), 3, "disk=warning(old-data)" },
     { BOTH_LACK("the file x.so"), 0, "" },
+    { CLIENT_TLS("plaintext: []"), 0, "" },
+    { CLIENT_TLS("plaintext: [app at 10.0.0.1]"), 3, "client-tls=warning(client-without-tls)" },
+    { CLIENT_TLS("setting: true, plaintext: [app at 10.0.0.1]"), 3,
+      "client-tls=warning(client-without-tls)" },
+    { CLIENT_TLS("setting: false, plaintext: [app at 10.0.0.1]"), 0, "" },
+    { CLIENT_TLS("poolers: [{name: p, plaintext: app at 10.0.0.1}]"), 3,
+      "client-tls=warning(client-without-tls)" },
     { BOTH_LACK("access to the database app"), 4, "installation=unknown(not-checked)" },
     { DETAILS("a", "archiving: false"), 0, "archive=skipped()" },
     { DETAILS("a", "backup: null"), 0, "backup=skipped()" },
@@ -265,7 +274,7 @@ START_TEST(nothing_is_ok_without_answers)
     json_t *check;
     json_array_foreach (json_at_path(report, "checks"), i, check)
         ck_assert_str_eq(json_text_at_path(check, "status"), i == 0 ? "critical" : "unknown");
-    ck_assert_uint_eq(i, 14);
+    ck_assert_uint_eq(i, 15);
 }
 END_TEST
 

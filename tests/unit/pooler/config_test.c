@@ -185,6 +185,34 @@ START_TEST(tracking_follows_the_cluster_unless_the_user_decides)
 }
 END_TEST
 
+static const struct {
+    bool required;
+    const char *pgbouncer, *mode;
+} client_tls[] = {
+    { true, "settings: {client_tls_sslmode: prefer}", "require" },
+    { false, "settings: {client_tls_sslmode: prefer}", "prefer" },
+    { true, "settings: {client_tls_sslmode: allow}", "allow" },
+    { true, "settings: {client_tls_sslmode: prefer}, hba: [host all all all scram-sha-256]",
+      "prefer" },
+};
+
+START_TEST(clients_need_tls_with_the_cluster_unless_the_user_decides)
+{
+    struct target primary = target;
+    primary.require_client_tls = client_tls[_i].required;
+    auto_text struct text yaml =
+        text_newf(LIMIT_FILE, VALID "pgbouncer: {%s}", client_tls[_i].pgbouncer);
+    auto_text struct text line =
+        text_newf(LIMIT_NAME, "\nclient_tls_sslmode = %s\n", client_tls[_i].mode);
+    auto_text struct text ini = text_new(LIMIT_FILE);
+    ck_assert_int_eq(load(text_str(&yaml)), ERR_OK);
+    files_render_ini(config, &primary, &(struct adapted){ 0 }, ours, &ini);
+    ck_assert_ptr_nonnull(strstr(text_str(&ini), text_str(&line)));
+    ck_assert_int_eq(files_write(config, &primary, &(struct adapted){ 0 }, ours, &err), ERR_OK);
+    ck_assert_int_eq(files_read_target(config).require_client_tls, client_tls[_i].required);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pooler/config");
@@ -197,6 +225,8 @@ int main(void)
     tcase_add_test(tests, the_next_agent_reads_the_target);
     tcase_add_test(tests, sessions_get_a_fresh_backend_whatever_the_user_sets);
     tcase_add_test(tests, the_environment_sets_the_mode_and_a_change_is_noticed);
+    tcase_add_loop_test(tests, clients_need_tls_with_the_cluster_unless_the_user_decides, 0,
+                        sizeof(client_tls) / sizeof(client_tls[0]));
     tcase_add_test(tests, one_agent_per_run_dir);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

@@ -141,6 +141,24 @@ START_TEST(an_existing_secret_gets_the_pooler_uris)
 }
 END_TEST
 
+START_TEST(the_ca_follows_the_servers_and_stays_while_that_is_unknown)
+{
+    struct login_defaults defaults = {
+        .release = "db", .ns = "n", .user = "u", .dbname = "d", .ca = "first"
+    };
+    auto_json json_t *data = login_secret_updates(NULL, &defaults);
+    ck_assert_str_eq(json_string_or_empty(data, "ca.crt"), "first");
+    ck_assert_ptr_null(strchr(json_string_or_empty(data, "uri"), '?'));
+    auto_json json_t *same = login_secret_updates(data, &defaults);
+    defaults.ca = NULL;
+    auto_json json_t *unknown = login_secret_updates(data, &defaults);
+    ck_assert_uint_eq(json_object_size(same) + json_object_size(unknown), 0);
+    defaults.ca = "first and next";
+    auto_json json_t *renewed = login_secret_updates(data, &defaults);
+    ck_assert_str_eq(json_string_or_empty(renewed, "ca.crt"), "first and next");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roles_file");
@@ -153,6 +171,7 @@ int main(void)
     tcase_add_test(tcase, uris_follow_the_password_and_keep_their_options);
     tcase_add_test(tcase, an_existing_secret_gets_the_pooler_uris);
     tcase_add_test(tcase, reads_use_a_supplied_host);
+    tcase_add_test(tcase, the_ca_follows_the_servers_and_stays_while_that_is_unknown);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -132,6 +132,15 @@ START_TEST(verification_is_never_turned_off)
 }
 END_TEST
 
+START_TEST(a_change_of_require_client_tls_reloads)
+{
+    seen[A].server.require_client_tls = true;
+    ck_assert_int_eq(pass(0), TARGET_READDRESSED);
+    seen[A].server.require_client_tls = false;
+    ck_assert_int_eq(pass(0), TARGET_READDRESSED);
+}
+END_TEST
+
 /* P2 */
 START_TEST(every_hold_ends)
 {
@@ -184,6 +193,7 @@ int main(void)
     tcase_add_test(tests, revisions_start_again_in_a_new_etcd);
     tcase_add_test(tests, only_a_new_leader_replaces_the_server);
     tcase_add_test(tests, verification_is_never_turned_off);
+    tcase_add_test(tests, a_change_of_require_client_tls_reloads);
     tcase_add_test(tests, every_hold_ends);
     tcase_add_test(tests, a_new_agent_waits_for_news_but_not_for_ever);
     tcase_add_test(tests, the_share_outlasts_a_change_of_primary);

@@ -38,9 +38,9 @@ static const struct api_state *state(void *arg)
 }
 
 static void describe(void *arg, struct member *ret_self, int64_t *ret_connections,
-                     bool *ret_track_parameters)
+                     struct pooler_answer *answer)
 {
-    *ret_track_parameters = false;
+    answer->track_parameters = false;
     (void)arg;
     *ret_self = (struct member){ .name = "a", .api_url = "http://a:8008/patroni" };
     *ret_connections = 100;

@@ -7,8 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "tests/unit/support/suite.h"
 
@@ -27,7 +29,6 @@ static void setup(void)
         "postgresql:\n  listen: 0.0.0.0:5433\n  connect_address: 10.0.0.1:5433\n"
         "  data_dir: /var/lib/pg/data\n"
         "  parameters: {application: x, log_line_prefix: \"it's\"}\n"
-        "  pg_hba: ['local all all peer', 'host all all all scram-sha-256']\n"
         "  authentication:\n"
         "    superuser: {username: postgres, password: 'a:b\\c'}\n"
         "    replication: {username: 'rep''l', password: x}\n";
@@ -37,7 +38,10 @@ static void setup(void)
     enum err_code code = config_load(path, false, false, &config, &warnings, &err);
     unlink(path);
     ck_assert_msg(code == ERR_OK, "%s", err.text);
-    json_t *dcs = json_loads("{\"ttl\":10,\"postgresql\":{\"use_slots\":true}}", 0, NULL);
+    json_t *dcs =
+        json_loads("{\"ttl\":10,\"postgresql\":{\"use_slots\":true,"
+                   "\"pg_hba\":[\"local all all peer\",\"host all all all scram-sha-256\"]}}",
+                   0, NULL);
     ck_assert_int_eq(settings_new(dcs, config, &settings, NULL, &err), ERR_OK);
     json_decref(dcs);
     ck_assert_int_eq(pg_paths_init(config, &place, &err), ERR_OK);
@@ -306,6 +310,65 @@ START_TEST(test_hostaddr)
 }
 END_TEST
 
+static void use_settings(const char *json)
+{
+    struct err err;
+    json_t *dcs = json_loads(json, 0, NULL);
+    settings_free(settings);
+    ck_assert_int_eq(settings_new(dcs, config, &settings, NULL, &err), ERR_OK);
+    json_decref(dcs);
+}
+
+#define MARKED "host all all all scram-sha-256 " CLIENT_TLS_MARK
+#define OWN "host app app all scram-sha-256 # mine"
+#define HBA(parameters)                                                                            \
+    "\"postgresql\":{\"pg_hba\":[\"" OWN "\",\"" MARKED "\"],\"parameters\":{" parameters "}}"
+#define REQUIRED "\"require_client_tls\":true,"
+
+static const struct {
+    const char *settings;
+    bool offer, hostssl;
+} client_tls[] = {
+    { "{" REQUIRED HBA("") "}", true, true },
+    { "{" HBA("") "}", true, false },
+    { "{" REQUIRED HBA("") "}", false, false },
+    { "{" REQUIRED HBA("\"ssl\":\"on\"") "}", false, true }, /* the user's certificate */
+    { "{" REQUIRED HBA("\"ssl\":\"off\"") "}", true, false },
+};
+
+START_TEST(only_marked_lines_require_tls_and_only_of_a_server_that_has_it)
+{
+    struct conf_files files;
+    use_settings(client_tls[_i].settings);
+    config->tls.cert = mem_strdup("/tls.crt");
+    config->tls.key = mem_strdup("/tls.key");
+    config->tls.use.offer = client_tls[_i].offer;
+    render(&(struct conf_role){ .standby = false }, &files);
+    ck_assert_ptr_nonnull(strstr(files.hba, "\n" OWN "\n"));
+    ck_assert_ptr_nonnull(
+        strstr(files.hba, client_tls[_i].hostssl ? "\nhostssl all all all " : "\n" MARKED));
+    conf_files_done(&files);
+}
+END_TEST
+
+START_TEST(only_a_plain_initdb_with_tls_begins_with_the_requirement)
+{
+    config->tls.use = (struct config_tls_use){ .offer = true, .report.stage = TLS_STAGE_ON };
+    ck_assert(!client_tls_suits_new_cluster(config, settings)); /* no line is marked */
+    use_settings("{\"standby_cluster\":{\"host\":\"a\"}," HBA("") "}");
+    ck_assert(!client_tls_suits_new_cluster(config, settings));
+    use_settings("{" HBA("\"ssl\":false") "}");
+    ck_assert(!client_tls_suits_new_cluster(config, settings));
+    use_settings("{" HBA("") "}");
+    ck_assert(client_tls_suits_new_cluster(config, settings));
+    config->tls.use.report.stage = TLS_STAGE_OFFERED;
+    ck_assert(!client_tls_suits_new_cluster(config, settings));
+    config->tls.use.report.stage = TLS_STAGE_ON;
+    ck_assert(text_copy(config->bootstrap.method, sizeof("initdb"), "import"));
+    ck_assert(!client_tls_suits_new_cluster(config, settings));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conf");
@@ -315,6 +378,9 @@ int main(void)
     tcase_add_test(tcase, test_names_of_a_primary);
     tcase_add_test(tcase, test_end_blockers);
     tcase_add_test(tcase, test_tls);
+    tcase_add_loop_test(tcase, only_marked_lines_require_tls_and_only_of_a_server_that_has_it, 0,
+                        sizeof(client_tls) / sizeof(client_tls[0]));
+    tcase_add_test(tcase, only_a_plain_initdb_with_tls_begins_with_the_requirement);
     tcase_add_test(tcase, test_foreign_file);
     tcase_add_test(tcase, test_passwords);
     tcase_add_test(tcase, test_kept_config);

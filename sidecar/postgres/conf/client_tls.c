@@ -1,0 +1,45 @@
+#include "sidecar/postgres/conf/client_tls.h"
+
+#include <string.h>
+
+#include "settings/option.h"
+#include "settings/parameters.h"
+
+bool client_tls_line_is_marked(const char *line)
+{
+    return text_starts_with(line, "host ") && text_equal(strchr(line, '#'), CLIENT_TLS_MARK);
+}
+
+static bool has_marked_line(const struct settings *settings, const char *beginning)
+{
+    for (size_t i = 0; i < settings->pg_hba.n; i++)
+        if (text_starts_with(settings->pg_hba.item[i], beginning) &&
+            client_tls_line_is_marked(settings->pg_hba.item[i]))
+            return true;
+    return false;
+}
+
+bool client_tls_decides_for_all(const struct settings *settings)
+{
+    return has_marked_line(settings, "host all all ");
+}
+
+static bool server_offers_tls(const struct config *config, const struct settings *settings)
+{
+    bool ssl;
+    return option_read_bool(parameters_find(settings->parameters, "ssl"), &ssl)
+               ? ssl
+               : config->tls.use.offer;
+}
+
+bool client_tls_is_required(const struct config *config, const struct settings *settings)
+{
+    return settings->require_client_tls && server_offers_tls(config, settings);
+}
+
+bool client_tls_suits_new_cluster(const struct config *config, const struct settings *settings)
+{
+    return text_equal(config->bootstrap.method, "initdb") && !settings->standby.active &&
+           config->tls.use.report.stage == TLS_STAGE_ON && server_offers_tls(config, settings) &&
+           has_marked_line(settings, "");
+}

@@ -1,0 +1,18 @@
+#pragma once
+/* The setting require_client_tls. It turns the pg_hba lines that end in CLIENT_TLS_MARK from host
+ * into hostssl. The chart marks its own lines so; the user's stay as they are. Earlier releases take
+ * the mark for the comment that it is. */
+#include "settings/config.h"
+#include "settings/settings.h"
+
+#define CLIENT_TLS_SETTING "require_client_tls"
+#define CLIENT_TLS_MARK "# hostssl with " CLIENT_TLS_SETTING
+
+bool client_tls_line_is_marked(const char *line);
+/* True if the line that admits all users is marked, so that the setting decides for them. */
+bool client_tls_decides_for_all(const struct settings *settings);
+/* The setting has no effect on a server without TLS, which would then admit nobody. */
+bool client_tls_is_required(const struct config *config, const struct settings *settings);
+/* True if a cluster that this member has just created has no earlier clients to lock out, and so
+ * begins with the setting. */
+bool client_tls_suits_new_cluster(const struct config *config, const struct settings *settings);
