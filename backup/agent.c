@@ -8,6 +8,7 @@
 #include "backup/core/due.h"
 #include "backup/expiry.h"
 #include "backup/gap.h"
+#include "backup/request_mark.h"
 #include "backup/shared.h"
 #include "base/clean.h"
 #include "base/log.h"
@@ -163,6 +164,17 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
     return code;
 }
 
+static enum err_code run_requested_backup(struct agent *agent, enum backup_type type,
+                                          struct err *err)
+{
+    char mark[REQUEST_MARK_MAX];
+    request_mark_write(agent, type, mark);
+    enum err_code code = run_backup(agent, type, "it was requested", err);
+    if (code != ERR_CANCELLED)
+        request_mark_remove(agent, mark);
+    return code;
+}
+
 /* The newest backup of at least this type that began at `since_s` or later; NULL: none. */
 static json_t *find_backup(const struct agent *agent, enum backup_type type, int64_t since_s)
 {
@@ -189,7 +201,7 @@ static enum err_code serve_backup_request(struct agent *agent, json_t *request, 
         if (json_object_get(agent->instructions, "restore") != NULL &&
             find_backup(agent, BACKUP_FULL, 0) == NULL)
             type = BACKUP_FULL;
-        code = run_backup(agent, type, "it was requested", err);
+        code = run_requested_backup(agent, type, err);
     }
     if (code == ERR_CANCELLED)
         return code;

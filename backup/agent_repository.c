@@ -8,6 +8,7 @@
 #include "backup/core/due.h"
 #include "backup/expiry.h"
 #include "backup/output.h"
+#include "backup/request_mark.h"
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
@@ -193,7 +194,7 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
 }
 
 /* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
- * backup has a directory in the repository, but is not in the catalog. */
+ * backup has a directory or a request_mark.h in the repository, but is not in the catalog. */
 static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalog, struct err *err)
 {
     char path[2 * LIMIT_NAME];
@@ -212,6 +213,8 @@ static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalo
     json_object_foreach (listing, name, entry) {
         enum backup_type type = unfinished_backup_type(name, newest);
         found = type > found ? type : found;
+        if (type == BACKUP_NONE)
+            request_mark_remove(agent, name);
     }
     json_object_set_new(agent->status, "interrupted", json_string(backup_type_name(found)));
     return ERR_OK;

@@ -22,6 +22,10 @@ HOLDING = """#!/bin/bash
 while [[ $* = *backup:local && -e /shared/hold ]]; do touch /shared/held; sleep 0.1; done
 exec -a pgbackrest /usr/bin/pgbackrest "$@"
 """
+NEVER_BEGINNING = """#!/bin/bash
+if [[ " $* " = *" backup "* && ! -e /shared/held ]]; then touch /shared/held; exec sleep 600; fi
+exec -a pgbackrest /usr/bin/pgbackrest "$@"
+"""
 
 
 def doctor(node):
@@ -102,6 +106,29 @@ def failover(context):
     backup.wait_backups(old, ["full", "diff", "full"])
     restores_every_row(context, sync=False)
     return within("write gap of the switchover", gap, 2.0)
+
+
+@case("backup-request-interrupted")
+def request_interrupted(context):
+    """Without resume, a backup that is interrupted early leaves no directory. The next primary takes it all the same."""
+    cluster = context.make(ttl=10, shared=True)
+    spare = cluster.witness
+    old, new = begin(context, {**VOLUME, "resume": "n", "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo"})
+    backup.wait_backups(old, ["full"])
+    old.exec("install", "/dev/stdin", "/usr/local/bin/pgbackrest", stdin=NEVER_BEGINNING, user="root")
+    assert old.rest("/pgvigil/backup", "POST", {"type": "diff"})[0] == 202
+    wait_for("a backup under way", lambda: "held" in spare.exec("ls", "/shared"), 90, 0.2)
+    old.kill()
+    cluster.wait_leader(30, other_than=old)
+    backup.wait_backups(new, ["full", "diff"])
+    old.start()
+    backup.start(old)
+    cluster.wait_healthy()
+    switch_over(context, new, old)
+    backup.take(cluster, "incr")
+    backup.wait_backups(old, ["full", "diff", "incr"])
+    wait_for("the marks' removal", lambda: not spare.exec("find", "/shared", "-name", "requested_*"), 60, 1)
+    context.settle()
 
 
 @case("backup-schedule")
