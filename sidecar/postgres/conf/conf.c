@@ -288,15 +288,16 @@ static void streaming_conninfo(const struct pg_paths *paths, struct conf_target 
     add_streaming_options(ret_conninfo);
 }
 
-/* PostgreSQL's own restart chooses the timeline again, without the search of W3. A standby cluster
- * that only reads an archive has no server to learn of a fork from. In a pause, nobody else would
- * start it. */
+/* PostgreSQL's own restart chooses the timeline again, without the search of W3. That matters on a
+ * standby that can have diverged before its sidecar knows: another one was promoted, or a standby
+ * cluster only reads an archive. In a pause, nobody else would start it. */
 static bool leaves_restart_to_sidecar(const struct conf_input *input)
 {
     const struct settings *settings = input->settings;
-    return input->diverged ||
-           (settings->standby.active && settings->standby.host[0] == '\0' && !settings->pause &&
-            parameters_get(input->parameters, "restart_after_crash") == NULL);
+    bool may_diverge_unseen =
+        input->several_standbys || (settings->standby.active && settings->standby.host[0] == '\0');
+    return input->diverged || (may_diverge_unseen && !settings->pause &&
+                               parameters_get(input->parameters, "restart_after_crash") == NULL);
 }
 
 /* PostgreSQL has no setting that keeps recovery from a timeline or a segment. Nor does it show

@@ -69,6 +69,7 @@ struct conf_input {
     bool bypass_archive;      /* a standby runs without restore_command */
     const char *hidden_files; /* NULL or "": none; see conf_hide_files */
     bool diverged;            /* it runs past the fork without a hold (W3) */
+    bool several_standbys;    /* another standby can be promoted in place of this one */
     /* This standby, or a standby that streams from it, keeps logical slots. */
     bool slot_feedback;
     bool slot_sync;     /* the standby keeps logical slots by slot synchronization */

@@ -20,7 +20,7 @@ struct pg_conf {
     struct archive_access archive;
     json_t *remote_recovery; /* standby_cluster's recovery parameters; kept until promotion */
     bool slot_feedback, slot_sync;
-    bool no_recycling; /* see conf_input */
+    bool no_recycling, several_standbys; /* see conf_input */
     conf_pgpass_fn *fill_pgpass;
     const void *pgpass_arg;
     struct text *warned; /* the warnings about parameters that were already logged */

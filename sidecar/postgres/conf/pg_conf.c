@@ -211,6 +211,16 @@ static void update_recycling(struct pg_conf *conf, const struct view *view)
     conf_compare_with_disk(conf);
 }
 
+/* The peers include members that are down. Without etcd, the last count stands. */
+static void count_standbys(struct pg_conf *conf, const struct view *view)
+{
+    bool several = view->dcs.n_peers > 1;
+    if (!view->dcs.loaded || several == conf->several_standbys)
+        return;
+    conf->several_standbys = several;
+    conf_compare_with_disk(conf);
+}
+
 void conf_fill_view(struct pg_conf *conf, struct view *view)
 {
     struct pg_view *pg = &view->pg;
@@ -230,6 +240,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     upstream_address_resolve_members(conf->upstream_address, view);
     follow_moved_upstream(conf, view);
     update_recycling(conf, view);
+    count_standbys(conf, view);
 }
 
 void conf_save_previous_role(struct pg_conf *conf)

@@ -152,6 +152,7 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
         .bypass_archive = conf->archive.bypassed,
         .hidden_files = conf->hidden_files,
         .diverged = conf->archive.diverged,
+        .several_standbys = conf->several_standbys,
         .slot_feedback = conf->slot_feedback,
         .slot_sync = conf->slot_sync,
         .no_recycling = conf->no_recycling,

@@ -4,6 +4,7 @@ import os
 import signal
 
 from lab.cluster import BIN, wait_for
+from lab.proc import SIDECAR
 from scenarios import evidence
 from scenarios.archive import ARCHIVE, wait_archived, write_segments
 from scenarios.members import streaming, wait_renewals
@@ -258,10 +259,10 @@ def wait_no_own_restart(node):
 
 @case("ahead-rollback-backend-crash")
 def rollback_backend_crash(context):
-    """PostgreSQL's own restart would choose the new timeline."""
+    """PostgreSQL's own restart would choose the new timeline, so a diverged standby overrides the user's setting."""
     old, new, third = only_third_rolls_back(context)
-    assert third.sql("show restart_after_crash") == [("on",)]
-    patch(context.cluster, {"postgresql": {"use_pg_rewind": False}})
+    patch(context.cluster, {"postgresql": {"use_pg_rewind": False, "parameters": {"restart_after_crash": "on"}}})
+    wait_for("the setting", lambda: third.sql("show restart_after_crash") == [("on",)], 30, 0.3)
     new.cut_wal(old, third)
     lose(old, new)
     new.sql("commit prepared 'open'")
@@ -273,7 +274,25 @@ def rollback_backend_crash(context):
     patch(context.cluster, {"postgresql": {"use_pg_rewind": True}})
     wait_following(third, new)
     assert third.sql("select count(*) from t") == [(2000,)] and not context.writer.missing(third)
-    wait_for("the default", lambda: third.sql("show restart_after_crash") == [("on",)], 30, 0.3)
+    wait_for("the setting", lambda: third.sql("show restart_after_crash") == [("on",)], 30, 0.3)
+
+
+@case("ahead-rollback-unseen-crash")
+def rollback_unseen_crash(context):
+    """A backend crashes before the standby's sidecar knows of the failover. The server waits for the sidecar."""
+    old, new, third = only_third_rolls_back(context)
+    wait_no_own_restart(third)
+    new.cut_wal(old, third)
+    third.signal(SIDECAR, signal.SIGSTOP)
+    lose(old, new)
+    new.sql("commit prepared 'open'")
+    wait_archived(context.cluster, write_segments(new, 1) | {"00000002.history"})
+    crash_backend(third)
+    wait_for("the postmaster's exit", lambda: third.postmaster() is None, 30, 0.2)
+    third.signal(SIDECAR, signal.SIGCONT)
+    wait_following(third, new)
+    assert third.sql("select count(*) from t") == [(2000,)] and not context.writer.missing(third)
+    wait_for("the primary's own restart", lambda: new.sql("show restart_after_crash") == [("on",)], 30, 0.3)
 
 
 @case("ahead-archive-only-site")

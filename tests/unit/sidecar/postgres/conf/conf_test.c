@@ -17,6 +17,7 @@
 static struct config *config;
 static struct settings *settings;
 static struct pg_paths place;
+static bool several_standbys;
 
 static void setup(void)
 {
@@ -50,6 +51,7 @@ static void setup(void)
 
 static void teardown(void)
 {
+    several_standbys = false;
     settings_free(settings);
     config_free(config);
 }
@@ -64,6 +66,7 @@ static void render_at(const struct conf_role *role, const char *hostaddr, struct
                                       .paths = &place,
                                       .parameters = &parameters,
                                       .role = role,
+                                      .several_standbys = several_standbys,
                                       .hostaddr = hostaddr };
     *files = (struct conf_files){ 0 };
     conf_render(&input, files);
@@ -369,6 +372,28 @@ START_TEST(only_a_plain_initdb_with_tls_begins_with_the_requirement)
 }
 END_TEST
 
+static const struct {
+    const char *settings;
+    bool standby, several, off;
+} restarts[] = {
+    { "{}", true, true, true },
+    { "{}", true, false, false },
+    { "{}", false, true, false },
+    { "{\"pause\":true}", true, true, false },
+    { "{\"postgresql\":{\"parameters\":{\"restart_after_crash\":\"on\"}}}", true, true, false },
+};
+
+START_TEST(one_of_several_standbys_leaves_its_restart_to_the_sidecar)
+{
+    struct conf_files files;
+    use_settings(restarts[_i].settings);
+    several_standbys = restarts[_i].several;
+    render(&(struct conf_role){ .standby = restarts[_i].standby }, &files);
+    ck_assert_int_eq(strstr(files.conf, "restart_after_crash = 'off'") != NULL, restarts[_i].off);
+    conf_files_done(&files);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conf");
@@ -378,6 +403,8 @@ int main(void)
     tcase_add_test(tcase, test_names_of_a_primary);
     tcase_add_test(tcase, test_end_blockers);
     tcase_add_test(tcase, test_tls);
+    tcase_add_loop_test(tcase, one_of_several_standbys_leaves_its_restart_to_the_sidecar, 0,
+                        sizeof(restarts) / sizeof(restarts[0]));
     tcase_add_loop_test(tcase, only_marked_lines_require_tls_and_only_of_a_server_that_has_it, 0,
                         sizeof(client_tls) / sizeof(client_tls[0]));
     tcase_add_test(tcase, only_a_plain_initdb_with_tls_begins_with_the_requirement);
