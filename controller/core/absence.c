@@ -93,11 +93,10 @@ static void explain_container(const struct rollout_view *view, const struct pod 
                   fault->exited ? "keeps exiting" : "cannot start", fault->reason,
                   fault->detail[0] != '\0' ? ": " : "", fault->detail);
     if (strcmp(fault->reason, "ErrImageNeverPull") == 0)
-        problem_write(
-            problem->remedy,
-            "Load the image on the node %s, or name a registry that has it with: " UPGRADE
-            " --set global.imageRegistry=REGISTRY",
-            pod->node);
+        problem_write(problem->remedy,
+                      "Load the image on the node %s, or name a registry that has it with: " UPGRADE
+                      " --set global.imageRegistry=REGISTRY",
+                      pod->node);
     else if (values != NULL && strstr(fault->reason, "Image") != NULL)
         problem_write(problem->remedy,
                       "Publish the image, set imagePullSecrets, or run: " UPGRADE

@@ -31,7 +31,8 @@ def test_reused_values_allow_no_pull(release, version):
 @pytest.mark.parametrize(("image", "local", "policy"), [
     ("docker.io/pgvigil/sidecar:1", False, "Never"), ("index.docker.io/pgvigil/sidecar:1", False, "Never"),
     ("registry-1.docker.io/pgvigil/sidecar:1", False, "Never"), ("r.test/pgvigil/sidecar:1", True, "IfNotPresent"),
-    (f"pgvigil/sidecar@sha256:{'1' * 64}", False, "IfNotPresent"), (f"pgvigil/sidecar@sha256:{'1' * 64}", True, "Never")])
+    (f"pgvigil/sidecar@sha256:{'1' * 64}", False, "IfNotPresent"),
+    (f"pgvigil/sidecar@sha256:{'1' * 64}", True, "Never")])
 def test_spellings_and_digests(release, image, local, policy):
     found = policies(release, {"sidecar": {"image": image}, "localImages": local})
     assert {p for i, p in found if i == image} == {policy}

@@ -92,7 +92,7 @@ def test_standby_refusals(release):
         (standby(tls={"sslmode": "verify-ca"}), "caSecret"),
         (standby(tls={}), "sslmode=prefer"),
         ({"standbyCluster": {"enabled": False, "host": "other"}}, "sslmode=prefer"),
-        ({"standbyCluster": {"auth": {"secret": "s"}}, "settings": {"standby_cluster": {"host": "x"}}}, "sslmode=prefer"),
+        ({"standbyCluster": {"auth": {"secret": "s"}}, "settings": {"standby_cluster": {"host": "x"}}}, "prefer"),
         ({**standby(), "settings": {"standby_cluster": {"host": "x"}}}, "settings.standby_cluster"),
     ):
         refused(release, values, word)
@@ -105,4 +105,5 @@ def test_an_unverified_remote_is_a_choice(release):
 
 
 def test_a_promotion_needs_no_ca(release):
-    release.helm("template", "shop", CHART, "--is-upgrade", "--set=standbyCluster.enabled=false,standbyCluster.host=old")
+    release.helm("template", "shop", CHART, "--is-upgrade",
+                 "--set=standbyCluster.enabled=false,standbyCluster.host=old")

@@ -33,7 +33,8 @@ def marked_users(release, values):
 def test_only_the_charts_own_lines_follow_require_client_tls(release):
     pooler = {"pooler": {"enabled": True, "mode": "session"}}
     assert marked_users(release, pooler) == {"rewinder", "pgvigil_pooler", "postgres", "all"}
-    assert marked_users(release, {"postgresql": {"hba": ["host all all all scram-sha-256"]}}) == {"rewinder", "postgres"}
+    own = {"postgresql": {"hba": ["host all all all scram-sha-256"]}}
+    assert marked_users(release, own) == {"rewinder", "postgres"}
     for mode in ("off", "make"):
         assert not marked_users(release, {"tls": {"mode": mode}})
 

@@ -110,10 +110,11 @@ def failover(context):
 
 @case("backup-request-interrupted")
 def request_interrupted(context):
-    """Without resume, a backup that is interrupted early leaves no directory. The next primary takes it all the same."""
+    """Without resume, a backup that is interrupted early leaves no directory. The next primary still takes it."""
     cluster = context.make(ttl=10, shared=True)
     spare = cluster.witness
-    old, new = begin(context, {**VOLUME, "resume": "n", "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo"})
+    encrypted = {"repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo"}
+    old, new = begin(context, {**VOLUME, **encrypted, "resume": "n"})
     backup.wait_backups(old, ["full"])
     old.exec("install", "/dev/stdin", "/usr/local/bin/pgbackrest", stdin=NEVER_BEGINNING, user="root")
     assert old.rest("/pgvigil/backup", "POST", {"type": "diff"})[0] == 202

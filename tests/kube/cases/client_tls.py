@@ -79,7 +79,7 @@ def follow_doctor(release, application):
 @case("client-tls", own=True, roles=ROLES, backup={"enabled": True, "volume": {"size": "1Gi"}}, **POOLER,
       **{"monitoring.postgres": True})
 def new_cluster(context):
-    """A new cluster requires TLS, and keeps that through upgrades, restores and reinstallations. A restored one does not."""
+    """A new cluster requires TLS, also after an upgrade, a restore or a reinstallation. A restored copy does not."""
     release, primary = context.up()
     context.installed = None
     wait_poolers(release)
@@ -149,7 +149,8 @@ def from_1_1_0(context):
     release = context.release
     context.tear_down()
     release.make_namespace()
-    release.install(str(released.tree(released.V1_1_0) / "charts/pgvigil"), **DEFAULTS, **{"pooler.enabled": True}, **old)
+    chart = str(released.tree(released.V1_1_0) / "charts/pgvigil")
+    release.install(chart, **DEFAULTS, **{"pooler.enabled": True}, **old)
     release.wait_healthy(240)
     context.begin_watch()
     began = context.load().now()

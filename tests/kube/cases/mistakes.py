@@ -102,7 +102,7 @@ def bootstrap_parameter_corrected(context):
 
 @case("image-not-loaded", own=True)
 def image_not_loaded(context):
-    """A default name is not pulled. The notes and an Event give the remedy, after which the pods start by themselves."""
+    """A default name is not pulled. The notes and an Event give the remedy, after which the pods start."""
     release = context.release
     context.tear_down()
     release.make_namespace()

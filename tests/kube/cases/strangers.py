@@ -1,6 +1,5 @@
 """An installation as the getting-started page makes it is closed to a neighbor, and to one who reads the network."""
 import base64
-import hashlib
 import hmac
 import json
 import re
@@ -62,7 +61,7 @@ def secrets_of(release):
             elif key.endswith(".key"):
                 found[name] = decoded(secret, key).splitlines()[2]
     if password := found.get("db-pooler/password"):
-        found["pooler's token"] = hmac.new(password.encode(), b"pgvigil pooler registration", hashlib.sha256).hexdigest()
+        found["pooler's token"] = hmac.digest(password.encode(), b"pgvigil pooler registration", "sha256").hex()
     return found
 
 
@@ -70,7 +69,8 @@ def routes():
     """Those of the manual, and of the source."""
     paths = set(re.findall(r"`(?:GET|POST|PUT|PATCH|DELETE) (/[^`]*)`", (ROOT / "docs/reference/rest.md").read_text()))
     names = {}
-    for name, base, rest in re.findall(r'#define (REST_\w+) (REST_\w+)? ?"(/[^"]*)"', (ROOT / "include/cluster/rest.h").read_text()):
+    header = (ROOT / "include/cluster/rest.h").read_text()
+    for name, base, rest in re.findall(r'#define (REST_\w+) (REST_\w+)? ?"(/[^"]*)"', header):
         names[name] = names.get(base, "") + rest
     paths |= {*names.values(), "/pgvigil/pooler?name=stranger"}
     return sorted(path.replace("NAME", "db-1") for path in paths)
@@ -96,7 +96,8 @@ def try_everything(release, neighbor):
     assert set(result["ports"][primary]) >= {2379, 2380, 5432, 8008}, result["ports"]
     replies = result["replies"]
     assert [primary, 8008, "http", "GET", "/primary", 200] in (reply[:6] for reply in replies)
-    assert {reply[2] for reply in replies if reply[:2] == [primary, 8008] and reply[3:5] == ["PATCH", "/config"]} == {"http", "https"}
+    for scheme in ("http", "https"):
+        assert [primary, 8008, scheme, "PATCH", "/config"] in (reply[:5] for reply in replies)
     assert not result["logins"], result["logins"]
     accepted = [reply[:6] for reply in replies if reply[5] < 400 and (reply[3] != "GET" or reply[1] in (2379, 2380))]
     assert not accepted, accepted
@@ -125,7 +126,7 @@ def leak_on_purpose(release, neighbor):
 
 @case("strangers", own=True)
 def strangers(context):
-    """A neighbor can change nothing and read no secret. The traffic of a rollout and a switchover has none, and no row."""
+    """A neighbor can change nothing and read no secret. The traffic of a switchover has no password and no row."""
     release = install(context)
     neighbor = Neighbor(release).start()
     wait_for("doctor to find nothing", lambda: not findings(release), 120, 2)

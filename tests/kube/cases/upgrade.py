@@ -1,4 +1,6 @@
 """Upgrade from release 0.1.0, installed with its own chart, to this tree."""
+import json
+
 from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.credentials import earlier_keys
@@ -16,7 +18,7 @@ def state(release):
     checksum = "select count(*), md5(string_agg(value::text, '' order by id)), current_setting('work_mem') from seed"
     return {"rows": [release.sql(checksum, pod, "app") for pod in pods],
             "app password": release.sql("select rolpassword from pg_authid where rolname = 'app'"),
-            "config": release.rest(pods[0], "/config"),
+            "config": json.dumps(release.rest(pods[0], "/config")).replace(" # hostssl with require_client_tls", ""),
             "claims": [claim["metadata"]["uid"] for claim in release.get("pvc")["items"]],
             "secrets": [earlier_keys(release, f"{release.name}-{name}") for name in ("credentials", "app")]}
 

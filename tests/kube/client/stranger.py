@@ -2,9 +2,9 @@
 
     stranger.py <PLAN
 
-PLAN is JSON: {"addresses": {pod: address}, "routes": [path, ...], "bodies": [object, ...]}. The program finds every open
-TCP port of these pods, and speaks HTTP, HTTPS and PostgreSQL's protocol to each. It prints JSON:
-{"ports": {pod: [port, ...]}, "replies": [[pod, port, scheme, method, path, status, body], ...], "logins": [text, ...]}."""
+PLAN is JSON: {"addresses": {pod: address}, "routes": [path, ...], "bodies": [object, ...]}. The program finds every
+open TCP port of these pods, and speaks HTTP, HTTPS or PostgreSQL's protocol to it. It prints JSON: "ports" by pod,
+"replies" as [pod, port, scheme, method, path, status, body], and the "logins" that succeeded."""
 import http.client
 import itertools
 import json
@@ -19,7 +19,9 @@ ETCD_ROUTES = ("/v3/kv/range", "/v3/kv/put", "/v3/cluster/member/list", "/member
 ETCD_BODY = {"key": "AA==", "range_end": "AA=="}
 USERS = ("postgres", "replicator", "rewinder", "app", "pgvigil_pooler", "pgbouncer")
 POSTGRES_PORTS = (5432, 6432)
-UNVERIFIED = ssl._create_unverified_context()  # noqa: SLF001
+UNVERIFIED = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+UNVERIFIED.check_hostname, UNVERIFIED.verify_mode = False, ssl.CERT_NONE
+HEADERS = {"Content-Type": "application/json"}
 
 
 def is_open(address: str, port: int) -> bool:
@@ -33,7 +35,7 @@ def request(address: str, port: int, scheme: str, method: str, path: str, body: 
     connection = (http.client.HTTPSConnection(address, port, timeout=10, context=UNVERIFIED) if scheme == "https"
                   else http.client.HTTPConnection(address, port, timeout=10))
     try:
-        connection.request(method, path, None if body is None else json.dumps(body), {"Content-Type": "application/json"})
+        connection.request(method, path, None if body is None else json.dumps(body), HEADERS)
         response = connection.getresponse()
         return response.status, response.read().decode(errors="replace")
     except (OSError, http.client.HTTPException):
@@ -76,7 +78,8 @@ def examine(pod: str, address: str, plan: dict) -> tuple[list[int], list[list], 
 
 def main(plan: dict) -> None:
     with ThreadPoolExecutor(4) as pool:
-        found = dict(zip(plan["addresses"], pool.map(lambda item: examine(*item, plan), plan["addresses"].items()), strict=True))
+        results = pool.map(lambda item: examine(*item, plan), plan["addresses"].items())
+        found = dict(zip(plan["addresses"], results, strict=True))
     print(json.dumps({"ports": {pod: result[0] for pod, result in found.items()},
                       "replies": [reply for result in found.values() for reply in result[1]],
                       "logins": [text for result in found.values() for text in result[2]]}))

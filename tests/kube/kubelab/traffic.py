@@ -30,14 +30,16 @@ def captured() -> Iterator[None]:
         for node in layout.WORKERS:
             machine.node_exec(node, "touch", f"{FILE}.stop")
     for node in layout.WORKERS:
-        dropped = wait_for(f"the end of the capture on {node}", lambda n=node: machine.node_exec(n, "cat", f"{FILE}.dropped"), 30)
+        dropped = wait_for(f"the end of the capture on {node}",
+                           lambda n=node: machine.node_exec(n, "cat", f"{FILE}.dropped"), 30)
         assert dropped == "0", f"the capture on {node} has missed {dropped} packets"
 
 
 def found(secrets: Mapping[str, str]) -> set[str]:
     """The names of those that are in the last capture."""
     search = f"grep -aqFf - {FILE}; echo $?"
-    statuses = {(name, docker("exec", "-i", machine.container(node), "sh", "-c", search, stdin="\n".join(spellings(secret))))
+    statuses = {(name, docker("exec", "-i", machine.container(node), "sh", "-c", search,
+                              stdin="\n".join(spellings(secret))))
                 for name, secret in secrets.items() for node in layout.WORKERS}
     assert {status for _, status in statuses} <= {"0", "1"}, statuses
     return {name for name, status in statuses if status == "0"}

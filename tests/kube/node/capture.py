@@ -2,7 +2,7 @@
 
     capture.py NETWORK FILE
 
-It creates FILE once it listens, and stops for FILE.stop. FILE.dropped then has the number of packets that it has missed."""
+It creates FILE once it listens, and stops for FILE.stop. FILE.dropped then counts the missed packets."""
 import ipaddress
 import os
 import socket
@@ -23,7 +23,8 @@ with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(ETH_P_ALL))
             except TimeoutError:
                 continue
             # Each packet to or from a pod passes the pod's own interface once.
-            if protocol == ETH_P_IP and interface.startswith("veth") and (packet.startswith(prefix, 12) or packet.startswith(prefix, 16)):
+            of_pod = packet.startswith(prefix, 12) or packet.startswith(prefix, 16)
+            if protocol == ETH_P_IP and interface.startswith("veth") and of_pod:
                 out.write(packet)
     _, dropped = struct.unpack("II", listener.getsockopt(SOL_PACKET, PACKET_STATISTICS, 8))
 with open(f"{path}.dropped", "w", encoding="ascii") as out:
