@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 #include "json/json.h"
 
@@ -25,14 +26,17 @@ static void on_done(void *arg, const struct http_result *result)
     loop_stop(blocking_call->loop);
 }
 
-/* Takes ownership of `url`. */
+/* Takes ownership of `url`. A request for status is anonymous, so it needs no HTTPS: a member whose
+ * certificate is rejected must not pass for one that is down. */
 static struct ctl_answer send_request(struct ctl *ctl, const char *method, char *url,
-                                      const char *member, const json_t *body, int64_t timeout_ms)
+                                      const char *path, const char *member, const json_t *body,
+                                      int64_t timeout_ms)
 {
     auto_text struct text text = json_to_text(body, LIMIT_HTTP_BODY);
     struct blocking_call blocking_call = { .loop = ctl->loop, .answer.url = url };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     bool unsafe = strcmp(method, "GET") != 0;
+    bool logs_in = unsafe || (path != NULL && rest_get_needs_login(path));
     struct http_request request = {
         .method = method,
         .url = url,
@@ -43,8 +47,8 @@ static struct ctl_answer send_request(struct ctl *ctl, const char *method, char 
         .timeout_ms = timeout_ms,
         .connect_timeout_ms = timeout_ms < 5000 ? timeout_ms : 5000,
         .tls = ctl->tls,
-        .upgrade = ctl_needs_https(ctl, url),
-        .user = ctl->username,
+        .upgrade = logs_in && ctl_needs_https(ctl, url),
+        .user = logs_in ? ctl->username : NULL,
         .password = ctl->password,
     };
     struct http_call *call = http_start(ctl->http, &request, on_done, &blocking_call);
@@ -57,14 +61,14 @@ struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const ch
                                    const char *path, const json_t *body, int64_t timeout_ms)
 {
     char *url = path != NULL ? ctl_url_with_path(api_url, path) : mem_strdup(api_url);
-    return send_request(ctl, method, url, "", body, timeout_ms);
+    return send_request(ctl, method, url, path, "", body, timeout_ms);
 }
 
 struct ctl_answer ctl_member_request(struct ctl *ctl, const char *method, const json_t *member,
                                      const char *path, const json_t *body, int64_t timeout_ms)
 {
     return send_request(ctl, method,
-                        ctl_url_with_path(json_string_or_empty(member, "api_url"), path),
+                        ctl_url_with_path(json_string_or_empty(member, "api_url"), path), path,
                         json_string_or_empty(member, "name"), body, timeout_ms);
 }
 

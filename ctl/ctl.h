@@ -102,10 +102,9 @@ void ctl_answer_done(struct ctl_answer *answer);
 
 /* https.c. Remembers what the member keys among `keys` announce. */
 void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys);
-/* Decides for members whose key is not read. It may ask the member that -d names, so call it before
- * the password is set. */
+/* Decides for members whose key is not read. It may ask the member that -d names. */
 void ctl_assume_https(struct ctl *ctl);
-/* True if the password may go to that URL only by HTTPS. */
+/* True if a protected request to that URL must use HTTPS. */
 bool ctl_needs_https(const struct ctl *ctl, const char *url);
 
 /* Sends a request to a member. `path` replaces the path of `api_url`, unless it is NULL. `body` may

@@ -1,4 +1,4 @@
-/* Decides whether a request with the REST password must use HTTPS although its URL is http. A
+/* Decides whether a protected request must use HTTPS although its URL is http. A
  * failed handshake never decides that, because anyone on the network can cause one. */
 #include "base/clean.h"
 #include "cluster/rest.h"
@@ -26,7 +26,7 @@ void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys)
 void ctl_assume_https(struct ctl *ctl)
 {
     bool assumed = ctl->config->tls.restapi;
-    if (!assumed && ctl->args.rest != NULL && ctl->config->ctl.username != NULL) {
+    if (!assumed && ctl->args.rest != NULL) {
         auto_json json_t *status = ctl_get_json(ctl, ctl->args.rest, REST_PATRONI, ASK_MS);
         assumed = status != NULL ? json_at_path(status, "pgvigil.https") != NULL
                                  : ctl->config->ctl.cacert != NULL;
@@ -38,6 +38,5 @@ bool ctl_needs_https(const struct ctl *ctl, const char *url)
 {
     auto_free char *origin = ctl_url_with_path(url, "/");
     const json_t *announced = json_object_get(ctl->takes_https, origin);
-    return ctl->username != NULL &&
-           (announced != NULL ? json_is_true(announced) : ctl->assumes_https);
+    return announced != NULL ? json_is_true(announced) : ctl->assumes_https;
 }

@@ -18,7 +18,7 @@ enum {
     RETRY_MAX_MS = 1000,
     UNREGISTERED_MS = 250, /* between polls that a member does not keep open */
     LEAVE_MS = 500,
-    UNVERIFIED_MS = 5000, /* until a certificate that was rejected is tried again */
+    UNVERIFIED_MS = 5000, /* until HTTPS is tried again after a failure */
 };
 
 /* How the credential reaches a member. An http URL does not tell, so the member is asked first. */
@@ -38,7 +38,7 @@ struct link {
     int64_t paused, reconnected;
     int status; /* last HTTP status; 0 after a failure, -1 before the first poll */
     enum channel channel;
-    struct mono anonymous_until; /* its certificate was rejected, so it gets no credential */
+    struct mono anonymous_until; /* HTTPS has failed, so it gets no credential */
     bool anonymous;              /* `call` has no credential for that reason */
     bool unverified;             /* that was logged */
     int64_t retry_ms;
@@ -272,8 +272,10 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
     if (answers_for_another(link, ret_answer))
         return err_set(err, ERR_CONFLICT, "its address is used by member %s", ret_answer->name);
     if (result->status == 401 && !is_url_of(link, ret_answer->api_url))
-        return err_set(err, ERR_REFUSED,
-                       "it rejects the password; set the same one as its pooler.password");
+        return err_set(err, ERR_REFUSED, "%s",
+                       link->anonymous
+                           ? "HTTPS fails at this URL; list the member by its api_url in members"
+                           : "it rejects the password; set the same one as its pooler.password");
     return ERR_OK;
 }
 
@@ -336,13 +338,22 @@ static void handle_poll_success(struct link *link, const struct http_result *res
     discover_members(members, answer);
 }
 
+/* An unregistered pooler's last request may have been plain HTTP; if not, the next one shows it. */
+static bool only_https_fails(const struct link *link, const struct http_result *result)
+{
+    bool upgraded = link->channel == CHANNEL_HTTPS && !link->anonymous &&
+                    !text_starts_with(link->url, "https:");
+    return upgraded && result->code == ERR_UNREACHABLE &&
+           (result->unverified || link->status != 200);
+}
+
 /* The member's state is public, so the pooler goes on following it, unregistered. */
-static void handle_unverified_member(struct link *link, const struct http_result *result)
+static void handle_https_failure(struct link *link, const struct http_result *result)
 {
     if (!link->unverified)
-        log_warn("member: %s; set rest.cacert to the cluster's CA. Until then, the member will not "
-                 "wait for this pooler before a planned stop",
-                 result->error);
+        log_warn(
+            "member: HTTPS to %s fails: %s; set rest.cacert to the cluster's CA, and check the member's certificate. Until then, it will not wait for this pooler before a planned stop",
+            link->host, result->error);
     link->unverified = true;
     link->anonymous_until = mono_add(loop_now(link->members->spec.loop), UNVERIFIED_MS);
     source_arm_in(link->timer, 0);
@@ -373,8 +384,8 @@ static void on_response(void *arg, const struct http_result *result)
     link->call = http_call_free(link->call);
     if (members->leaving)
         stop_polling_member(link);
-    else if (result->unverified && !text_starts_with(link->url, "https:"))
-        handle_unverified_member(link, result);
+    else if (only_https_fails(link, result))
+        handle_https_failure(link, result);
     else if (parse_poll_response(link, result, &answer, &err) == ERR_OK &&
              read_server_address(link, &answer, result->address, &link->sighting->server, &err) ==
                  ERR_OK)

@@ -46,15 +46,10 @@ static void list_members_for_accept(void *arg, struct known_members *list)
 static void list_member_urls(void *arg, json_t *urls)
 {
     const struct sidecar *sidecar = arg;
-    const struct config *config = sidecar->config;
     struct known_members known = { .n = 0 };
-    json_array_append_new(urls, json_sprintf("http://%s", config->restapi.connect_address));
+    api_add_configured_urls(sidecar->config, urls);
     add_urls_of_keys(sidecar->cluster, KEY_MEMBERS, urls);
     add_urls_of_keys(sidecar->cluster, KEY_WITNESS, urls);
-    for (size_t i = 0; i < config->managed.n; i++) {
-        json_array_append_new(urls, json_string(config->managed.members[i].api_url));
-        json_array_append_new(urls, json_string(config->managed.members[i].peer_url));
-    }
     if (!sidecar->options.witness)
         list_members_for_accept(arg, &known);
     for (size_t i = 0; i < known.n; i++)

@@ -121,11 +121,8 @@ static bool apply_tls_stage_to_config(const struct sidecar *sidecar, struct conf
     return config_use_tls(config, &use);
 }
 
-static enum api_plaintext allowed_plaintext_requests(const struct sidecar_tls *tls)
+static enum api_plaintext allowed_plaintext_requests(enum tls_rest rest)
 {
-    enum tls_rest rest = tls->state.rest;
-    if (!tls->view.rest)
-        return API_PLAINTEXT_ALL;
     if (rest == TLS_REST_UNKNOWN)
         return API_PLAINTEXT_READS;
     return rest == TLS_REST_CLOSED ? API_PLAINTEXT_NONE : API_PLAINTEXT_ALL;
@@ -140,7 +137,7 @@ static void apply_tls_state(struct sidecar *sidecar)
     http_tls_allow_plaintext(sidecar->etcd_tls, !on && !tls->view.external);
     http_tls_allow_plaintext(sidecar->peer_tls,
                              tls->view.rest && tls->state.rest != TLS_REST_CLOSED);
-    api_server_set_plaintext(sidecar->server, allowed_plaintext_requests(tls));
+    api_server_set_plaintext(sidecar->server, allowed_plaintext_requests(tls->state.rest));
     if (sidecar->etcd_member != NULL)
         etcd_member_set_tls(sidecar->etcd_member,
                             (struct etcd_member_tls){

@@ -2,7 +2,8 @@
 /* The paths of a member's REST API, for the server and its clients. Health checks such as /primary
  * are matched by substring and have no constant. */
 
-/* Shared with Patroni. */
+/* Shared with Patroni. */ #include<stdbool.h>
+
 #define REST_PATRONI "/patroni" /* also the path of a member's api_url */
 #define REST_CLUSTER "/cluster"
 #define REST_HISTORY "/history"
@@ -52,3 +53,6 @@ enum { REST_INSTALLATION_MS = 2000 };
 #define QUERY_ASYNC "?async=1"
 /* Otherwise, this header of the reply has the operation's ID. */
 #define HEADER_OPERATION "Pgvigil-Operation"
+
+/* For clients: may a member protect GET of this path, which can have a query? */
+bool rest_get_needs_login(const char *path);

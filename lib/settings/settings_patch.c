@@ -71,8 +71,6 @@ json_t *settings_default_config(const struct config *config)
                               1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",
                               "use_pg_rewind", 1, "use_slots", 1, "auto_reclone", 1, "parameters");
     json_object_set_new(first, "pooler_track_parameters", json_true());
-    if (config->tls.restapi)
-        json_object_set_new(first, "require_https", json_true());
     if (config->bootstrap.dcs != NULL)
         apply_config_patch(first, config->bootstrap.dcs);
     if (!json_is_object(json_object_get(first, "postgresql")))

@@ -27,7 +27,7 @@ struct api_settings {
     const char *ciphers;
     enum api_verify verify_client;
     bool may_serve_plaintext; /* plain HTTP beside TLS, if api_server_set_plaintext allows it */
-    /* certfile is that of pgvigil.tls. While it is unusable, the server still runs. */
+    /* certfile is that of pgvigil.tls. Plain HTTP is always served, also while that is unusable. */
     bool shares_certificate;
     const char *username; /* NULL: no basic authentication */
     const char *password;
@@ -53,6 +53,8 @@ typedef const struct api_state *api_state_fn(void *arg);
 
 /* Appends to the array `urls` every URL of a member or witness that is known, also without etcd. */
 typedef void api_members_fn(void *arg, json_t *urls);
+/* Appends those that the configuration names. */
+void api_add_configured_urls(const struct config *config, json_t *urls);
 
 struct api_server;
 

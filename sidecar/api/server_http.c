@@ -234,7 +234,9 @@ static void check_body(struct exchange *exchange)
 static bool is_refused_plaintext(const struct exchange *exchange)
 {
     const struct api_server *server = exchange->server;
-    if (server->spec.settings.certfile == NULL || lws_get_ssl(exchange->wsi) != NULL)
+    const struct api_settings *settings = &server->spec.settings;
+    if (settings->certfile == NULL || settings->shares_certificate ||
+        lws_get_ssl(exchange->wsi) != NULL)
         return false;
     return server->plaintext == API_PLAINTEXT_NONE ||
            (server->plaintext == API_PLAINTEXT_READS && exchange->request.method != METHOD_GET);

@@ -41,6 +41,15 @@ enum err_code api_settings_from_config(const struct config *config, char host[LI
     return ERR_OK;
 }
 
+void api_add_configured_urls(const struct config *config, json_t *urls)
+{
+    json_array_append_new(urls, json_sprintf("http://%s", config->restapi.connect_address));
+    for (size_t i = 0; i < config->managed.n; i++) {
+        json_array_append_new(urls, json_string(config->managed.members[i].api_url));
+        json_array_append_new(urls, json_string(config->managed.members[i].peer_url));
+    }
+}
+
 /* Applies `replace` to every string setting, so that copying and freeing share one list. */
 static void replace_strings(struct api_settings *settings, char *(*replace)(const char *))
 {

@@ -345,6 +345,12 @@ static const struct api_state *get_api_state(void *arg)
     return &hold->state;
 }
 
+static void list_member_urls(void *arg, json_t *urls)
+{
+    const struct hold *hold = arg;
+    api_add_configured_urls(hold->config, urls);
+}
+
 static void stop_loop(void *arg)
 {
     loop_stop(arg);
@@ -375,6 +381,7 @@ static enum err_code serve_until_address_confirmed(struct hold *hold, struct err
     const struct api_server_spec spec = { .loop = hold->loop,
                                           .settings = *hold->rest,
                                           .state = get_api_state,
+                                          .members = list_member_urls,
                                           .state_arg = hold,
                                           .control = &hold->control };
     auto_source struct source *term = loop_signal(hold->loop, SIGTERM, on_signal, hold);

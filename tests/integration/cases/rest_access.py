@@ -109,13 +109,12 @@ def captured(context, nodes):
         yield lambda: b"".join(file.read_bytes() for file in folder.iterdir())
 
 
-def with_https(node, config):
-    config["pgvigil"]["tls"] = {"mode": "require", "restapi": True, **FILES}
-    accept_poolers(node, config)
-
-
-def up_with_https(context, authority):
-    cluster = context.make(edit=with_https, dcs={"failsafe_mode": True})
+def up_with_https(context, authority, *edits):
+    def edit(node, config):
+        config["pgvigil"]["tls"] = {"mode": "require", "restapi": True, **FILES}
+        for each in (accept_poolers, *edits):
+            each(node, config)
+    cluster = context.make(edit=edit, dcs={"failsafe_mode": True})
     use_tls_in_test(cluster)
     for node in cluster.nodes:
         put_files(node.container, authority.issue(f"IP:{node.ip}"))
@@ -165,6 +164,7 @@ def https(context):
         cluster.wait_sync(standby=standby)
         assert "ttl" in standby.ctl("-d", f"http://{primary.ip}:8008", "show-config")
         assert "ttl" in standby.ctl("get", "/config")
+        assert standby.ctl("get", "/patroni", "patroni.name") == standby.name
         advice = standby.ctl("doctor", ok=None)
         assert b"GET /patroni" in traffic()
         assert not [secret for secret in SECRETS if secret in traffic()]
@@ -173,6 +173,18 @@ def https(context):
     assert '"pgvigilctl edit-config -s require_https=true"' in advice
     standby.ctl("edit-config", "-s", "require_https=true", answers="y\n")
     wait_for("the refusal", lambda: all(node.rest("/config")[0] == 403 for node in cluster.nodes), 20)
+    context.settle()
+
+
+@case("rest-https-without-password")
+def https_without_password(context):
+    """The members control a cluster that requires HTTPS and has no REST password."""
+    cluster = up_with_https(context, Authority(context), without_password)
+    context.load()
+    primary = cluster.wait_leader()
+    assert status_from(cluster.witness, f"http://{primary.ip}:8008/config") == 403
+    cluster.witness.ctl("switchover", "--force", "--candidate", other_than(cluster, primary).name)
+    cluster.wait_leader(other_than=primary)
     context.settle()
 
 

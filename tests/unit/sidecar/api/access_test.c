@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/rest.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -90,6 +91,21 @@ START_TEST(required_https_spares_only_loopback)
 }
 END_TEST
 
+START_TEST(clients_know_the_protected_reads)
+{
+    static const char *const paths[] = {
+        REST_PATRONI, REST_CLUSTER,    REST_HISTORY, REST_CONFIG,   REST_METRICS,
+        REST_BACKUP,  REST_OPERATIONS, REST_ETCD,    REST_OVERVIEW, REST_INSTALLATION,
+        REST_VIEWS,   REST_POOLER,     REST_UI,      "/primary",
+    };
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        const struct route route = route_find(&(struct request){ METHOD_GET, paths[i] });
+        bool protected = route_needs_access_check(&route) || route.handler == api_config;
+        ck_assert_msg(rest_get_needs_login(paths[i]) == protected, "%s", paths[i]);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("access");
@@ -100,6 +116,7 @@ int main(void)
     tcase_add_loop_test(tcase, without_a_password_only_loopback_and_members_are_admitted, 0,
                         n_clients);
     tcase_add_loop_test(tcase, required_https_spares_only_loopback, 0, n_clients);
+    tcase_add_test(tcase, clients_know_the_protected_reads);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
