@@ -62,7 +62,10 @@ void check_client_tls(struct check *check)
     json_array_foreach (check->members, i, member)
         check_member(check, member, json_at_path(member, "installation.client_tls"));
     if (check->summary.len == 0)
-        text_add(&check->summary, "no client is connected without TLS");
+        text_addf(&check->summary, "no client is connected without TLS%s",
+                  json_true_at(primary, "own_rules") ? "; your pg_hba lines decide whether one may"
+                  : json_is_false(json_object_get(primary, "setting")) ? ", but one may"
+                                                                       : "");
     if (json_array_size(check->findings) == 0 && json_object_get(primary, "setting") == NULL &&
         !json_true_at(primary, "own_rules"))
         check->advice =

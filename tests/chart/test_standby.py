@@ -91,7 +91,6 @@ def test_standby_refusals(release):
         (standby(auth={"secret": "s", "username": 'a" all trust'}), "username"),
         (standby(tls={"sslmode": "verify-ca"}), "caSecret"),
         (standby(tls={}), "sslmode=prefer"),
-        ({"standbyCluster": {"enabled": False, "host": "other"}}, "sslmode=prefer"),
         ({"standbyCluster": {"auth": {"secret": "s"}}, "settings": {"standby_cluster": {"host": "x"}}}, "prefer"),
         ({**standby(), "settings": {"standby_cluster": {"host": "x"}}}, "settings.standby_cluster"),
     ):
@@ -105,5 +104,6 @@ def test_an_unverified_remote_is_a_choice(release):
 
 
 def test_a_promotion_needs_no_ca(release):
-    release.helm("template", "shop", CHART, "--is-upgrade",
-                 "--set=standbyCluster.enabled=false,standbyCluster.host=old")
+    """Argo CD renders every revision as an installation. A later demotion must still verify the remote."""
+    promoted = render(release, {"standbyCluster": {"enabled": False, "host": "old"}})
+    assert local_file(promoted)["postgresql"]["authentication"]["remote"]["sslmode"] == "verify-full"

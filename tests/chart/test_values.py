@@ -377,6 +377,16 @@ def test_superuser_keeps_its_password(release):
                        "hostssl a,b postgres ::1/128 scram-sha-256", lines[3]], hba
 
 
+def test_superuser_without_tls_reaches_no_trust_line(release):
+    def rules(*lines):
+        values = {"tls": {"mode": "make"}, "postgresql": {"hba": list(lines)}}
+        return settings(render(release, values))["postgresql"]["pg_hba"][4:]
+
+    trust, own = "host all all 10.0.0.0/8 trust", "host all postgres ::1/128 md5"
+    assert rules(trust) == ["hostssl all postgres all scram-sha-256", "hostnossl all postgres,rewinder all reject", trust]
+    assert rules(own, trust) == [own, "host all postgres 10.0.0.0/8 scram-sha-256", trust]
+
+
 def test_existing_secret(release):
     """The controller may read the user's Secret but not write it, and naming one replaces no member."""
     objects = render(release, {"existingSecret": "mine"})

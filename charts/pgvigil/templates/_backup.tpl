@@ -46,7 +46,7 @@
 {{- end }}
 {{- if (.repo.encryption).secret }}{{ $_ := set $options "repo1-cipher-type" "aes-256-cbc" }}{{ end }}
 {{- if eq .name "backup" }}
-{{- /* A former primary that wakes from a freeze could write into a resumed backup, and GCS throttles the repeated writes. */}}
+{{- /* As the agent does, for a backup by hand. GCS would also throttle the repeated writes of a resumable one. */}}
 {{- $_ := set $options "resume" false }}
 {{- $_ := set $options "repo1-retention-full" ((.repo.retention).days | default (.repo.retention).full | default 4) }}
 {{- if (.repo.retention).days }}{{ $_ := set $options "repo1-retention-full-type" "time" }}{{ end }}
@@ -126,11 +126,11 @@
 {{- $options := include "pgvigil.repositoryOptions" . | fromYaml }}
 {{- $bucket := toString (get $options "repo1-s3-bucket") }}
 {{- if and (contains "." $bucket) (not (has (toString (get $options "repo1-storage-verify-tls")) (list "false" "n"))) }}
-{{- fail (printf "%s.s3.bucket=%s: the default pgBackRest refuses a bucket with a dot in its name. Use another bucket, or set sidecar.newerPgbackrest=true" (.key | default .name) $bucket) }}
+{{- fail (printf "%s.s3.bucket=%s: the default pgBackRest refuses a bucket with a dot in its name. Use another bucket, or set sidecar.newerPgbackrest=true, which adds -newer-pgbackrest to the sidecar's tag" (.key | default .name) $bucket) }}
 {{- end }}
 {{- $image := .root.Values.postgres.image }}
 {{- if or (ge (include "pgvigil.certainMajor" $image | int) 19) (and (regexMatch ":19[.][^/]*$|[:-]pg(19|2[0-9])" $image) (not (regexMatch "pg1[0-8]" $image))) }}
-{{- fail (printf "postgres.image=%s: the default pgBackRest can neither archive nor restore PostgreSQL 19 or later. Set sidecar.newerPgbackrest=true" $image) }}
+{{- fail (printf "postgres.image=%s: the default pgBackRest can neither archive nor restore PostgreSQL 19 or later. Set sidecar.newerPgbackrest=true, which adds -newer-pgbackrest to the sidecar's tag" $image) }}
 {{- end }}
 {{- end }}
 {{- end }}

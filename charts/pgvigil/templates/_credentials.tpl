@@ -55,11 +55,10 @@
 {{- if or (contains "trust" $text) (contains "ident" $text) }}
 {{- $line := include "pgvigil.hostLine" $text | fromJson }}
 {{- if or (has "postgres" $line.users) (has "all" $line.users) }}
-{{- $type := ternary "hostssl" (first $line.fields) (and (eq $.type "hostssl") (eq (first $line.fields) "host")) }}
 {{- /* The address is one field, or two with a mask. */}}
 {{- range $at, $field := $line.fields }}
 {{- if and (has $at (list 4 5)) (has (trimAll "\"" $field) (list "trust" "ident")) }}
-{{- printf "%s %s postgres %s scram-sha-256" $type (index $line.fields 1) (slice $line.fields 3 $at | join " ") | toJson }},
+{{- printf "%s %s postgres %s scram-sha-256" (first $line.fields) (index $line.fields 1) (slice $line.fields 3 $at | join " ") | toJson }},
 {{- end }}
 {{- end }}
 {{- end }}
@@ -67,6 +66,9 @@
 {{- toJson $text }}
 {{- end }}]
 {{- else }}
+{{- if and (eq .type "hostssl") (regexMatch "trust|ident" (join " " $lines)) }}
+{{- $lines = prepend $lines "hostnossl all postgres,rewinder all reject" }}
+{{- end }}
 {{- printf "%s all postgres all %s" .type (include "pgvigil.hbaPassword" .root) | prepend $lines | toJson }}
 {{- end }}
 {{- end }}

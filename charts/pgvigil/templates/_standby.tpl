@@ -29,14 +29,14 @@
 {{- toJson $lines }}
 {{- end }}
 
-{{/* Further keys of postgresql.authentication. sslmode is always given, or the remote would be verified with this
-     release's CA. */}}
+{{/* Further keys of postgresql.authentication. sslmode is always given, or the remote would inherit that of the
+     replication login. */}}
 {{- define "pgvigil.standbyLogins" -}}
 {{- $values := .Values.standbyCluster | default dict }}
 {{- $auth := $values.auth | default dict }}
 {{- $tls := $values.tls | default dict }}
 {{- if or $values.host $auth.secret $tls.caSecret $tls.sslmode }}
-{{- $remote := dict "sslmode" ($tls.sslmode | default (ternary "prefer" "verify-full" (empty $tls.caSecret))) }}
+{{- $remote := dict "sslmode" ($tls.sslmode | default "verify-full") }}
 {{- if $tls.caSecret }}{{ $_ := set $remote "sslrootcert" "/etc/pgvigil-remote/ca.crt" }}{{ end }}
 {{- if $auth.secret }}
 {{- $_ := set $remote "username" ($auth.username | default "replicator") }}
@@ -146,7 +146,7 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{/* An upgrade that leaves or makes the release a primary is not refused, because a promotion may be urgent. */}}
 {{- define "pgvigil.refuseUnverifiedRemote" -}}
 {{- $values := .Values.standbyCluster | default dict }}
-{{- $connects := or (and $values.host (or $values.enabled .Release.IsInstall))
+{{- $connects := or (and $values.host (or $values.enabled (include "pgvigil.isNew" .)))
     (and (include "pgvigil.standbyLogins" .) (kindIs "map" .Values.settings.standby_cluster) .Values.settings.standby_cluster.host) }}
 {{- if and $connects (not ($values.tls).caSecret) (not ($values.tls).sslmode) }}
 {{- fail "standbyCluster.tls: the remote would get the replication login without being verified. Set standbyCluster.tls.caSecret to a Secret with its CA. To connect unverified, as releases before 1.2.0 did, set standbyCluster.tls.sslmode=prefer" }}

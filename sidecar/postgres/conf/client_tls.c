@@ -5,9 +5,18 @@
 #include "settings/option.h"
 #include "settings/parameters.h"
 
+#define MARKED_END "scram-sha-256 " CLIENT_TLS_MARK
+
 bool client_tls_line_is_marked(const char *line)
 {
-    return text_starts_with(line, "host ") && text_equal(strchr(line, '#'), CLIENT_TLS_MARK);
+    return text_starts_with(line, "host ") && text_equal(strstr(line, MARKED_END), MARKED_END);
+}
+
+void client_tls_add_secured(struct text *to, const char *line)
+{
+    const char *rule = line + strlen("host");
+    text_addf(to, "hostssl%s\nhostnossl%.*sreject\n", rule,
+              (int)(strlen(rule) - strlen(MARKED_END)), rule);
 }
 
 static bool has_marked_line(const struct settings *settings, const char *beginning)

@@ -290,12 +290,13 @@ static void streaming_conninfo(const struct pg_paths *paths, struct conf_target 
 
 /* PostgreSQL's own restart chooses the timeline again, without the search of W3. That matters on a
  * standby that can have diverged before its sidecar knows: another one was promoted, or a standby
- * cluster only reads an archive. In a pause, nobody else would start it. */
+ * cluster only reads an archive. In a pause nobody else would start it, nor without etcd, when
+ * failsafe mode keeps a primary whose commits would wait for it. */
 static bool leaves_restart_to_sidecar(const struct conf_input *input)
 {
     const struct settings *settings = input->settings;
-    bool may_diverge_unseen =
-        input->several_standbys || (settings->standby.active && settings->standby.host[0] == '\0');
+    bool may_diverge_unseen = (input->several_standbys && !settings->failsafe_mode) ||
+                              (settings->standby.active && settings->standby.host[0] == '\0');
     return input->diverged || (may_diverge_unseen && !settings->pause &&
                                parameters_get(input->parameters, "restart_after_crash") == NULL);
 }
@@ -425,8 +426,9 @@ static char *render_auth_file(const struct text_list *lines, const char *secured
         return NULL;
     text_add(&text, CONF_FILE_HEADER ", changes are overwritten.\n");
     for (size_t i = 0; i < lines->n; i++) {
-        if ((secured != NULL && text_starts_with(lines->item[i], text_str(&plain))) ||
-            (client_tls && client_tls_line_is_marked(lines->item[i])))
+        if (client_tls && client_tls_line_is_marked(lines->item[i]))
+            client_tls_add_secured(&text, lines->item[i]);
+        else if (secured != NULL && text_starts_with(lines->item[i], text_str(&plain)))
             text_addf(&text, "hostssl%s\n", lines->item[i] + strlen("host"));
         else
             text_addf(&text, "%s\n", lines->item[i]);

@@ -350,6 +350,8 @@ START_TEST(only_marked_lines_require_tls_and_only_of_a_server_that_has_it)
     ck_assert_ptr_nonnull(strstr(files.hba, "\n" OWN "\n"));
     ck_assert_ptr_nonnull(
         strstr(files.hba, client_tls[_i].hostssl ? "\nhostssl all all all " : "\n" MARKED));
+    ck_assert_int_eq(strstr(files.hba, "\nhostnossl all all all reject\n") != NULL,
+                     client_tls[_i].hostssl);
     conf_files_done(&files);
 }
 END_TEST
@@ -380,6 +382,7 @@ static const struct {
     { "{}", true, false, false },
     { "{}", false, true, false },
     { "{\"pause\":true}", true, true, false },
+    { "{\"failsafe_mode\":true}", true, true, false },
     { "{\"postgresql\":{\"parameters\":{\"restart_after_crash\":\"on\"}}}", true, true, false },
 };
 
