@@ -43,8 +43,9 @@ static enum err_code store_backup(struct agent *agent, const char *type, struct 
         json_write(&annotation, verification);
     auto_text struct text mark_try = text_newf(
         LIMIT_FILE, MARK_TRY "%s", json_text_at_path(agent->instructions, "restore.point"));
-    const char *words[AGENT_WORDS_MAX] = { "backup", option, "--no-expire-auto" };
-    size_t n = 3;
+    /* A former primary that wakes from a freeze could write into a resumed backup. */
+    const char *words[AGENT_WORDS_MAX] = { "backup", option, "--no-expire-auto", "--no-resume" };
+    size_t n = 4;
     if (json_true_at(agent->instructions, "damaged"))
         words[n++] = MARK_DAMAGED;
     if (has_only_backups_from_before_restore(agent, json_object_get(agent->status, "catalog")))

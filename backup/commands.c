@@ -193,8 +193,8 @@ enum err_code agent_run_connected(struct agent *agent, const char *const words[A
     setenv_unless_null("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
     setenv_unless_null("PGSSLCERT", login->sslcert);
     setenv_unless_null("PGSSLKEY", login->sslkey);
-    const char *const args[] = { words[0], path,     port,     user,     words[1],
-                                 words[2], words[3], words[4], words[5], NULL };
+    const char *const args[] = { words[0], path,     port,     user,     words[1], words[2],
+                                 words[3], words[4], words[5], words[6], NULL };
     struct pgbackrest_call call = { .loop = agent->loop,
                                     .config = &agent->config->backup,
                                     .args = args };

@@ -6,7 +6,7 @@
 #include "backup/agent.h"
 #include "program/subprocess.h"
 
-enum { AGENT_WORDS_MAX = 6 };
+enum { AGENT_WORDS_MAX = 7 };
 
 /* Returns false if the program is stopping or the member's role has changed. The repository has no
  * lock, so a former primary must stop before its successor begins. */
