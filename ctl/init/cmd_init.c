@@ -127,7 +127,7 @@ static enum err_code run(struct site *site, const struct ctl_args *args, struct 
     if (code != ERR_OK)
         return code;
     auto_text struct text steps = text_new(LIMIT_FILE);
-    next_steps_write(&steps, site, first_pooler);
+    next_steps_write(&steps, site, args->renew, first_pooler);
     fputs(text_str(&steps), stdout);
     return ERR_OK;
 }

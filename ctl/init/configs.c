@@ -139,7 +139,7 @@ static json_t *pooler_config(const struct inventory *inventory, const struct mac
     json_t *members = json_array();
     for (size_t i = 0; i < inventory->n; i++)
         if (inventory->machines[i].kind == MACHINE_DATA)
-            json_array_append_new(members, address("http://", &inventory->machines[i], PORT_REST));
+            json_array_append_new(members, address("https://", &inventory->machines[i], PORT_REST));
     json_t *settings = json_pack("{s:s,s:s,s:s,s:s,s:s,s:s}", "client_tls_sslmode", "require",
                                  "client_tls_cert_file", POOLER_FILE(FILE_CERT),
                                  "client_tls_key_file", POOLER_FILE(FILE_KEY), "client_tls_ca_file",

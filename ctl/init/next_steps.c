@@ -5,47 +5,52 @@
 #include "base/clean.h"
 #include "ctl/ctl.h"
 
-static void add_copy(struct text *to, const struct machine *machine, const char *from,
-                     const char *into)
-{
-    text_addf(to,
-              strchr(machine->host, ':') != NULL ? "  scp -rp %s 'root@[%s]:" INSTALL_DIR "/%s'\n"
-                                                 : "  scp -rp %s root@%s:" INSTALL_DIR "/%s\n",
-              from, machine->host, into);
-}
-
+/* With -k, tar overwrites no file of a member that exists already, and fails. */
 static void add_installation(struct text *to, const struct machine *machine)
 {
     static const char *const units[] = { [MACHINE_DATA] = "pgvigil",
                                          [MACHINE_WITNESS] = "pgvigil-witness",
                                          [MACHINE_POOLER] = "pgvigil-pooler" };
-    auto_text struct text from = text_newf(LIMIT_PATH, "%s/*", machine->name);
-    add_copy(to, machine, text_str(&from), "");
+    const char *config = machine_config_name(machine), *secrets = machine_secrets_name(machine);
     text_addf(to,
-              "  ssh root@%s 'cd " INSTALL_DIR
-              " && chown -R %s: %s %s && systemctl enable --now %s'\n",
-              machine->host, machine->kind == MACHINE_WITNESS ? "etcd" : "postgres",
-              machine_config_name(machine), machine_secrets_name(machine), units[machine->kind]);
+              "  tar -cC %s %s %s | ssh root@%s 'cd " INSTALL_DIR
+              " && tar -xk && chown -R %s: %s %s && systemctl enable --now %s'\n",
+              machine->name, config, secrets, machine->host,
+              machine->kind == MACHINE_WITNESS ? "etcd" : "postgres", config, secrets,
+              units[machine->kind]);
 }
 
+static void add_copy(struct text *to, const struct machine *machine, const char *file)
+{
+    const char *secrets = machine_secrets_name(machine);
+    text_addf(to,
+              strchr(machine->host, ':') != NULL
+                  ? "  scp -p %s/%s/%s 'root@[%s]:" INSTALL_DIR "/%s/%s'\n"
+                  : "  scp -p %s/%s/%s root@%s:" INSTALL_DIR "/%s/%s\n",
+              machine->name, secrets, file, machine->host, secrets, file);
+}
+
+/* A folder that had to be written again has a new key. Its other files must not replace the machine's. */
 static void add_renewal(struct text *to, const struct site *site, const struct machine *machine)
 {
-    auto_text struct text into =
-        text_newf(LIMIT_PATH, "%s/" FILE_CERT, machine_secrets_name(machine));
-    auto_text struct text from = text_newf(LIMIT_PATH, "%s/%s", machine->name, text_str(&into));
-    if (json_object_get(site->replaced, text_str(&from)) != NULL)
-        add_copy(to, machine, text_str(&from), text_str(&into));
+    auto_text struct text certificate =
+        text_newf(LIMIT_PATH, "%s/%s/" FILE_CERT, machine->name, machine_secrets_name(machine));
+    bool has_new_key = json_object_get(site->folders, machine->name) != NULL;
+    if (has_new_key)
+        add_copy(to, machine, FILE_KEY);
+    if (has_new_key || json_object_get(site->replaced, text_str(&certificate)) != NULL)
+        add_copy(to, machine, FILE_CERT);
 }
 
-static void add_commands(struct text *to, const struct site *site)
+static void add_commands(struct text *to, const struct site *site, bool renews)
 {
     auto_text struct text commands = text_new(LIMIT_FILE);
     for (size_t i = 0; i < site->inventory.n; i++) {
         const struct machine *machine = &site->inventory.machines[i];
-        if (json_object_get(site->folders, machine->name) != NULL)
-            add_installation(&commands, machine);
-        else
+        if (renews)
             add_renewal(&commands, site, machine);
+        else if (json_object_get(site->folders, machine->name) != NULL)
+            add_installation(&commands, machine);
     }
     if (commands.len > 0)
         text_addf(to, "\nWith pgvigil's package on each machine, run this in %s:\n\n%s",
@@ -61,7 +66,7 @@ static bool has_new_witness(const struct site *site)
     return false;
 }
 
-void next_steps_write(struct text *to, const struct site *site, bool first_pooler)
+void next_steps_write(struct text *to, const struct site *site, bool renews, bool first_pooler)
 {
     char time[CTL_UTC_MAX];
     bool is_new = site->lock < 0;
@@ -73,10 +78,10 @@ void next_steps_write(struct text *to, const struct site *site, bool first_poole
                   "\nFirst add this to pgvigil.yml on each data member, and run \"systemctl reload "
                   "pgvigil\" there:\n\n  pooler: {password_file: " INSTALL_DIR "/member/%s}\n",
                   secret_file_name(SECRET_POOLER));
-    if (!is_new && has_new_witness(site))
+    if (!is_new && !renews && has_new_witness(site))
         text_add(to, "\nIf the witness has a new name or address, first follow \"Move an etcd vote "
                      "to a new machine\" in the manual.\n");
-    add_commands(to, site);
+    add_commands(to, site, renews);
     if (is_new)
         text_addf(to,
                   "\nClients verify the servers with " INVENTORY_CA

@@ -3,4 +3,4 @@
 #include "ctl/init/site.h"
 
 /* `first_pooler`: the members of an existing cluster do not admit poolers yet. */
-void next_steps_write(struct text *to, const struct site *site, bool first_pooler);
+void next_steps_write(struct text *to, const struct site *site, bool renews, bool first_pooler);
