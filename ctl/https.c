@@ -25,11 +25,11 @@ void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys)
 
 void ctl_assume_https(struct ctl *ctl)
 {
-    bool assumed = ctl->config->tls.restapi;
+    /* A member announces HTTPS only once it has reached etcd. */
+    bool assumed = ctl->config->tls.restapi || ctl->config->ctl.cacert != NULL;
     if (!assumed && ctl->args.rest != NULL) {
         auto_json json_t *status = ctl_get_json(ctl, ctl->args.rest, REST_PATRONI, ASK_MS);
-        assumed = status != NULL ? json_at_path(status, "pgvigil.https") != NULL
-                                 : ctl->config->ctl.cacert != NULL;
+        assumed = json_at_path(status, "pgvigil.https") != NULL;
     }
     ctl->assumes_https = assumed;
 }

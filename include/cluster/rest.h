@@ -1,9 +1,9 @@
 #pragma once
 /* The paths of a member's REST API, for the server and its clients. Health checks such as /primary
  * are matched by substring and have no constant. */
+#include <stdbool.h>
 
-/* Shared with Patroni. */ #include<stdbool.h>
-
+/* Shared with Patroni. */
 #define REST_PATRONI "/patroni" /* also the path of a member's api_url */
 #define REST_CLUSTER "/cluster"
 #define REST_HISTORY "/history"

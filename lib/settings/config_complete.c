@@ -348,8 +348,6 @@ static enum err_code check_required_options(struct config *config, bool witness,
     return ERR_OK;
 }
 
-/* Warns if the REST API is reachable from other hosts without access control, because any client
- * could then switch over, restart, reinitialize and change the settings. */
 static void warn_ineffective_tags(const struct config *config, const struct tags *tags,
                                   struct text *warnings)
 {

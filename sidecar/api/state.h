@@ -112,6 +112,7 @@ struct api_operations {
 struct api_state {
     const char *scope;               /* never NULL */
     const char *name;                /* never NULL */
+    bool https_undecided;            /* it may take HTTPS once it has reached etcd */
     bool takes_https, https_only;    /* as in struct config_tls_use */
     bool witness;                    /* --witness: no PostgreSQL */
     const struct view *view;         /* the last complete one; NULL before the first cycle */

@@ -359,8 +359,10 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
 {
     if (strcmp(request->path, REST_OVERVIEW) == 0)
         return reply_with_control_request(API_OVERVIEW);
-    if (strcmp(request->path, REST_POOLER) == 0)
-        return parse_pooler_poll(request);
+    if (strcmp(request->path, REST_POOLER) == 0) /* else a pooler would send its token by HTTP */
+        return state->https_undecided
+                   ? reply_text(503, "this member does not know yet whether the cluster uses TLS")
+                   : parse_pooler_poll(request);
     if (strcmp(request->path, REST_INSTALLATION) == 0)
         return reply_with_control_request(API_INSTALLATION);
     if (strcmp(request->path, REST_VIEWS) == 0)

@@ -276,6 +276,8 @@ void snapshot_update(struct snapshot *shot)
     state->takes_https = tls->report.takes_https;
     state->https_only = tls->https_only;
     state->view = shot->spec.machine->view;
+    state->https_undecided = config_rest_shares_certificate(*shot->spec.config) &&
+                             !state->takes_https && !state->view->dcs.loaded;
     state->decision = &shot->spec.machine->decision;
     if (shot->spec.postgres != NULL)
         fill_postgres(shot);
