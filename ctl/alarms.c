@@ -18,14 +18,9 @@ struct fetch {
 
 static void copy_alarms(json_t *member, const json_t *status)
 {
-    const json_t *ours = json_object_get(status, "pgvigil");
-    json_t *alarms = json_object_get(ours, "alarms");
-    const char *uncoded = json_string_or_empty(ours, "alarm"); /* older versions report only this */
+    json_t *alarms = json_object_get(json_object_get(status, "pgvigil"), "alarms");
     if (json_array_size(alarms) > 0)
         json_object_set(member, "alarms", alarms);
-    else if (uncoded[0] != '\0')
-        json_object_set_new(member, "alarms",
-                            json_pack("[{s:s,s:s}]", "code", "unknown", "message", uncoded));
 }
 
 static void on_status(void *arg, const struct http_result *result)

@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "cluster/operation_json.h"
 #include "cluster/rest.h"
-#include "ctl/alarms.h"
 #include "ctl/ctl.h"
 #include "ctl/operation.h"
 #include "ctl/site_timelines.h"
@@ -28,7 +27,7 @@ static bool leader_has_new_role(const struct ctl_cluster *cluster, const struct 
 }
 
 /* Gets the record of the promotion or, with --accept-loss, of the consent. There is none before the
- * leader has seen the request, after the promotion, or if the leader is older than 0.5.0. */
+ * leader has seen the request, after the promotion, or if the leader runs Patroni. */
 static bool find_promotion(struct ctl *ctl, const char *api_url, struct operation *operation)
 {
     if (ctl->args.accept_loss) {
@@ -45,19 +44,10 @@ static bool find_promotion(struct ctl *ctl, const char *api_url, struct operatio
     return false;
 }
 
-/* Prints what blocks a leader that keeps no record, unless it is `shown` already. */
-static bool is_in_recovery(struct ctl *ctl, const char *api_url, struct text *shown)
+static bool is_in_recovery(struct ctl *ctl, const char *api_url)
 {
     auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
-    bool recovers = status != NULL && !text_equal(json_string_at(status, "role"), "primary");
-    const char *why = ctl_alarm_message(status, "promotion-blocked");
-    if (recovers && why != NULL && strcmp(why, text_str(shown)) != 0) {
-        text_clear(shown);
-        text_add(shown, why);
-        puts(why);
-        (void)fflush(stdout);
-    }
-    return recovers;
+    return status != NULL && !text_equal(json_string_at(status, "role"), "primary");
 }
 
 /* A new leader may have completed the promotion without a record. */
@@ -74,7 +64,6 @@ static bool has_primary(struct ctl *ctl)
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
-    auto_text struct text shown = text_new(LIMIT_LOG_LINE);
     for (; mono_before(clock_mono(), until); loop_run_for(ctl->loop, POLL_MS)) {
         auto_cluster struct ctl_cluster cluster = { 0 };
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || cluster.leader == NULL)
@@ -86,7 +75,7 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
         if (promotes && find_promotion(ctl, wait.api_url, &operation) &&
             !ctl_operation_wait(ctl, &wait, &operation) && !has_primary(ctl))
             return ctl_fail("the promotion is not complete: %s", operation.reason);
-        if (!(promotes && is_in_recovery(ctl, wait.api_url, &shown)) &&
+        if (!(promotes && is_in_recovery(ctl, wait.api_url)) &&
             leader_has_new_role(&cluster, change) &&
             ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];

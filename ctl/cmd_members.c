@@ -7,12 +7,11 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cluster/rest.h"
-#include "ctl/alarms.h"
 #include "ctl/ctl.h"
 #include "ctl/operation.h"
 
 enum { RESTART_WAIT_MS = 330000, REQUEST_MS = 20000, OUTCOME_WAIT_MS = 6 * 3600 * 1000 };
-enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20, ALARM_POLLS = 5, ALARM_POLL_MS = 250 };
+enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20 };
 
 struct job {
     const char *method;      /* NULL: POST */
@@ -127,27 +126,6 @@ static json_t *restart_body(const struct ctl_args *args, const char *schedule)
     return body;
 }
 
-/* A member before 0.5.0 reports only in an alarm that it is down or runs on its fallback
- * configuration. Polls several times, so that the alarm of an earlier failure can clear. */
-static bool started_as_configured(struct ctl *ctl, const json_t *member)
-{
-    for (int polls = 1;; polls++) {
-        auto_json json_t *status = fetch_status(ctl, member);
-        const char *reason = ctl_alarm_message(status, "start-failed");
-        if (reason == NULL)
-            reason = status != NULL ? ctl_alarm_message(status, "config-rejected")
-                                    : "its REST API does not answer";
-        if (reason == NULL)
-            return true;
-        if (polls == ALARM_POLLS) {
-            fprintf(stderr, "Failed: restart for member %s: %s\n",
-                    json_string_or_empty(member, "name"), reason);
-            return false;
-        }
-        loop_run_for(ctl->loop, ALARM_POLL_MS);
-    }
-}
-
 static int restart_members(struct ctl *ctl, const json_t *members, const struct job *job)
 {
     int status = CTL_OK;
@@ -159,11 +137,7 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
         struct operation operation;
         bool begun =
             ctl_operation_from_answer(&answer, &operation) && operation.scheduled_at.ms == 0;
-        bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
-        if (attempted && answer.status != 200)
-            loop_run_for(ctl->loop, 1000); /* alarms follow the server's state */
-        bool good = (begun ? await_operation(ctl, member, job, &operation)
-                           : !attempted || started_as_configured(ctl, member)) &&
+        bool good = (!begun || await_operation(ctl, member, job, &operation)) &&
                     print_outcome(member, job, &answer);
         if (!good && !excluded)
             return skip_remaining_members(members, i, job);
@@ -223,20 +197,7 @@ int ctl_cmd_reload(struct ctl *ctl)
 
 /* ---- reinit ---------------------------------------------------------------------------------- */
 
-/* Why the member is making no progress, or NULL. Its alarm may date from before the reinit. */
-static const char *reinit_blocking_reason(const json_t *status)
-{
-    const char *state = json_string_or_empty(status, "state");
-    if (status == NULL)
-        return "its REST API does not answer";
-    if (strcmp(state, "creating replica") == 0 || strcmp(state, "starting") == 0 ||
-        strcmp(state, "stopping") == 0)
-        return NULL;
-    const char *message = ctl_alarm_message(status, "start-failed");
-    return message != NULL ? message : ctl_alarm_message(status, "operation-failed");
-}
-
-/* A member before 0.5.0 keeps no record, so only its state can be followed. */
+/* Patroni keeps no record, so only its state can be followed. */
 static bool await_unrecorded_reinit(struct ctl *ctl, const json_t *member)
 {
     const char *name = json_string_or_empty(member, "name");
@@ -244,22 +205,11 @@ static bool await_unrecorded_reinit(struct ctl *ctl, const json_t *member)
     loop_run_for(ctl->loop, 2000);
     for (int failures = 0; mono_before(clock_mono(), until); loop_run_for(ctl->loop, 1000)) {
         auto_json json_t *status = fetch_status(ctl, member);
-        const char *canceled = json_text_at_path(status, "pgvigil.reinit_canceled");
-        if (canceled[0] != '\0') {
-            fprintf(stderr, "Failed: reinitialize for member %s was canceled because %s\n", name,
-                    canceled);
-            return false;
-        }
-        if (strcmp(json_string_or_empty(status, "state"), "running") == 0) {
-            fprintf(
-                stderr,
-                "Warning: %s is running, but its version cannot confirm the new copy; see its log\n",
-                name);
+        if (text_equal(json_string_at(status, "state"), "running"))
             return true;
-        }
-        const char *obstacle = reinit_blocking_reason(status);
-        if (obstacle != NULL && ++failures == REINIT_FAILED_POLLS) {
-            fprintf(stderr, "Failed: reinitialize for member %s: %s\n", name, obstacle);
+        if (status == NULL && ++failures == REINIT_FAILED_POLLS) {
+            fprintf(stderr, "Failed: reinitialize for member %s: its REST API does not answer\n",
+                    name);
             return false;
         }
     }

@@ -97,7 +97,7 @@ int ctl_cmd_operations(struct ctl *ctl)
         return CTL_FAILED;
     auto_json json_t *records = fetch_records(ctl, id, &wait);
     if (records == NULL)
-        return ctl_fail("no member of version 0.5.0 or later answers; run pgvigilctl doctor");
+        return ctl_fail("no member that runs pgvigil answers; run pgvigilctl doctor");
     if (id == NULL) {
         print_records(records, args->format);
         return CTL_OK;

@@ -3,8 +3,7 @@
 #include "cluster/operation.h"
 #include "ctl/ctl.h"
 
-/* True if the response is a record. A member before 0.5.0 ignores QUERY_ASYNC and replies as Patroni
- * does. */
+/* True if the response is a record. Patroni ignores QUERY_ASYNC. */
 bool ctl_operation_from_answer(const struct ctl_answer *answer, struct operation *ret_operation);
 
 /* The records that a member knows (new reference), or NULL. */

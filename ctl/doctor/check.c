@@ -124,8 +124,8 @@ const json_t *check_require_details(struct check *check, const json_t *member)
     if (check_require_response(check, member) && details == NULL)
         check_add_finding(check,
                           (struct finding){ LEVEL_UNKNOWN, "not-checked", name_of(member),
-                                            "Upgrade the member." },
-                          "%s runs an older version", name_of(member));
+                                            "Run doctor again when pgvigil manages the member." },
+                          "%s runs Patroni, which reports no details", name_of(member));
     return details;
 }
 

@@ -163,17 +163,7 @@ void check_add_alarms(struct check *check, const char *id)
 
 void check_other_alarms(struct check *check)
 {
-    size_t i;
-    json_t *member;
-    json_array_foreach (check->members, i, member) {
-        const char *uncoded =
-            json_text_at_path(member, "status.pgvigil.alarm"); /* from an older version */
-        if (check_require_response(check, member) && uncoded[0] != '\0' &&
-            json_at_path(member, "status.pgvigil.alarms") == NULL)
-            check_add_finding(check,
-                              (struct finding){ LEVEL_WARNING, "alarm", name_of(member),
-                                                "Read the member's sidecar log." },
-                              "%s: %s", name_of(member), uncoded);
-    }
+    for (size_t i = 0; i < json_array_size(check->members); i++)
+        (void)check_require_response(check, json_array_get(check->members, i));
     text_add(&check->summary, "no other alarm is active");
 }

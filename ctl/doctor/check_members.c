@@ -26,7 +26,6 @@ static void check_recent_crash(struct check *check, const json_t *member)
 static void check_data_member(struct check *check, const json_t *member)
 {
     const char *name = name_of(member);
-    const char *collations = json_text_at_path(member, "status.pgvigil.other_collations");
     auto_text struct text cause = text_new(LIMIT_REASON);
     if (json_is_false(json_at_path(member, "status.details.guard_connected")))
         check_add_finding(
@@ -47,15 +46,6 @@ static void check_data_member(struct check *check, const json_t *member)
             "PostgreSQL on %s is not ready (state: %s): %s", name,
             json_text_at_path(member, "status.state"),
             json_text_at_path(member, "status.pgvigil.reason"));
-    /* Before 0.5.0, members raised no alarm for this. */
-    if (collations[0] != '\0' &&
-        ctl_alarm_message(json_at_path(member, "status"), "collation-version") == NULL)
-        check_add_finding(
-            check,
-            (struct finding){ LEVEL_WARNING, "collation-version", name,
-                              "Use the same image for all members, or run REINDEX and ALTER "
-                              "DATABASE ... REFRESH COLLATION VERSION." },
-            "collation versions on %s differ from those of the databases (%s)", name, collations);
     const char *unchecked = json_text_at_path(member, "status.pgvigil.unchecked");
     if (unchecked[0] != '\0')
         check_add_finding(

@@ -164,7 +164,7 @@ static void add_configured_members(json_t *members, const struct config *config)
 
 /* ---- the member that -d names ---------------------------------------------------------------- */
 
-/* Adds the members listed by GET /cluster, because an older member's status does not list them. */
+/* Adds the members listed by GET /cluster, because Patroni's status does not list them. */
 static void on_cluster(void *arg, const struct http_result *result)
 {
     const struct request *request = arg;

@@ -106,7 +106,7 @@ static const struct {
     { STATUS("a", "details: {poolers: 1, pooler_risks: {}}"), 0, "" },
     { DETAILS("a", "pooler_risks: {auth_query: p}"), 3, "leader=warning(pooler-auth-query)" },
     { DETAILS("a", "pooler_risks: {search_path: p}"), 3, "leader=warning(pooler-search-path)" },
-    { STATUS("b", "pgvigil: {other_collations: app}"), 3, "members=warning(collation-version)" },
+    { ALARM("collation-version"), 3, "members=warning(collation-version)" },
     { STATUS("b", "details: null"), 4,
       "disk=unknown(not-checked) archive=unknown(not-checked) slots=unknown(not-checked)" },
 
@@ -179,7 +179,6 @@ static const struct {
     { ALARM("sync-stalled"), 1, "sync-standby=critical(sync-stalled)" },
     { ALARM("start-failed"), 1, "alarms=critical(start-failed)" },
     { ALARM("of-a-later-version"), 3, "alarms=warning(of-a-later-version)" },
-    { STATUS("b", "pgvigil: {alarm: uncoded}"), 3, "alarms=warning(alarm)" },
 
     { CERTIFICATE("not_after: 1002592000"), 0, "" },
     { CERTIFICATE("not_after: 1002591999"), 3, "certificates=warning(certificate-expiring)" },
