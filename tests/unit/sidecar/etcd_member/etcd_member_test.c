@@ -188,6 +188,7 @@ static void make_config(struct node *node)
                                     .scope = scope,
                                     .state_dir = node->state_dir,
                                     .etcd_socket = node->socket };
+    node->config.tree = json_pack("{s:{s:{s:s}}}", "pgvigil", "tls", "mode", "off");
     node->config.managed.name = node->name;
     node->config.managed.n = world.n;
     node->config.managed.data_dir = node->data_dir;
@@ -218,6 +219,7 @@ static void world_end(void)
         struct node *node = &world.nodes[at];
         node_kill(node);
         etcd_free(node->etcd);
+        json_decref(node->config.tree);
         source_free(node->accepting);
         close(node->api);
         free(world.members[at].peer_url);
