@@ -153,7 +153,7 @@ NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all pgbouncer,node-image)
 # Shards that start together in one tree build one after the other.
 MAKE_IN_TURN = mkdir -p $(PLAIN_BUILD) && flock -o $(PLAIN_BUILD)/lock $(MAKE) --no-print-directory BUILD=$(PLAIN_BUILD)
 
-integration: $(if $(filter debian-package,$(CASE)),deb)
+integration: $(if $(filter debian-package machines-%,$(CASE)),deb)
 	+@$(MAKE_IN_TURN) $(NODES)
 	BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run --resume $(CASE)
 

@@ -50,7 +50,7 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
          *(name for name in CASES if name.startswith("partition-")))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
-OWN_STAGE = ("debian-package",)
+OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew")
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
 FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
              "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")

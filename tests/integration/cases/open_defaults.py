@@ -73,7 +73,7 @@ def no_tls_mode(context):
     cluster.wait_healthy()
 
     configure(cluster, None)
-    for node in cluster.nodes:
+    for node in cluster.data:
         assert node.rest("/reload", "POST", {})[0] == 202
     wait_for("no alarm", lambda: not any({"plaintext", "restart-pending"} & set(n.alarms()) for n in cluster.data), 30)
     context.settle()

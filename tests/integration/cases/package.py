@@ -1,69 +1,22 @@
-"""The package of "make deb" on clean Debian 13 machines with systemd, installed as in docs/install/machines.md."""
-import os
-import pathlib
+"""The package of "make deb" on clean Debian 13 machines with systemd."""
 import re
-import shutil
 import signal
-import tempfile
 
 import yaml
 
-from lab.cluster import Cluster, Node, wait_for
-from lab.docker import CommandFailed, docker, run
+from lab.cluster import Cluster, wait_for
+from lab.docker import CommandFailed
+from lab.machine import INSTALL, Machine, base_image, with_package
 from lab.pooler import APP, APP_PASSWORD, PASSWORD, accept_poolers, create_app
 from lab.proc import SIDECAR
 
 from . import case, now, unharmed
 
-REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
-MACHINE = "pgvigil/debian-machine"
 PROGRAMS = ("pgvigilctl", "pgvigil-sidecar", "pgvigil-guard", "pgvigil-backup", "pgvigil-restore", "pgvigil-pooler",
             "pgvigil-upgrade", "pgvigil-controller")
-INSTALL = "apt-get install -y --no-install-recommends /root/pgvigil.deb"
-# systemd needs to mount file systems for the units' sandboxes.
-RIGHTS = ("--cap-add", "SYS_ADMIN", "--cap-add", "SYS_PTRACE", "--security-opt", "apparmor=unconfined",
-          "--cgroupns", "private", "--tmpfs", "/run", "--tmpfs", "/run/lock")
 
 
-class Machine(Node):
-    @property
-    def unit(self):
-        return "pgvigil-witness" if self.witness else "pgvigil"
-
-    def create(self):
-        docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
-               "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", *RIGHTS,
-               self.cluster.image)
-
-    def shell(self, script, **more):
-        return self.exec("bash", "-ec", script, user="root", timeout=120, **more)
-
-    def state(self):
-        return self.shell(f"systemctl is-enabled {self.unit} || :; systemctl is-active {self.unit} || :").split()
-
-    def logs(self, since=None):
-        return super().logs() + self.shell("journalctl --no-pager -o short-precise", check=False)
-
-
-def build(folder, *options):
-    run("env", "DOCKER_BUILDKIT=0", "docker", "build", *options, str(folder), timeout=900)
-
-
-def with_package(context, name, base, script):
-    """An image that has the package's file and in which the script has run."""
-    packages = list((REPOSITORY / os.environ.get("BUILD", "build")).glob("pgvigil_*.deb"))
-    assert len(packages) == 1, f'expected one package, found {packages}; run "make deb"'
-    image = f"pgvigil/{name}:{context.name}"
-    with tempfile.TemporaryDirectory() as folder:
-        shutil.copy(packages[0], f"{folder}/pgvigil.deb")
-        pathlib.Path(folder, "Dockerfile").write_text(
-            f"FROM {base}\nCOPY pgvigil.deb /root/\nRUN apt-get -o Acquire::Retries=3 update && {script}\n")
-        build(folder, "--force-rm", "-t", image)
-    context.more.append(lambda: docker("rmi", "-f", image, check=False))
-    return image
-
-
-def as_in_the_manual(node, config):
+def with_default_paths(node, config):
     accept_poolers(node, config)
     del config["pgvigil"]["state_dir"]
     if not node.witness:
@@ -72,7 +25,7 @@ def as_in_the_manual(node, config):
 
 
 def install(node):
-    wait_for(f"systemd on {node}", lambda: node.shell("systemctl is-active multi-user.target"), 60, 0.3)
+    node.wait_booted()
     node.shell(INSTALL)
     assert node.state() == ["disabled", "inactive"], "the installation started a member"
     node.shell(f"install -o {'etcd' if node.witness else 'postgres'} -m 600 /dev/stdin {node.config_path}",
@@ -127,10 +80,23 @@ def check_pooler(machine, primary):
     machine.shell("systemctl stop pgvigil-pooler")
 
 
+def check_files_at_installation(machine):
+    """An installation is silent about good files, prints what fails or is warned of, and succeeds."""
+    def warnings(change):
+        said = machine.shell(f"cp -a /etc/pgvigil /root/kept; cd /etc/pgvigil; {change}; dpkg --install /root/pgvigil.deb 2>&1;"
+                             " cp -a /root/kept/. .; rm -r /root/kept")
+        return said if "Warning" in said else ""
+
+    assert not warnings(":")
+    assert "pgvigil.tls.mode" in warnings("sed -i '/^  tls:/,+1d' pgvigil.yml")
+    said = warnings("sed -i '/^scope:/d' pgvigil.yml; echo 'mode: none' >pooler.yml")
+    assert "scope: missing" in said and "correct /etc/pgvigil/pooler.yml" in said, said
+
+
 def check_upgrade_and_removal(writer, primary):
     """Neither disturbs the primary, and a sidecar from the new package takes over under the old guard."""
     postmaster, began = primary.postmaster(), now()
-    primary.shell("dpkg --install /root/pgvigil.deb")
+    assert "Warning" not in primary.shell("dpkg --install /root/pgvigil.deb 2>&1")
     try:
         primary.shell("apt-get remove -y pgvigil")
         raise AssertionError("the package was removed under a running primary")
@@ -152,10 +118,9 @@ def debian_package(context):
     versions = " && ".join(f"{program} --version" for program in PROGRAMS)
     with_package(context, "debian-bare", "debian:trixie-slim",
                  f"{INSTALL} && {versions} && runuser -u postgres -- /usr/lib/pgvigil/pgbouncer --version")
-    build(REPOSITORY / "tests/package", "-t", MACHINE)
-    image = with_package(context, "debian-downloaded", MACHINE, f"{INSTALL} --download-only")
+    image = with_package(context, "debian-downloaded", base_image(), f"{INSTALL} --download-only")
 
-    cluster = context.cluster = Cluster(context.name, context.lane, ttl=5, image=image, edit=as_in_the_manual)
+    cluster = context.cluster = Cluster(context.name, context.lane, ttl=5, image=image, edit=with_default_paths)
     cluster.nodes = cluster.voters = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False),
                                       Machine(cluster, "w", 9, True)]
     cluster.make()
@@ -166,6 +131,7 @@ def debian_package(context):
     first = cluster.wait_healthy()
     assert "Sync Standby" in first.shell("pgvigilctl list")
     check_pooler(cluster.witness, first)
+    check_files_at_installation(cluster.witness)
     writer = context.load()
     check_upgrade_and_removal(writer, first)
 

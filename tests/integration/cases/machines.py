@@ -1,0 +1,254 @@
+"""A cluster that is installed with the commands of docs/install/machines.md, as its administrator and a stranger see it."""
+import base64
+import json
+import re
+import socket
+import ssl
+from unittest import mock
+
+import psycopg2
+
+from lab.cluster import PASSWORDS, Cluster, wait_for
+from lab.docker import CommandFailed, docker, run
+from lab.machine import INSTALL, REPOSITORY, Machine, base_image, with_package
+from lab.neighbor import Neighbor, capture, open_ports, request, unverified
+from scenarios.members import roles, scratch
+
+from . import case
+
+# The machines share one key, and n1 is also the administrator's.
+SSH = ("apt-get install -y --no-install-recommends openssh-server && ssh-keygen -q -N '' -t ed25519 -f /root/.ssh/id_ed25519"
+       " && cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys && echo StrictHostKeyChecking no >/root/.ssh/config")
+ROW, SETTING = "a-row-that-nobody-may-see", "a-key-in-the-settings"
+METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
+
+
+def from_manual(cluster, heading):
+    """The blocks of commands in a section, with the cluster's addresses."""
+    section = (REPOSITORY / "docs/install/machines.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    return [block.replace("10.0.0.", f"{cluster.subnet}.") for block in re.findall(r"```sh\n(.*?)```", section, re.S)]
+
+
+def printed_commands(said):
+    return "cd demo\n" + "".join(re.findall(r"^  ((?:scp|ssh) .*\n)", said + "\n", re.M))
+
+
+class Site:
+    """The machines, and a copy of the directory that init wrote."""
+
+    def __init__(self, context):
+        image = with_package(context, "debian-ssh", base_image(), f"{SSH} && {INSTALL}")
+        cluster = self.cluster = context.cluster = Cluster(context.name, context.lane, image=image)
+        cluster.nodes = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False), Machine(cluster, "w", 9, True)]
+        cluster.voters = list(cluster.nodes)
+        self.admin, self.scratch = cluster.nodes[0], scratch(context)
+        self.files = self.scratch / "demo"
+        cluster.make()
+        cluster.start()
+        for node in cluster.nodes:
+            node.wait_booted()
+
+        said = self.shell(*from_manual(cluster, "Write the configuration"))
+        start, check = from_manual(cluster, "Start the members")
+        assert printed_commands(said) == start
+        self.shell(start)
+        docker("cp", f"{self.admin.container}:/root/demo", str(self.scratch))
+        self.passwords = {file.stem: file.read_text().strip() for file in self.files.glob("private/*.password")}
+        assert len(self.passwords) == 5 and not self.secrets_in(said.encode())
+        logins = mock.patch.dict(PASSWORDS, postgres=self.passwords["superuser"])
+        logins.start()
+        context.more.append(logins.stop)
+        cluster.etcd = lambda *argv, **_: self.shell(
+            f"cd demo/admin; etcdctl --endpoints {cluster.witness.ip}:2379 --cacert ca.crt --cert tls.crt --key tls.key "
+            + " ".join(argv))
+        cluster.wait_healthy()
+        for node in cluster.nodes:
+            wait_for(f"a healthy report on {node}", lambda n=node: n.shell(check), 60, 1)
+            checked = node.shell(f"pgvigil-sidecar {'--witness' * node.witness} --check-config {node.config_path}")
+            assert len(checked.splitlines()) == 1, checked
+        connect, = from_manual(cluster, "Connect clients")
+        assert self.shell(f"cd demo; {connect.strip()} -Atc 'select pg_is_in_recovery()'") == "f"
+
+    def shell(self, script):
+        return self.admin.shell(f"cd /root; {script}")
+
+    def ctl(self, arguments):
+        return self.shell(f"cd demo/admin; pgvigilctl -c ctl.yml {arguments}")
+
+    def patronictl(self, *argv):
+        return run("env", "-C", str(self.files / "admin"), "patronictl", "-c", "ctl.yml", *argv)
+
+    def add_pooler(self, machine):
+        said = self.shell(f"pgvigilctl init demo --add --pooler p={machine.ip}")
+        setting, = re.findall(r"^  (pooler: .*)$", said, re.M)
+        for node in self.cluster.data:
+            node.shell(f"echo '{setting}' >>{node.config_path}; systemctl reload pgvigil")
+        self.shell(printed_commands(said))
+        self.cluster.wait_leader().sql("create role app login password 'app'")
+        wait_for("a verified login through the pooler", lambda: self.shell(
+            f"PGPASSWORD=app psql -Atc 'select 1' 'host={machine.ip} port=6432 user=app dbname=postgres"
+            " sslmode=verify-full sslrootcert=demo/ca.crt'"), 60, 0.5)
+        docker("cp", f"{self.admin.container}:/root/demo/p", str(self.files))
+
+    def basic(self):
+        return base64.b64encode(f"admin:{self.passwords['restapi']}".encode()).decode()
+
+    def secrets_in(self, content):
+        secrets = {**self.passwords, "basic": self.basic(), "row": ROW, "setting": SETTING, "key": "PRIVATE KEY"}
+        return {name for name, secret in secrets.items() if secret.encode() in content}
+
+
+def try_routes(site, node, port):
+    documented = re.findall(r"`(?:[A-Z]+) (/[\w/-]*)", (REPOSITORY / "docs/reference/rest.md").read_text())
+    assert {"/config", "/switchover", "/pgvigil/views"} <= set(documented)
+    leader, standby = roles(site.cluster)
+    body = json.dumps({"leader": leader.name, "candidate": standby.name, "ttl": 77, "name": "x", "force": True})
+    for tls in (None, unverified()) if port == 8008 else (None,):
+        assert request((node.ip, port), tls, "GET", "/metrics")[0] == 200
+        for path in sorted({path.replace("MEMBER", standby.name) for path in documented}):
+            for method in METHODS:
+                reads = method in METHODS[:3]
+                status, reply = request((node.ip, port), tls, method, path, None if reads else body)
+                assert not site.secrets_in(reply.encode()), (node, method, path)
+                assert reads or status in (0, 401, 403, 404, 405, 501), (node, port, method, path, status, reply)
+
+
+def try_etcd(site, node, port):
+    def as_holder_of(folder):
+        context = unverified()
+        context.load_cert_chain(site.files / folder / "tls.crt", site.files / folder / "tls.key")
+        return context
+
+    assert request((node.ip, port), as_holder_of("admin"), "GET", "/version")[0] == 200
+    for tls in (None, unverified(), as_holder_of("p/pooler")):
+        for method, path in (("GET", "/version"), ("GET", "/members"), ("POST", "/v3/kv/range"), ("POST", "/v3/kv/put")):
+            status, reply = request((node.ip, port), tls, method, path, '{"key": "eA=="}' if method == "POST" else None)
+            assert status == 0 or (tls is None and status == 400), (node, port, path, status, reply)
+
+
+def try_logins(_, node, port):
+    for user in ("postgres", "replicator", "rewinder", "pgvigil_pooler", "pgbouncer", "app"):
+        for more in ({"dbname": "postgres"}, {"dbname": "pgbouncer"}, {"replication": "true"}):
+            for sslmode in ("disable", "require"):
+                try:
+                    psycopg2.connect(host=node.ip, port=port, user=user, sslmode=sslmode, connect_timeout=10, **more)
+                except psycopg2.OperationalError as error:
+                    assert "timeout" not in str(error), error
+                    assert sslmode == "require" or "no password supplied" not in str(error), "a login without TLS"
+                else:
+                    raise AssertionError(f"{user} logged in at {node}:{port}")
+
+
+ATTEMPTS = {2379: try_etcd, 2380: try_etcd, 5432: try_logins, 6432: try_logins, 8008: try_routes, 8009: try_routes}
+
+
+def try_everything(site):
+    for node in site.cluster.nodes:
+        ports = open_ports(node) - {22}
+        assert ports == {2379, 2380, 8008} | ({6432, 8009} if node.witness else {5432}), (node, ports)
+        for port in ports:
+            ATTEMPTS[port](site, node, port)
+
+
+def state(site):
+    cluster = site.cluster
+    return ([cluster.key(name) for name in ("config", "leader", "failover", "history")], cluster.etcd("get", "x"),
+            site.ctl("operations"), [node.postmaster() for node in cluster.data])
+
+
+def seen_in(site, files):
+    return set().union(*(site.secrets_in(file.read_bytes()) for file in files))
+
+
+@case("machines-closed")
+def machines_closed(context):
+    """A neighbor without credentials changes nothing and reads no secret, and the traffic has no password and no row."""
+    site = Site(context)
+    cluster = site.cluster
+    site.add_pooler(cluster.witness)
+    first, second = roles(cluster)
+    first.sql(f"create table load (node text, lane int, number bigint, secret text default '{ROW}',"
+              " primary key (node, lane, number)); grant select on load to app")
+    writer = context.load()
+
+    with capture(cluster.nodes, site.scratch) as files:
+        site.ctl(f"edit-config --force -p 'archive_command=true {SETTING}'")
+        site.ctl(f"switchover --force --candidate {second}")
+        assert cluster.wait_leader(other_than=first) is second
+        writer.wait_writes()
+        cluster.wait_sync(standby=first)
+        assert ROW in site.shell(f"PGPASSWORD=app psql -h {cluster.witness.ip} -p 6432 -c 'table load limit 1' postgres app")
+        assert SETTING in site.patronictl("show-config")
+        site.patronictl("switchover", "--force", "--candidate", first.name)
+        assert cluster.wait_leader(other_than=second) is first
+        writer.wait_writes()
+        wait_for("a healthy report", lambda: cluster.witness.shell("pgvigilctl doctor"), 60, 1)
+    assert seen_in(site, files) == set()
+    for port in (2379, 2380, 5432, 8008):
+        assert run("tcpdump", "-c", "1", "-nr", str(files[0]), f"port {port} and greater 200"), f"no traffic on {port}"
+
+    before = state(site)
+    Neighbor(cluster).call(try_everything, site)
+    assert state(site) == before
+    assert not any(site.secrets_in(node.logs().encode()) & set(site.passwords) for node in cluster.nodes)
+
+    # The control: the same search finds what is sent in clear.
+    site.ctl("edit-config --force -s 'postgresql.pg_hba=[host all all all password, hostssl replication all all md5]'")
+    with capture(cluster.nodes, site.scratch) as files:
+        assert request((first.ip, 8008), None, "POST", "/reload", Authorization=f"Basic {site.basic()}")[0] == 403
+        wait_for("the secrets in the capture", lambda: second.shell(
+            f"PGPASSWORD=$(cat /etc/pgvigil/member/superuser.password) psql -c 'table load limit 1'"
+            f" 'host={first.ip} user=postgres sslmode=disable'") and seen_in(site, files) == {"basic", "superuser", "row"},
+            30, 0.5)
+    context.settle()
+
+
+def served_certificate(node, port):
+    """In DER. With TLS 1.3, etcd rejects a client without a certificate only after it has shown its own."""
+    with socket.create_connection((node.ip, port), 5) as plain:
+        if port in (5432, 6432):
+            plain.sendall(bytes.fromhex("0000000804d2162f"))  # SSLRequest
+            assert plain.recv(1) == b"S"
+        with unverified().wrap_socket(plain) as secure:
+            return secure.getpeercert(binary_form=True)
+
+
+def servers_of(cluster):
+    return [(node.postmaster(), node.pids(r"^\S*(etcd|pgbouncer) ")) for node in cluster.nodes]
+
+
+@case("machines-add-and-renew")
+def machines_add_and_renew(context):
+    """The commands that init prints add a member by its host name, and renew every certificate without a restart."""
+    site = Site(context)
+    cluster = site.cluster
+    site.add_pooler(cluster.witness)
+    writer = context.load()
+    third = Machine(cluster, "n3", 3, False)
+    third.create()
+    third.start()
+    cluster.nodes.insert(2, third)
+    third.wait_booted()
+    try:
+        site.shell(f"pgvigilctl init demo --add n3={site.admin.ip}")
+        raise AssertionError("two members got one address")
+    except CommandFailed as error:
+        assert site.admin.ip in error.said, error
+    site.shell(printed_commands(site.shell("pgvigilctl init demo --add n3=n3")))
+    wait_for("n3 to stream", lambda: third.rest("/replica?replication_state=streaming")[0] == 200, 90, 0.5)
+
+    servers, failures = servers_of(cluster), len(writer.failures)
+    site.shell(printed_commands(site.shell("pgvigilctl init demo --renew --days 900")))
+    for node in cluster.nodes:
+        node.shell(f"systemctl reload {node.unit}")
+    for node in cluster.nodes:
+        folders = dict.fromkeys([8008, *[5432] * (not node.witness), *[2379, 2380] * (node in cluster.voters)], f"{node}/member")
+        for port, folder in (folders | ({6432: "p/pooler"} if node.witness else {})).items():
+            renewed = ssl.PEM_cert_to_DER_cert(site.shell(f"cat demo/{folder}/tls.crt"))
+            wait_for(f"the new certificate at {node}:{port}",
+                     lambda n=node, p=port, r=renewed: served_certificate(n, p) == r, 30, 0.3)
+    writer.wait_writes()
+    assert len(writer.failures) == failures
+    assert servers_of(cluster) == servers
+    wait_for("a healthy report", lambda: site.ctl("doctor"), 60, 1)
+    context.settle()
