@@ -48,6 +48,7 @@ def debezium(context):
     context.load(lanes=1)
     old.sql("create table orders (id int primary key)")
     old.sql(recipe("sql"))
+    old.sql("alter role debezium password 'PASSWORD'")
     declaration = recipe("sh").replace("pgvigilctl", f"pgvigilctl -c {old.config_path}")
     old.exec("sh", "-c", declaration.replace("database: app", "database: postgres"))
     wait_synchronized(new, "debezium")
