@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "ctl/ctl.h"
+#include "ctl/init/configs.h"
 #include "ctl/init/next_steps.h"
 #include "ctl/init/site.h"
 
@@ -48,8 +49,10 @@ static enum err_code prepare_cluster(struct site *site, const struct ctl_args *a
     if (!file_is_absent(site->directory))
         return err_set(err, ERR_CONFLICT,
                        "%s exists, and init overwrites nothing; use --add or --renew for that "
-                       "cluster, or --directory for a new one",
-                       site->directory);
+                       "cluster, or --directory for a new one. To correct a cluster that has "
+                       "never formed, stop its members, remove %s and their files in " INSTALL_DIR
+                       ", and repeat the command",
+                       site->directory, site->directory);
     enum err_code code = site_generate(site, err);
     for (size_t i = 0; i < inventory->n && code == ERR_OK; i++)
         code = site_prepare_folder(site, &inventory->machines[i], err);

@@ -63,8 +63,8 @@ def capture(nodes: Sequence[Node], folder: pathlib.Path) -> Iterator[list[pathli
     files = [folder / f"{node}.pcap" for node in nodes]
     for file in files:
         file.unlink(missing_ok=True)
-    dumps = [subprocess.Popen(["nsenter", "-t", str(pid_of(node.container)), "-n", "tcpdump", "-i", "eth0", "-Z", "root",
-                               "-B", "65536", "-U", "-w", str(file)], stderr=subprocess.PIPE, text=True)
+    dumps = [subprocess.Popen(["nsenter", "-t", str(pid_of(node.container)), "-n", "tcpdump", "-i", "eth0",
+                               "-Z", "root", "-B", "65536", "-U", "-w", str(file)], stderr=subprocess.PIPE, text=True)
              for node, file in zip(nodes, files, strict=True)]
     try:
         wait_for("the first packets", lambda: all(file.stat().st_size > 100 for file in files), 30, 0.2)

@@ -1,4 +1,4 @@
-"""A cluster that is installed with the commands of docs/install/machines.md, as its administrator and a stranger see it."""
+"""A cluster installed with the commands of docs/install/machines.md, as its administrator and a stranger see it."""
 import base64
 import json
 import re
@@ -17,8 +17,9 @@ from scenarios.members import roles, scratch
 from . import case
 
 # The machines share one key, and n1 is also the administrator's.
-SSH = ("apt-get install -y --no-install-recommends openssh-server && ssh-keygen -q -N '' -t ed25519 -f /root/.ssh/id_ed25519"
-       " && cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys && echo StrictHostKeyChecking no >/root/.ssh/config")
+SSH = ("apt-get install -y --no-install-recommends openssh-server"
+       " && mkdir -p /root/.ssh && cd /root/.ssh && ssh-keygen -q -N '' -t ed25519 -f id_ed25519"
+       " && cp id_ed25519.pub authorized_keys && echo StrictHostKeyChecking no >config")
 ROW, SETTING = "a-row-that-nobody-may-see", "a-key-in-the-settings"
 METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
 
@@ -26,20 +27,21 @@ METHODS = ("GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE")
 def from_manual(cluster, heading):
     """The blocks of commands in a section, with the cluster's addresses."""
     section = (REPOSITORY / "docs/install/machines.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return [block.replace("10.0.0.", f"{cluster.subnet}.") for block in re.findall(r"```sh\n(.*?)```", section, re.S)]
+    return re.findall(r"```sh\n(.*?)```", section.replace("10.0.0.", f"{cluster.subnet}."), re.DOTALL)
 
 
 def printed_commands(said):
-    return "cd demo\n" + "".join(re.findall(r"^  ((?:scp|ssh) .*\n)", said + "\n", re.M))
+    return "cd demo\n" + "".join(re.findall(r"^  ((?:scp|tar) .*\n)", said + "\n", re.MULTILINE))
 
 
 class Site:
     """The machines, and a copy of the directory that init wrote."""
 
-    def __init__(self, context):
+    def __init__(self, context, mistakes=False):
         image = with_package(context, "debian-ssh", base_image(), f"{SSH} && {INSTALL}")
         cluster = self.cluster = context.cluster = Cluster(context.name, context.lane, image=image)
-        cluster.nodes = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False), Machine(cluster, "w", 9, True)]
+        cluster.nodes = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False),
+                         Machine(cluster, "w", 9, True)]
         cluster.voters = list(cluster.nodes)
         self.admin, self.scratch = cluster.nodes[0], scratch(context)
         self.files = self.scratch / "demo"
@@ -48,7 +50,10 @@ class Site:
         for node in cluster.nodes:
             node.wait_booted()
 
-        said = self.shell(*from_manual(cluster, "Write the configuration"))
+        init, = from_manual(cluster, "Write the configuration")
+        if mistakes:
+            self.begin_with_mistakes(init)
+        said = self.shell(init)
         start, check = from_manual(cluster, "Start the members")
         assert printed_commands(said) == start
         self.shell(start)
@@ -59,8 +64,8 @@ class Site:
         logins.start()
         context.more.append(logins.stop)
         cluster.etcd = lambda *argv, **_: self.shell(
-            f"cd demo/admin; etcdctl --endpoints {cluster.witness.ip}:2379 --cacert ca.crt --cert tls.crt --key tls.key "
-            + " ".join(argv))
+            f"cd demo/admin; etcdctl --endpoints {cluster.witness.ip}:2379 --cacert ca.crt --cert tls.crt"
+            f" --key tls.key {' '.join(argv)}")
         cluster.wait_healthy()
         for node in cluster.nodes:
             wait_for(f"a healthy report on {node}", lambda n=node: n.shell(check), 60, 1)
@@ -72,6 +77,18 @@ class Site:
     def shell(self, script):
         return self.admin.shell(f"cd /root; {script}")
 
+    def begin_with_mistakes(self, init):
+        """The files have a wrong address for n2, and one of them does not reach it. Ends as the advice says."""
+        second, wrong = self.cluster.nodes[1], f"{self.cluster.subnet}.77"
+        commands = printed_commands(self.shell(init.replace(second.ip, wrong))).replace(wrong, second.ip)
+        self.shell(f"rm demo/n2/member/tls.key; {commands}")
+        wait_for("the file in the log", lambda: "member/tls.key" in second.shell("journalctl -u pgvigil"), 30, 0.5)
+        wait_for("doctor to name the address", lambda: wrong in self.shell("pgvigilctl doctor || :"), 30, 1)
+        assert "remove demo" in self.shell(f"! {init.strip()} 2>&1")
+        for node in self.cluster.nodes:
+            node.shell(f"systemctl stop {node.unit}; rm -r /etc/pgvigil/pgvigil.yml /etc/pgvigil/member")
+        self.shell("rm -r demo")
+
     def ctl(self, arguments):
         return self.shell(f"cd demo/admin; pgvigilctl -c ctl.yml {arguments}")
 
@@ -80,7 +97,7 @@ class Site:
 
     def add_pooler(self, machine):
         said = self.shell(f"pgvigilctl init demo --add --pooler p={machine.ip}")
-        setting, = re.findall(r"^  (pooler: .*)$", said, re.M)
+        setting, = re.findall(r"^  (pooler: .*)$", said, re.MULTILINE)
         for node in self.cluster.data:
             node.shell(f"echo '{setting}' >>{node.config_path}; systemctl reload pgvigil")
         self.shell(printed_commands(said))
@@ -122,7 +139,8 @@ def try_etcd(site, node, port):
     assert request((node.ip, port), as_holder_of("admin"), "GET", "/version")[0] == 200
     for tls in (None, unverified(), as_holder_of("p/pooler")):
         for method, path in (("GET", "/version"), ("GET", "/members"), ("POST", "/v3/kv/range"), ("POST", "/v3/kv/put")):
-            status, reply = request((node.ip, port), tls, method, path, '{"key": "eA=="}' if method == "POST" else None)
+            body = '{"key": "eA=="}' if method == "POST" else None
+            status, reply = request((node.ip, port), tls, method, path, body)
             assert status == 0 or (tls is None and status == 400), (node, port, path, status, reply)
 
 
@@ -162,7 +180,7 @@ def seen_in(site, files):
 
 @case("machines-closed")
 def machines_closed(context):
-    """A neighbor without credentials changes nothing and reads no secret, and the traffic has no password and no row."""
+    """A neighbor without credentials changes nothing and reads no secret, and the traffic has no password or row."""
     site = Site(context)
     cluster = site.cluster
     site.add_pooler(cluster.witness)
@@ -177,7 +195,8 @@ def machines_closed(context):
         assert cluster.wait_leader(other_than=first) is second
         writer.wait_writes()
         cluster.wait_sync(standby=first)
-        assert ROW in site.shell(f"PGPASSWORD=app psql -h {cluster.witness.ip} -p 6432 -c 'table load limit 1' postgres app")
+        assert ROW in site.shell(
+            f"PGPASSWORD=app psql -h {cluster.witness.ip} -p 6432 -c 'table load limit 1' postgres app")
         assert SETTING in site.patronictl("show-config")
         site.patronictl("switchover", "--force", "--candidate", first.name)
         assert cluster.wait_leader(other_than=second) is first
@@ -198,8 +217,8 @@ def machines_closed(context):
         assert request((first.ip, 8008), None, "POST", "/reload", Authorization=f"Basic {site.basic()}")[0] == 403
         wait_for("the secrets in the capture", lambda: second.shell(
             f"PGPASSWORD=$(cat /etc/pgvigil/member/superuser.password) psql -c 'table load limit 1'"
-            f" 'host={first.ip} user=postgres sslmode=disable'") and seen_in(site, files) == {"basic", "superuser", "row"},
-            30, 0.5)
+            f" 'host={first.ip} user=postgres sslmode=disable'")
+            and seen_in(site, files) == {"basic", "superuser", "row"}, 30, 0.5)
     context.settle()
 
 
@@ -219,8 +238,8 @@ def servers_of(cluster):
 
 @case("machines-add-and-renew")
 def machines_add_and_renew(context):
-    """The commands that init prints add a member by its host name, and renew every certificate without a restart."""
-    site = Site(context)
+    """After a false start, init's commands add a member by host name, and renew certificates without a restart."""
+    site = Site(context, mistakes=True)
     cluster = site.cluster
     site.add_pooler(cluster.witness)
     writer = context.load()
@@ -242,7 +261,8 @@ def machines_add_and_renew(context):
     for node in cluster.nodes:
         node.shell(f"systemctl reload {node.unit}")
     for node in cluster.nodes:
-        folders = dict.fromkeys([8008, *[5432] * (not node.witness), *[2379, 2380] * (node in cluster.voters)], f"{node}/member")
+        ports = [8008, *[5432] * (not node.witness), *[2379, 2380] * (node in cluster.voters)]
+        folders = dict.fromkeys(ports, f"{node}/member")
         for port, folder in (folders | ({6432: "p/pooler"} if node.witness else {})).items():
             renewed = ssl.PEM_cert_to_DER_cert(site.shell(f"cat demo/{folder}/tls.crt"))
             wait_for(f"the new certificate at {node}:{port}",

@@ -83,8 +83,8 @@ def check_pooler(machine, primary):
 def check_files_at_installation(machine):
     """An installation is silent about good files, prints what fails or is warned of, and succeeds."""
     def warnings(change):
-        said = machine.shell(f"cp -a /etc/pgvigil /root/kept; cd /etc/pgvigil; {change}; dpkg --install /root/pgvigil.deb 2>&1;"
-                             " cp -a /root/kept/. .; rm -r /root/kept")
+        said = machine.shell(f"cp -a /etc/pgvigil /root/kept; cd /etc/pgvigil; {change};"
+                             " dpkg --install /root/pgvigil.deb 2>&1; cp -a /root/kept/. .; rm -r /root/kept")
         return said if "Warning" in said else ""
 
     assert not warnings(":")
