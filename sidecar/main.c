@@ -41,11 +41,25 @@ static void print_rules(void)
         printf("%zu %s\n", i + 1, decide_rule_name(i));
 }
 
+static enum err_code check_running_guards(const struct arguments *args, struct err *err)
+{
+    struct config *config;
+    auto_text struct text warnings = text_new(LIMIT_LOG_LINE); /* the report has them already */
+    enum err_code code = config_load(args->file, args->witness, false, &config, &warnings, err);
+    if (code != ERR_OK)
+        return code;
+    code = state_dir_check_guards(config, err);
+    config_free(config);
+    return code;
+}
+
 static int check_config(const struct arguments *args)
 {
     auto_text struct text report = text_new(LIMIT_FILE);
     struct err err;
     enum err_code code = settings_check(args->file, args->witness, &report, &err);
+    if (code == ERR_OK)
+        code = check_running_guards(args, &err);
     fputs(text_str(&report), stdout);
     if (code != ERR_OK)
         fprintf(stderr, "pgvigil-sidecar: %s\n", err.text);
@@ -111,7 +125,9 @@ static enum err_code prepare_startup(struct config *config, char ret_former_name
 {
     char host[LIMIT_URL];
     struct api_settings rest;
-    enum err_code code = state_dir_claim(config, err);
+    enum err_code code = state_dir_check_guards(config, err);
+    if (code == ERR_OK)
+        code = state_dir_claim(config, err);
     if (code == ERR_OK)
         code = rename_check(config, ret_former_name, err);
     if (code == ERR_OK)

@@ -12,7 +12,7 @@
 #include "base/file.h"
 #include "sidecar/guard_client/guard_client_internal.h"
 
-enum { ANSWER_MS = 500, SOCKET_TABLE_MAX = 16 << 20 };
+enum { ANSWER_MS = 500, ANSWER_MAX = 2 * PROTO_TEXT_MAX, SOCKET_TABLE_MAX = 16 << 20 };
 
 void guard_canonical_path(const char *path, char ret_path[LIMIT_PATH])
 {
@@ -95,19 +95,38 @@ static int connect_to(const char *socket_path)
     return take_fd(&fd);
 }
 
-enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance)
+/* Returns the connection, or -1. `identity` may be NULL, and `ret_answer` points into `buffer`. */
+static int observe(const char *socket_path, const struct proto_identity *identity,
+                   char buffer[ANSWER_MAX], struct frame *ret_answer)
 {
-    char buffer[2 * PROTO_TEXT_MAX];
-    const struct proto_identity identity = identity_of(instance->data_dir, instance->prefix);
-    struct frame_out out = frame_begin(buffer, sizeof(buffer), PROTO_VERSION, PROTO_OBSERVE, 0);
-    frame_put(&out, &identity, sizeof(identity));
+    struct frame_out out = frame_begin(buffer, ANSWER_MAX, PROTO_VERSION, PROTO_OBSERVE, 0);
+    if (identity != NULL)
+        frame_put(&out, identity, sizeof(*identity));
     auto_close int fd = connect_to(socket_path);
     if (fd < 0 || send(fd, buffer, frame_end(&out), MSG_NOSIGNAL) < 0)
-        return GUARD_SERVES_UNKNOWN;
-    ssize_t got = recv(fd, buffer, sizeof(buffer), 0);
+        return -1;
+    ssize_t got = recv(fd, buffer, ANSWER_MAX, 0);
+    return got > 0 && frame_parse(buffer, (size_t)got, ret_answer) ? take_fd(&fd) : -1;
+}
+
+bool guard_lacks_commands(const char *socket_path)
+{
+    char buffer[ANSWER_MAX];
+    struct frame answer;
+    struct proto_status status;
+    auto_close int fd = observe(socket_path, NULL, buffer, &answer);
+    return fd >= 0 && answer.header.type == PROTO_STATUS && frame_read_status(&answer, &status) &&
+           (status.flags & PROTO_HAS_COMMANDS) == 0;
+}
+
+enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance)
+{
+    char buffer[ANSWER_MAX];
+    const struct proto_identity identity = identity_of(instance->data_dir, instance->prefix);
     struct frame answer;
     struct proto_reply reply;
-    if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer))
+    auto_close int fd = observe(socket_path, &identity, buffer, &answer);
+    if (fd < 0)
         return GUARD_SERVES_UNKNOWN;
     if (answer.header.type == PROTO_REPLY && frame_read(&answer, &reply, sizeof(reply)))
         return reply.code == PROTO_OTHER_DATA    ? GUARD_SERVES_OTHER_DATA

@@ -26,7 +26,9 @@ void guard_canonical_path(const char *path, char ret_path[LIMIT_PATH]);
  * the guard serves another instance, the client's status becomes `fenced`. */
 void guard_client_set_identity(struct guard_client *client, const char *data_dir,
                                const char *prefix);
-/* Returns whether the guard serves `instance`, without displacing its sidecar. Older guards do not
- * know their instance, so their postmaster is inspected instead. */
+/* Returns whether the guard serves `instance`, without displacing its sidecar. A guard that no
+ * sidecar has bound accepts any, so only its postmaster proves GUARD_SERVES_THIS (E7). */
 enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance);
+/* True if a guard answers, and cannot run the subcommands of guard/commands.h. */
+bool guard_lacks_commands(const char *socket_path);
 bool guard_has_sidecar(const char *socket_path);

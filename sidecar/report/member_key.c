@@ -12,6 +12,9 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
+/* That of docs/internals/formats.md. The key's "version" is Patroni's, so it names no release. */
+enum { FORMAT_VERSION = 10 };
+
 static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
 {
     (void)snprintf(ret_url, LIMIT_URL, "%s://%s" REST_PATRONI, config_rest_scheme(config),
@@ -130,6 +133,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
     add_timeline_fork_point(machine->view, extras);
+    json_object_set_new(extras, "pgvigil_format", json_integer(FORMAT_VERSION));
     auto_json json_t *json = member_to_json(&member, extras);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);
@@ -143,7 +147,8 @@ void member_key_publish_witness(struct publish *publish, const struct config *co
 {
     char url[LIMIT_URL];
     set_api_url(config, url);
-    auto_json json_t *json = json_pack("{s:s,s:s}", "api_url", url, "version", PATRONI_VERSION);
+    auto_json json_t *json = json_pack("{s:s,s:s,s:i}", "api_url", url, "version", PATRONI_VERSION,
+                                       "pgvigil_format", FORMAT_VERSION);
     tls_report_to_json(&config->tls.use.report, json);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);

@@ -244,6 +244,40 @@ enum err_code state_dir_claim(struct config *config, struct err *err)
     return ERR_OK;
 }
 
+/* Returns the state directory in which this instance's guards would be running, or NULL. */
+static const char *find_existing_dir(const struct config *config, struct candidates *dirs)
+{
+    const char *data_dir = state_owner_data_dir(config);
+    if (is_configured(config, "pgvigil.state_dir"))
+        return config->state_dir;
+    if (data_dir == NULL)
+        return NULL;
+    default_state_dirs(data_dir, dirs);
+    if (file_exists(dirs->own))
+        return dirs->own;
+    if (state_dir_fallback_exists(data_dir))
+        return state_dir_fallback(data_dir, dirs->own, NULL) == ERR_OK ? dirs->own : NULL;
+    return may_use_shared_dir(dirs->shared, config) ? dirs->shared : NULL;
+}
+
+enum err_code state_dir_check_guards(const struct config *config, struct err *err)
+{
+    struct candidates dirs;
+    char postgres[LIMIT_PATH], etcd[LIMIT_PATH];
+    const char *dir = find_existing_dir(config, &dirs);
+    const char *sockets[] = { config->postgres_socket, config->etcd_socket,
+                              dir != NULL ? path_join(postgres, dir, "guard.sock") : NULL,
+                              dir != NULL ? path_join(etcd, dir, "etcd-guard.sock") : NULL };
+    for (size_t i = 0; i < sizeof(sockets) / sizeof(sockets[0]); i++)
+        if (sockets[i] != NULL && guard_lacks_commands(sockets[i]))
+            return err_set(err, ERR_REFUSED,
+                           "the guard at %s is older than pgvigil 0.5.0, or has no /proc; upgrade "
+                           "to 1.1.0 first, or stop every member and then start them with this "
+                           "release (docs/upgrading.md)",
+                           sockets[i]);
+    return ERR_OK;
+}
+
 void state_dir_keep_on_reload(const struct config *running, struct config *config)
 {
     if (!is_configured(config, "pgvigil.state_dir") && !is_configured(running, "pgvigil.state_dir"))

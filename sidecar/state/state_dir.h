@@ -11,5 +11,8 @@
  * loop runs. ERR_CONFLICT: a directory or guard belongs to another instance. ERR_INVALID: there is
  * no suitable directory. */
 enum err_code state_dir_claim(struct config *config, struct err *err);
+/* ERR_REFUSED if a running guard of this instance lacks its subcommands. Changes nothing, so it can
+ * precede state_dir_claim. Blocks. */
+enum err_code state_dir_check_guards(const struct config *config, struct err *err);
 /* On reload: applies the choices made for `running` to a newly loaded configuration. */
 void state_dir_keep_on_reload(const struct config *running, struct config *config);
