@@ -1,6 +1,5 @@
 #pragma once
-/* What "pgvigil-upgrade check" decides in addition as the chart's hook. The input is in variables,
- * which the program of an older image ignores:
+/* What "pgvigil-upgrade check" decides in addition as the chart's hook. The input is in variables:
  *   HOOK_WANTED     the images in the new values; set only in the hook
  *   HOOK_INSTALLED  those in the installed values
  *   HOOK_CLUSTER    the output of "pgvigilctl upgrade --check --cluster-only -f json"

@@ -152,7 +152,6 @@ etcd:
 
 # nodeSelector, tolerations, affinity and priorityClassName for the witness alone. Each replaces the top-level
 # value, even if it is empty. Example: {nodeSelector: {topology.kubernetes.io/zone: c}, tolerations: []}
-# `schedulingGate: false` is for a controller.image before 0.4.0 whose tag does not show that.
 witness: {}
 
 # The controller's ServiceAccount. The other pods do not use the Kubernetes API.

@@ -8,6 +8,7 @@ import tempfile
 
 import yaml
 
+from kubelab import images
 from kubelab.release import CHART
 from lab.docker import CommandFailed
 
@@ -71,9 +72,13 @@ def chart_copy():
 
 
 @contextlib.contextmanager
-def with_defaults_of(version):
+def with_defaults_of(version, keep_images=False):
+    """As `helm upgrade --reuse-values` renders the chart, with this release's images unless they are kept."""
+    values = yaml.safe_load((pathlib.Path(__file__).parent / "released-values" / f"{version}.yaml").read_text())
+    for part, image in () if keep_images else images.own().items():
+        values[part]["image"] = image
     with chart_copy() as chart:
-        shutil.copy(pathlib.Path(__file__).parent / "released-values" / f"{version}.yaml", chart / "values.yaml")
+        (chart / "values.yaml").write_text(yaml.safe_dump(values))
         yield chart
 
 

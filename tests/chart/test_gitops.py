@@ -17,12 +17,9 @@ def test_a_chart_version_alone_replaces_no_pod(release):
     assert all(pods(objects)[part] == before[part] for part in ("data", "witness", "controller", "pooler", "ready"))
 
 
-def test_the_witness_is_gated_only_if_the_controller_can_admit_it(release):
-    assert pods(render(release, {}))["witness"]["spec"]["schedulingGates"]
-    earlier = {"controller": {"image": "pgvigil/controller:0.3.0"}}
-    assert "schedulingGates" not in pods(render(release, earlier))["witness"]["spec"]
-    pinned = {"controller": {"image": "pgvigil/controller:ours"}, "witness": {"schedulingGate": False}}
-    assert "schedulingGates" not in pods(render(release, pinned))["witness"]["spec"]
+def test_the_witness_is_gated_whatever_the_former_value_says(release):
+    for values in ({}, {"witness": {"schedulingGate": False}}):
+        assert pods(render(release, values))["witness"]["spec"]["schedulingGates"]
 
 
 def test_new_volume_values_change_only_an_annotation(release):
@@ -35,16 +32,6 @@ def test_new_volume_values_change_only_an_annotation(release):
         "size": "20Gi", "storageClass": "fast", "limit": "1Ti", "thresholdPercent": 80, "stepPercent": 25}
     for volume in ("data", "wal", "etcd"):
         refused(release, {"storage": {volume: {"autoGrow": {"limit": "5Gi"}}}}, f"storage.{volume}.autoGrow")
-
-
-def test_a_controller_digest_is_old_while_it_runs_beside_an_ungated_witness(release):
-    old, new = ({"controller": {"image": f"pgvigil/controller@sha256:{digit * 64}"}} for digit in "12")
-    with chart_copy() as chart:
-        mock_lookup(chart, render(release, {**old, "witness": {"schedulingGate": False}}))
-        assert "schedulingGates" not in pods(render(release, old, chart))["witness"]["spec"]
-        assert pods(render(release, new, chart))["witness"]["spec"]["schedulingGates"]
-        mock_lookup(chart, render(release, new))
-        assert pods(render(release, new, chart))["witness"]["spec"]["schedulingGates"]
 
 
 def test_another_workload_identity_replaces_the_data_pods(release):

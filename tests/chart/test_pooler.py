@@ -95,7 +95,7 @@ def test_the_mode_must_be_chosen_and_stays_out_of_the_shared_file(release):
 
 def test_an_older_image_has_no_session_mode(release):
     session = {"enabled": True, "mode": "session"}
-    for image in ("pgvigil/sidecar:1.1.0", "pgvigil/sidecar:0.7.0", f"example.org/sidecar:1.0.0-x@sha256:{'0' * 64}"):
+    for image in ("pgvigil/sidecar:1.1.0", f"example.org/sidecar:1.1.0-x@sha256:{'0' * 64}"):
         refused(release, {"pooler": {**session, "image": image}}, "Set pooler.image")
         refused(release, {"pooler": session, "sidecar": {"image": image}}, "Set sidecar.image")
         render(release, {"pooler": {**ON["pooler"], "image": image}})

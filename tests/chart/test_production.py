@@ -2,7 +2,10 @@
 
 import json
 
-from rendering import EVERYTHING, one, pods, refused, render, settings
+import pytest
+
+from rendering import EVERYTHING, chart_copy, one, pods, refused, render, settings, with_defaults_of
+from soundness import containers
 
 
 def test_tuning(release):
@@ -100,11 +103,14 @@ def test_a_backup_is_not_resumed_unless_asked(release):
         assert line in json.dumps(render(release, {"backup": backup}))
 
 
-def test_images_of_0_5_0_keep_their_guard_against_a_second_import(release):
-    values = {"import": {"secret": "source", "databases": ["one"]}}
-    earlier = render(release, values | {part: {"image": f"pgvigil/{part}:0.5.0"} for part in ("sidecar", "controller")})
-    assert one(earlier, "ConfigMap", "shop-roles")["data"]["import"] == "true"
-    for objects, has, lacks in ((earlier, "done_file:", "application:"),
-                                (render(release, values), "application:", "done_file:")):
-        config = one(objects, "ConfigMap", "shop-config")["data"]["data.yml"]
-        assert has in config and lacks not in config
+@pytest.mark.parametrize("version", [None, "1.1.0"])
+@pytest.mark.parametrize(("restapi", "protected"), [
+    ({}, "true"), ({"authenticateConfig": False}, "true"), ({"anonymousConfig": True}, "false"),
+    ({"anonymousConfig": True, "authenticateConfig": True}, "true")])
+def test_only_anonymous_config_opens_the_settings(release, version, restapi, protected):
+    """Also with the values of 1.1.0, whose default was authenticateConfig=false."""
+    with with_defaults_of(version) if version else chart_copy() as chart:
+        templates = pods(render(release, {"restapi": restapi}, chart))
+    for part in ("data", "witness"):
+        (sidecar,) = (c for c in containers(templates[part]) if c["name"] == "sidecar")
+        assert [v["value"] for v in sidecar["env"] if v["name"] == "PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG"] == [protected]

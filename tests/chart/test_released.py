@@ -1,7 +1,9 @@
 """Checks of `helm upgrade --reuse-values`, which renders this chart with the defaults of the installed release."""
 
+import pytest
+
 from kubelab import images
-from rendering import refused, with_defaults_of
+from rendering import chart_copy, mock_lookup, one, pods, refused, render, with_defaults_of
 from soundness import ALL, BACKUP, ROLES, VOLUME, assert_sound, containers, load, workloads
 
 RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0")
@@ -26,9 +28,35 @@ def test_released_values_keep_their_images_until_they_are_set(release):
     values = {**VOLUME, "pooler": {"enabled": True, "mode": "transaction"}, "rolloutHook": {"enabled": True}}
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
     for version in RELEASES:
-        with with_defaults_of(version) as chart:
-            assert pgvigil_images(load(release, values, chart)) == {f"pgvigil/{p}:{version}" for p in images.own()}
+        with with_defaults_of(version, keep_images=True) as chart:
+            if version == "1.1.0":
+                assert pgvigil_images(load(release, values, chart)) == {f"pgvigil/{p}:{version}" for p in images.own()}
+            else:
+                refused(release, values, "needs pgvigil 1.1.0 or later", chart)
             assert pgvigil_images(load(release, values, chart, words)) == set(images.own().values())
+
+
+@pytest.mark.parametrize("part", ["sidecar", "controller", "etcd", "pooler"])
+def test_an_image_before_1_1_0_is_refused(release, part):
+    for tag in (":0.1.0", ":v0.7.0", ":1.0.0-etcd3.6", f":1.0.0@sha256:{'0' * 64}"):
+        refused(release, {part: {"image": f"r.test/{part}{tag}"}}, f"{part}.image")
+    for name in ("r.test/own:0.2.1", "r.test/own:1.0.01", "r.test/own:1.1.0", "r.test/own:11.0.0"):
+        render(release, {part: {"image": name}})
+
+
+@pytest.mark.parametrize(("label", "tag", "accepted"), [
+    ("1.0.0", "mine", False), ("0.1.0", "0.1.0", False), ("1.1.0", "0.7.0", False), ("1.1.0", "1.1.0", True)])
+def test_a_running_release_before_1_1_0_is_refused(release, label, tag, accepted):
+    installed = render(release, {})
+    one(installed, "StatefulSet", "shop")["metadata"]["labels"]["app.kubernetes.io/version"] = label
+    (sidecar,) = (c for c in containers(pods(installed)["data"]) if c["name"] == "sidecar")
+    sidecar["image"] = f"pgvigil/sidecar:{tag}"
+    with chart_copy() as chart:
+        mock_lookup(chart, installed)
+        if accepted:
+            render(release, {}, chart)
+        else:
+            refused(release, {}, "to 1.1.0 first", chart)
 
 
 def test_reused_values_lack_nothing(release):

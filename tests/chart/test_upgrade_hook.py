@@ -6,37 +6,27 @@ import pytest
 from rendering import one, render
 
 PROGRAMS = {
-    "pgvigilctl": 'case $* in --version) echo "pgvigilctl $RELEASE" ;;'
-                  ' *upgrade*) echo "$ANSWER"; [ -z "$ANSWER" ] ;; esac',
-    "pgvigil-upgrade": 'echo "pgvigil-upgrade $RELEASE $* with $HOOK_PGBACKREST"',
+    "pgvigilctl": 'echo "$ANSWER"; [ -z "$ANSWER" ]',
+    "pgvigil-upgrade": 'echo "pgvigil-upgrade $* with $HOOK_PGBACKREST from $HOOK_OLD_SYSTEM: $HOOK_CLUSTER"',
     "pgbackrest": 'echo "pgBackRest $*"',
-    "psql": 'echo "$SERVER"',
-    "pg_isready": "",
-    "pg_controldata": "",
-    "postgres": "echo 'postgres (PostgreSQL) 18.6'",
     "sleep": "",
     "ls": 'echo "${CONFIG-data.yml}"',
 }
 
 
-@pytest.mark.parametrize(("image", "state", "status", "said"), [
-    (":0.2.1", {"RELEASE": "0.6.0"}, 0, "0.6.0 check --to=18"),
-    (":mine", {"RELEASE": "1.1.0"}, 0, "with pgBackRest version"),
-    (":0.5.0", {"SERVER": "180006", "ANSWER": "not newer"}, 0, "already runs PostgreSQL 18"),
-    (":0.5.0", {}, 0, "0.5.0 check --to=18"),
-    ("@sha256:" + "5" * 64, {"ANSWER": "the cluster is paused"}, 1, "Obstacle: the cluster is paused"),
-    (":mine", {"SYSTEM": "debian 12"}, 1, "Another C library"),
-    (":mine", {"CONFIG": ""}, 0, "not installed yet"),
-    (":mine", {"CONFIG": "", "SYSTEM": "debian 12"}, 1, "Another C library"),
+@pytest.mark.parametrize(("state", "said"), [
+    ({}, "pgvigil-upgrade check --to=18"),
+    ({}, "with pgBackRest version"),
+    ({"ANSWER": "the cluster is paused"}, ": the cluster is paused"),
+    ({"CONFIG": ""}, "not installed yet"),
+    ({"CONFIG": "", "SYSTEM": "debian 12"}, "from debian 12"),
 ])
-def test_the_hook_goes_by_the_version_of_the_programs(release, tmp_path, image, state, status, said):
-    objects = render(release, {"sidecar": {"image": f"registry.test/sidecar{image}"},
-                               "postgres": {"image": "postgres:18.6-trixie"},
+def test_the_hook_passes_its_findings_to_the_check(release, tmp_path, state, said):
+    objects = render(release, {"postgres": {"image": "postgres:18.6-trixie"},
                                "backup": {"enabled": True, "volume": {"size": "1Gi"}},
                                "upgrade": {"from": "postgres:17.10-trixie"}})
     pod = one(objects, "Job", "shop-upgrade-check")["spec"]["template"]["spec"]
-    state = {"RELEASE": "0.5.0", "SERVER": "170010", "SYSTEM": "debian 13", "PGPASSWORD": "secret",
-             "PATH": f"{tmp_path}:/usr/bin:/bin", **state}
+    state = {"SYSTEM": "debian 13", "PATH": f"{tmp_path}:/usr/bin:/bin", **state}
     (tmp_path / "version").write_text(f"17 {state['SYSTEM']}\n")
     (tmp_path / "new-version").write_text("18 debian 13\n")
     for name, text in PROGRAMS.items():
@@ -48,9 +38,9 @@ def test_the_hook_goes_by_the_version_of_the_programs(release, tmp_path, image, 
         for path in ("/previous", "/usr/pgsql-previous", "/run/pgvigil", "/opt/pgbackrest/bin"):
             script = script.replace(path, str(tmp_path))
         variables = {entry["name"]: entry.get("value", "") for entry in container["env"]}
-        return subprocess.run([shell, flags, script.replace("$$", "$"), *arguments], env=variables | state,
+        return subprocess.run([shell, flags, script, *arguments], env=variables | state,
                               capture_output=True, text=True, timeout=60, check=False)
 
     assert run(pod["initContainers"][-1]).returncode == 0
     result = run(pod["containers"][0])
-    assert result.returncode == status and said in result.stdout, result.stdout + result.stderr
+    assert result.returncode == 0 and said in result.stdout, result.stdout + result.stderr

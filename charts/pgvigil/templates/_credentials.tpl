@@ -14,8 +14,8 @@
 - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
 {{- end }}
 
-{{/* The controller recognizes a pod that can rotate passwords by this volume's name. Only the sidecar mounts it, and the
-     mode must not depend on fsGroup. `only`: the one key that the pod gets. */}}
+{{/* A controller of 1.1.0 rotates passwords only if each pod has a volume of this name. Only the sidecar mounts it, and
+     the mode must not depend on fsGroup. `only`: the one key that the pod gets. */}}
 {{- define "pgvigil.passwordVolume" -}}
 - name: pgvigil-passwords
   secret:

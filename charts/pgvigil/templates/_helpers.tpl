@@ -250,14 +250,6 @@ affinity:
           labelSelector: {{ . | nindent 12 }}
       {{- end }}
     {{- end }}
-  {{- if and .after (eq $kind "required") }}
-  # Without a scheduling gate, this delays the witness until the second data pod has a node.
-  podAffinity:
-    requiredDuringSchedulingIgnoredDuringExecution:
-      - topologyKey: kubernetes.io/os
-        labelSelector:
-          matchLabels: {statefulset.kubernetes.io/pod-name: {{ .after }}}
-  {{- end }}
 {{- end }}
 {{- with .root.Values.spreadOver }}
 {{- /* A client-side apply would merge two constraints with the same key. */}}

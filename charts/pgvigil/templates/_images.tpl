@@ -73,7 +73,24 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Non-empty for the image of a release before 0.6.0, which `--reuse-values` keeps. */}}
-{{- define "pgvigil.isEarlierImage" -}}
-{{- regexFind `:v?0\.[1-5]\.[0-9]+` . }}
+{{/* Programs before 1.1.0 can run neither with this chart nor beside its images. Only the numbers of actual releases count,
+     because other tags can be the user's own. */}}
+{{- define "pgvigil.refuseOldRelease" -}}
+{{- $old := ":v?(0[.][1-7]|1[.]0)[.]0([-_+][^/]*|@.*)?$" }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
+{{- $installed := list (printf ":%s" (dig "metadata" "labels" "app.kubernetes.io/version" "" $set)) }}
+{{- range dig "spec" "template" "spec" "initContainers" list $set }}
+{{- if eq .name "sidecar" }}{{ $installed = append $installed .image }}{{ end }}
+{{- end }}
+{{- range $installed }}
+{{- with regexFind $old . }}
+{{- fail (printf "this cluster runs pgvigil %s, which cannot run beside %s. Upgrade the chart and its images to 1.1.0 first, or uninstall the release and install it again on the kept volumes and Secrets; see docs/upgrading.md" (trimPrefix ":" .) $.Chart.AppVersion) }}
+{{- end }}
+{{- end }}
+{{- range $part := list "sidecar" "controller" "etcd" "pooler" }}
+{{- $image := get (get $.Values $part | default dict) "image" | default "" }}
+{{- if regexMatch $old $image }}
+{{- fail (printf "%s.image %q: this chart needs pgvigil 1.1.0 or later. Set the image of %s, or upgrade with --reset-then-reuse-values. If that tag is your own, choose another" $part $image $.Chart.AppVersion) }}
+{{- end }}
+{{- end }}
 {{- end }}

@@ -9,13 +9,9 @@
 method: import
 import:
   uri_file: {{ printf "/etc/pgvigil-import/%s" (.Values.import.key | default "uri") | quote }}
-  {{- $earlier := include "pgvigil.isEarlierImage" .Values.sidecar.image }}
-  {{- if $earlier }}
-  done_file: /etc/pgvigil/roles/imported
-  {{- end }}
   {{- with .Values.import.databases }}
   databases: {{ toJson . }}
-  {{- with and (not $earlier) $.Values.postgresql.database }}
+  {{- with $.Values.postgresql.database }}
   application: {{ dict "database" . "role" (include "pgvigil.appRole" $) | toJson }}
   {{- end }}
   {{- else }}

@@ -9,7 +9,7 @@
 {{- $image := .Values.pooler.image | default .Values.sidecar.image }}
 {{- if not .Values.pooler.mode }}
 {{- fail "pooler.mode is missing. Set it to session, which suits every application but reconnects clients in a switchover. Set it to transaction, as releases before 1.2.0 behaved, only if no client keeps state between transactions, such as SET, temporary tables or LISTEN" }}
-{{- else if and (eq .Values.pooler.mode "session") (regexMatch `:v?(0\.[0-9]+|1\.[01])\.[0-9]+[^/]*$` $image) }}
+{{- else if and (eq .Values.pooler.mode "session") (regexMatch `:v?1\.1\.[0-9]+[^/]*$` $image) }}
 {{- fail (printf "pooler.mode: the image %s has only transaction mode. Set %s to that of release 1.2.0 or later" $image (ternary "sidecar.image" "pooler.image" (empty .Values.pooler.image))) }}
 {{- end }}
 {{- .Values.pooler.mode }}

@@ -2,6 +2,7 @@
 {{- define "pgvigil.refuse" -}}
 {{- include "pgvigil.refuseNames" . }}
 {{- include "pgvigil.refuseCredentials" . }}
+{{- include "pgvigil.refuseOldRelease" . }}
 {{- $parts := list "postgres" "sidecar" "etcd" "controller" }}
 {{- if (.Values.pooler).image }}{{ $parts = append $parts "pooler" }}{{ end }}
 {{- range $part := $parts }}

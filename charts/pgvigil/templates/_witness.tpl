@@ -20,23 +20,6 @@ pgvigil:
 bootstrap: {dcs: {{ pick (include "pgvigil.settings" . | fromYaml) "ttl" | toJson }}}
 {{- end }}
 
-{{/* Empty for a controller image of a release that cannot lift the scheduling gate, as --reuse-values keeps it.
-     A digest has no version, but is old if it already runs beside a witness without the gate. */}}
-{{- define "pgvigil.controllerManagesWitness" -}}
-{{- $image := include "pgvigil.image" (dict "root" . "image" .Values.controller.image) }}
-{{- $old := regexMatch ":v?0[.][123][.]0([-_@]|$)" $image }}
-{{- if kindIs "bool" (.Values.witness).schedulingGate }}
-{{- $old = not .Values.witness.schedulingGate }}
-{{- else if and (not $old) (contains "@" $image) }}
-{{- $witness := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-witness" (include "pgvigil.fullname" .)) }}
-{{- $controller := lookup "apps/v1" "Deployment" .Release.Namespace (printf "%s-controller" (include "pgvigil.fullname" .)) }}
-{{- if and $witness $controller }}
-{{- $old = and (not $witness.spec.template.spec.schedulingGates) (eq $image (first $controller.spec.template.spec.containers).image) }}
-{{- end }}
-{{- end }}
-{{- if not $old }}true{{ end }}
-{{- end }}
-
 {{- define "pgvigil.witnessTemplate" -}}
 metadata:
   labels:
@@ -54,17 +37,14 @@ spec:
   subdomain: {{ include "pgvigil.fullname" . }}
   automountServiceAccountToken: false
   enableServiceLinks: false
-  {{- if include "pgvigil.controllerManagesWitness" . }}
   # The controller lifts this once both voting data pods have nodes, so that the witness cannot take theirs.
   schedulingGates:
     - name: pgvigil/witness
-  {{- end }}
   {{- /* A deleted witness stays while etcd needs its vote. Deleting a namespace waits for half of this period. */}}
   terminationGracePeriodSeconds: 120
   securityContext: {{ include "pgvigil.podSecurity" . | nindent 4 }}
   {{- /* It may share a node with a data pod that has no vote. */}}
-  {{- include "pgvigil.affinity" (dict "root" . "part" "witness" "components" (list "data" "witness") "apart" (include "pgvigil.dataVoterSelector" .)
-      "after" (and (not (include "pgvigil.controllerManagesWitness" .)) (printf "%s-1" (include "pgvigil.fullname" .)))) | nindent 2 }}
+  {{- include "pgvigil.affinity" (dict "root" . "part" "witness" "components" (list "data" "witness") "apart" (include "pgvigil.dataVoterSelector" .)) | nindent 2 }}
   {{- include "pgvigil.placement" (dict "root" . "part" "witness") | nindent 2 }}
   {{- /* It has no volume, so it can leave a lost node early. */}}
   tolerations:

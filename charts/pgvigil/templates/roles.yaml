@@ -9,11 +9,4 @@ metadata:
   labels: {{ include "pgvigil.labels" . | nindent 4 }}
 data:
   roles.json: {{ toJson $declared | quote }}
-  {{- if include "pgvigil.isEarlierImage" .Values.controller.image }}
-  {{- if include "pgvigil.import" . }}
-  import: "true"
-  {{- else if include "pgvigil.restore" . }}
-  restore: "true"
-  {{- end }}
-  {{- end }}
 {{ end -}}

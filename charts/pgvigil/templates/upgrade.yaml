@@ -59,10 +59,6 @@ spec:
               if files=$(ls /etc/pgvigil/config) && [ -z "$files" ] && [ "$old_system" = "$new_system" ]; then
                 exec touch /previous/not-installed
               fi
-              case $(pgvigilctl --version) in *" 0.5."*)
-                {{- .Files.Get "files/ask-leader-0.5.sh" | replace "$" "$$" | trim | nindent 16 }}
-                exit
-              esac
               for _ in 1 2; do
                 pgvigilctl -c /etc/pgvigil/config/data.yml upgrade --to "$new" --check --cluster-only -f json "$@" \
                   >/previous/cluster.json && break
@@ -98,9 +94,6 @@ spec:
                 echo "Nothing was rehearsed, because the cluster is not installed yet."
                 exit
               fi
-              case $(/run/pgvigil/pgvigil-upgrade --version) in *" 0.5."*)
-                {{- print (include "pgvigil.findPrograms" .) "\n" (.Files.Get "files/rehearse-0.5.sh") | replace "$" "$$" | trim | nindent 16 }}
-              esac
               cd /usr/pgsql-previous
               set -a
               read -r _ HOOK_OLD_SYSTEM <version

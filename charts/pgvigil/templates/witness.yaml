@@ -18,12 +18,8 @@ spec:
   progressDeadlineSeconds: 86400
   strategy:
     type: RollingUpdate
-    {{- if include "pgvigil.controllerManagesWitness" . }}
     # A new template only adds a gated pod. The running witness stays until the controller removes it.
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
-    {{- else }}
-    rollingUpdate: {maxSurge: 0, maxUnavailable: 1}
-    {{- end }}
   selector:
     matchLabels:
       {{- include "pgvigil.selector" . | nindent 6 }}
