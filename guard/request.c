@@ -93,8 +93,11 @@ static void handle_deadline_request(struct guard *guard, struct frame *request,
 static void handle_suspend_request(struct guard *guard, struct frame *request,
                                    struct answer *answer)
 {
-    struct proto_suspend body = { 0 };
-    (void)frame_read(request, &body, sizeof(body)); /* older sidecars send no cookie */
+    struct proto_suspend body;
+    if (!frame_read(request, &body, sizeof(body))) {
+        answer_set(answer, PROTO_INVALID, "truncated suspend request");
+        return;
+    }
     struct guard_cookie cookie = { body.lease_id, body.create_revision };
     bool was_suspended = guard->deadline.fencing_suspended;
     answer_set_verdict(answer, deadline_suspend(&guard->deadline, os_now(), cookie));

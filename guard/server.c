@@ -136,15 +136,10 @@ static bool server_check_identity(struct server *server, const struct proto_iden
     return false;
 }
 
-/* Makes the new connection the sidecar's, and disconnects the previous one. An older version sends
- * no `identity` to prove its instance, so it may not displace a sidecar that sent one. */
+/* Makes the new connection the sidecar's, and disconnects the previous one. */
 static bool server_admit_sidecar(struct server *server, uint16_t version,
                                  const struct proto_identity *identity)
 {
-    if (identity == NULL && server->sidecar_fd >= 0 && server->sidecar_identified) {
-        server_refuse_handshake(server, PROTO_REFUSED, "a sidecar of a newer version is connected");
-        return false;
-    }
     char frame[SERVER_SMALL_FRAME];
     const struct proto_welcome welcome = { .started_ms = server->started_ms };
     size_t len =
@@ -157,11 +152,8 @@ static bool server_admit_sidecar(struct server *server, uint16_t version,
         server_fence_old_sidecar(server);
     server->sidecar_fd = server->handshake_fd;
     server->handshake_fd = -1;
-    server->sidecar_identified = identity != NULL;
-    if (identity != NULL) {
-        server->bound = true;
-        server->identity = *identity;
-    }
+    server->bound = true;
+    server->identity = *identity;
     server->version = version;
     server->full = false;
     server->status_sent = false;
@@ -197,12 +189,13 @@ bool server_handshake(struct server *server, const struct proto_status *status, 
         server_refuse_handshake(server, PROTO_REFUSED, "unsupported protocol version");
         return false;
     }
-    struct proto_identity identity;
-    bool identified = frame_read(&hello, &identity, sizeof(identity));
-    if (identified && !server_check_identity(server, &identity))
+    struct proto_identity identity = { 0 }; /* only an observer may omit it unchecked */
+    bool checked =
+        frame_read(&hello, &identity, sizeof(identity)) || hello.header.type == PROTO_HELLO;
+    if (checked && !server_check_identity(server, &identity))
         return false;
     if (hello.header.type == PROTO_HELLO)
-        return server_admit_sidecar(server, version, identified ? &identity : NULL);
+        return server_admit_sidecar(server, version, &identity);
     if (hello.header.type == PROTO_OBSERVE) {
         size_t len = server_build_frame(buffer, sizeof(buffer), version, PROTO_STATUS, status,
                                         sizeof(*status));

@@ -20,7 +20,6 @@ struct server {
     uint16_t version; /* protocol version negotiated with the sidecar */
     int64_t started_ms;
     bool bound; /* a sidecar has set `identity`, which is then fixed for the guard's lifetime */
-    bool sidecar_identified;
     struct proto_identity identity;
     bool full; /* the socket buffer is full; wait for POLLOUT */
     bool status_sent;

@@ -34,7 +34,7 @@ enum proto_type {
     PROTO_STATUS,   /* guard: proto_status; sent on every change, ahead of the related reply */
     PROTO_REPLY,    /* guard: proto_reply, text */
     PROTO_DEADLINE, /* sidecar: proto_deadline */
-    PROTO_SUSPEND,  /* sidecar: optional proto_suspend; suspends fencing in a pause (L8) */
+    PROTO_SUSPEND,  /* sidecar: proto_suspend; suspends fencing in a pause (L8) */
     PROTO_START,    /* sidecar: proto_start, argv, env, cwd */
     PROTO_SIGNAL,   /* sidecar: proto_signal */
     PROTO_KILL,     /* sidecar: kill the child and all its descendants */
@@ -46,9 +46,9 @@ enum proto_type {
     PROTO_EXIT,        /* guard: proto_exit */
     PROTO_FENCED,      /* guard: another sidecar has taken over; the last frame (L7) */
     PROTO_LOCK,        /* sidecar: lock the data directory (G3) */
-    PROTO_FAILURE,     /* guard: proto_failure, after the status; older sidecars ignore it */
+    PROTO_FAILURE,     /* guard: proto_failure, after the status */
     /* Sidecar: proto_watchdog, repeated to ping the device (G4). The reply is PROTO_SYSTEM if the
-     * device does not work, and PROTO_INVALID from older guards. */
+     * device does not work. */
     PROTO_WATCHDOG,
     PROTO_TYPE_MAX,
 };
@@ -162,8 +162,7 @@ struct proto_failure {
     char text[PROTO_FAILURE_MAX];
 };
 
-/* Optional body of HELLO and OBSERVE. The values are SHA-256 hashes, because older guards accept a
- * handshake of at most 256 bytes. */
+/* The body of HELLO, and optionally of OBSERVE. The values are SHA-256 hashes. */
 struct proto_identity {
     unsigned char data_dir[32];
     unsigned char scope[32];

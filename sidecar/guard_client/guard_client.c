@@ -197,7 +197,6 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->stop_by = (struct mono){ reported.stop_by_ms };
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
     status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
-    status->has_commands = (reported.flags & PROTO_HAS_COMMANDS) != 0;
     status->log_blocked = (reported.flags & PROTO_LOG_BLOCKED) != 0;
     status->log_lines_dropped = reported.log_lines_dropped;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;

@@ -46,7 +46,6 @@ struct guard_status {
     bool watchdog_armed;        /* the watchdog device is armed (G4) */
     bool log_blocked;           /* the guard's stderr accepts nothing */
     uint64_t log_lines_dropped; /* by this guard */
-    bool has_commands;          /* those of guard/commands.h */
     struct mono guard_since;    /* the guard's start time; a new value means a new guard */
     int guard_pid;              /* 0 if the guard is in another PID namespace (another container) */
     unsigned disconnect_count;  /* number of times that the connection was lost */

@@ -12,7 +12,6 @@
 #include "base/text.h"
 #include "cluster/tested.h"
 #include "settings/config.h"
-#include "sidecar/guard_client/old_guard.h"
 #include "json/json.h"
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
@@ -406,10 +405,8 @@ static void start_call(struct tools *tools, struct tool_call *call)
     run->call = call;
     run->output = text_new(LIMIT_PROCESS_OUTPUT);
     tools->run = run;
-    const char *const *argv = (const char *const *)call->argv, *script[OLD_GUARD_ARGV_MAX];
     const struct guard_run request = {
-        .argv =
-            guard_client_status(tools->guard)->has_commands ? argv : old_guard_argv(argv, script),
+        .argv = (const char *const *)call->argv,
         .env = (const char *const *)call->env,
         .cwd = "/",
         .deadline = call->deadline,

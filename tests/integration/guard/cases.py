@@ -411,7 +411,7 @@ def lock_without_a_child(world):
 def lift_takes_the_deadline_away(world):
     """L8: lifted, the child outlives the deadline; an offer ends the lift."""
     _, sidecar = primary(world, 400)
-    check(sidecar.ask(wire.LIFT)[0] == OK and sidecar.status.lifted, 'lift')
+    check(sidecar.lift()[0] == OK and sidecar.status.lifted, 'lift')
     pids = world.tree_pids()
     time.sleep(0.5)
     check(len(alive(pids)) == 7 and not sidecar.status.has_deadline, 'alive')

@@ -8,7 +8,7 @@ A, B = b'a' * 32, b'b' * 32
 def instance_of_another_directory_or_scope_is_refused(world):
     guard = world.guard()
     rightful = guard.sidecar(identity=A + A)
-    for identity, code in ((B + A, wire.OTHER_DATA), (A + B, wire.OTHER_SCOPE), (b'', wire.REFUSED)):
+    for identity, code in ((B + A, wire.OTHER_DATA), (A + B, wire.OTHER_SCOPE), (b'', wire.OTHER_DATA)):
         other = guard.sidecar(identity=identity)
         check(other.status is None and other.replies[0][0] == code, other.replies)
         check(rightful.deadline(5000)[0] == wire.OK and not rightful.fenced, 'the rightful sidecar was fenced')
@@ -16,7 +16,6 @@ def instance_of_another_directory_or_scope_is_refused(world):
     check(successor.status and rightful.until(lambda: rightful.fenced), 'the same instance must take over')
     successor.close()
     check(guard.sidecar(identity=B + A).status is None, 'accepted while the rightful sidecar restarts')
-    check(guard.sidecar().status, 'a downgraded sidecar was refused')
 
 
 CASES = [instance_of_another_directory_or_scope_is_refused]

@@ -136,7 +136,7 @@ def deadline_with_a_hundred_backends(world):
         time.sleep(0.1)
     sidecar = postgres.sidecar
     # The deadline moves forward only: a lift (L8) makes room for a near one.
-    check(sidecar.ask(wire.LIFT)[0] == OK, 'lift')
+    check(sidecar.lift()[0] == OK, 'lift')
     count = len(postgres.processes())
     check(sidecar.deadline(300)[0] == OK, 'deadline')
     deadline = sidecar.status.deadline_ms

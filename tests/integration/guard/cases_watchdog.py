@@ -51,7 +51,7 @@ def watchdog_expires_before_the_lease(world):
 def watchdog_is_disarmed_by_a_pause(world):
     device, _, sidecar = armed_primary(world, 20000)
     with device.file:
-        sidecar.ask(wire.LIFT)
+        sidecar.lift()
         check(sidecar.until(lambda: not sidecar.status.watchdog_armed) and device.read() == b'V', 'not disarmed')
         sidecar.deadline(20000)
         check(sidecar.status.watchdog_armed and device.read().startswith(b'Ctimeout=2\n1'), 'not armed again')

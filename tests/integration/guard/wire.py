@@ -116,6 +116,9 @@ class Sidecar:
     def deadline(self, in_ms, lease=7, revision=3):
         return self.ask(DEADLINE, struct.pack('<qqq', now_ms() + in_ms, lease, revision))
 
+    def lift(self):
+        return self.ask(LIFT, struct.pack('<qq', 0, 0))
+
     @staticmethod
     def start_body(argv, primary=False, lease=0, revision=0, env=(), cwd='/'):
         return (struct.pack('<qqIIII', lease, revision, primary, len(argv), len(env), 0) +
