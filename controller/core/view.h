@@ -36,7 +36,6 @@ struct pod {
     char revision[LIMIT_LABEL];            /* controller-revision-hash */
     char claims[LIMIT_CLAIMS];             /* its own PersistentVolumeClaims, space-separated */
     char pending[LIMIT_PENDING]; /* the scheduler's message if it is unschedulable, else "" */
-    bool password_files;         /* its sidecar follows changes of <release>-credentials */
     bool mounts_certificate;     /* it has a volume for <release>-server */
     bool pooler;                 /* a kind of COMPONENT_OTHER */
     bool gated;                  /* the controller has not lifted its scheduling gate yet */

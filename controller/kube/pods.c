@@ -161,8 +161,6 @@ static void read_volumes(const json_t *spec, struct pod *pod)
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
         pod->mounts_certificate |=
             text_equal(json_text_at_path(volume, "secret.secretName"), text_str(&certificate));
-        pod->password_files |=
-            strcmp(json_string_or_empty(volume, "name"), "pgvigil-passwords") == 0;
         const char *name = json_text_at_path(volume, "persistentVolumeClaim.claimName");
         /* Never truncate a name, because the result could name another claim. */
         bool fits = names.len + strlen(name) + 2 < sizeof(pod->claims);

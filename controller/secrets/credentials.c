@@ -42,10 +42,10 @@ json_t *credentials_updates(const struct credentials_input *input)
     for (size_t i = 0; i < OWN_KEYS; i++) {
         auto_free char *own = credentials_password(input->own, keys[i]);
         auto_free char *wanted = credentials_password(input->existing, keys[i]);
-        if (own != NULL && (wanted == NULL || input->keep || text_equal(own, wanted)))
+        if (own != NULL && (wanted == NULL || text_equal(own, wanted)))
             continue;
         /* A removed key gets a new password. An unusable value is reverted to the previous one. */
-        if (wanted == NULL && (input->keep || json_object_get(input->own, keys[i]) != NULL))
+        if (wanted == NULL && json_object_get(input->own, keys[i]) != NULL)
             wanted = credentials_password(input->before, keys[i]);
         json_object_set_new(updates, keys[i],
                             wanted != NULL ? json_string(wanted)

@@ -18,7 +18,6 @@ struct credentials_input {
     const json_t *own;      /* <release>-credentials */
     const json_t *before;   /* the previous content of `own`, used to restore an unusable value */
     const json_t *existing; /* the user's Secret */
-    bool keep;              /* a running member cannot follow a change of password */
 };
 /* Returns the keys to write to <release>-credentials (new reference, possibly empty). */
 json_t *credentials_updates(const struct credentials_input *input);

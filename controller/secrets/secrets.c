@@ -66,12 +66,9 @@ struct secrets {
     struct tls_secrets tls;
     struct kube_watch *watches[KIND_MAX];
     struct kube_refresh *refresh;
-    bool changed;    /* a watched Secret has changed since this round began */
-    bool wrote;      /* the current Secret is being written */
-    bool creating;   /* with `wrote`: it did not exist */
-    bool can_rotate; /* every member picks up changes of <release>-credentials */
-    /* A pod without password files was seen, and the data pods have not all been ready since. */
-    bool upgrading;
+    bool changed;  /* a watched Secret has changed since this round began */
+    bool wrote;    /* the current Secret is being written */
+    bool creating; /* with `wrote`: it did not exist */
 };
 
 static void process_next_secret(struct secrets *secrets);
@@ -118,33 +115,6 @@ static bool must_wait_for_user_secret(const struct secrets *secrets, const json_
            secrets->data[KIND_EXISTING] == NULL;
 }
 
-/* Returns true if every member reads its passwords from files. A pod of an older version has them
- * in its environment, and a rotation would lock it out. */
-static bool pods_support_password_rotation(const struct secrets *secrets)
-{
-    const struct pods *pods = secrets->spec.pods;
-    for (size_t i = 0; i < pods->n; i++) {
-        const struct pod *pod = &pods->pod[i];
-        if ((pod->component == COMPONENT_DATA || pod->component == COMPONENT_WITNESS) &&
-            !pod->password_files && pod->has_running_container)
-            return false;
-    }
-    return true;
-}
-
-static bool data_pods_are_ready(const struct pods *pods)
-{
-    size_t n = 0;
-    for (size_t i = 0; i < pods->n; i++) {
-        if (pods->pod[i].component != COMPONENT_DATA)
-            continue;
-        if (!pods->pod[i].ready)
-            return false;
-        n++;
-    }
-    return n > 0;
-}
-
 static void check_user_secret(struct secrets *secrets)
 {
     auto_text struct text problem = text_new(LIMIT_LOG_LINE);
@@ -159,18 +129,10 @@ static json_t *credentials_secret_updates(struct secrets *secrets, const json_t 
     auto_text struct text problem = text_new(LIMIT_LOG_LINE);
     if (user_secret_has_generated_name(secrets) || must_wait_for_user_secret(secrets, data))
         return NULL;
-    if (data == NULL && secrets->last_seen[KIND_CREDENTIALS] == NULL &&
-        !pods_support_password_rotation(secrets) && data_pods_are_ready(secrets->spec.pods)) {
-        report_invalid_secret(
-            secrets, KIND_CREDENTIALS,
-            "not found, and new passwords would lock out the pods of an earlier release. Restore it, or delete all pods at once");
-        return NULL;
-    }
     json_t *updates = credentials_updates(
         &(struct credentials_input){ .own = data,
                                      .before = secrets->last_seen[KIND_CREDENTIALS],
-                                     .existing = secrets->data[KIND_EXISTING],
-                                     .keep = !secrets->can_rotate });
+                                     .existing = secrets->data[KIND_EXISTING] });
     credentials_check_values(data, &problem);
     if (problem.len > 0 && json_object_size(updates) > 0) {
         text_add(
@@ -186,9 +148,8 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     const struct options *options = secrets->spec.options;
     if (must_wait_for_user_secret(secrets, data))
         return NULL;
-    bool keep = !secrets->can_rotate && json_string_at(data, "password") != NULL;
     auto_free char *password =
-        keep ? NULL : credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
+        credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
     const char *ca = json_string_at(secrets->data[KIND_SERVER], "ca.crt");
     return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
                                                                 .ca = ca,
@@ -548,14 +509,6 @@ static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
 void secrets_update_from_pods(struct secrets *secrets)
 {
     tls_secrets_update_from_pods(&secrets->tls, secrets->spec.pods);
-    bool could = secrets->can_rotate;
-    /* After an upgrade, rotate only once the new sidecars run: one that starts with a new superuser
-     * password cannot tell that it has changed. */
-    secrets->upgrading = !pods_support_password_rotation(secrets) ||
-                         (secrets->upgrading && !data_pods_are_ready(secrets->spec.pods));
-    secrets->can_rotate = !secrets->upgrading;
-    if (secrets->can_rotate && !could && user_secret_name(secrets)[0] != '\0')
-        schedule_secrets_pass(secrets);
 }
 
 void secrets_add_metrics(const struct secrets *secrets, struct text *to)

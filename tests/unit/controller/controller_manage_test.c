@@ -508,8 +508,8 @@ static void begin_with_running_member(void)
     char started[CLOCK_ISO_MAX];
     json_t *pod = json_deep_copy(kube_api_get(world.api, WORLD_PODS "db-0"));
     json_object_set_new(pod, "spec",
-                        json_pack("{s:s,s:[{s:s},{s:{s:s}}]}", "subdomain", "db", "volumes", "name",
-                                  "pgvigil-passwords", "secret", "secretName", "db-server"));
+                        json_pack("{s:s,s:[{s:{s:s}}]}", "subdomain", "db", "volumes", "secret",
+                                  "secretName", "db-server"));
     json_object_set_new(json_object_get(pod, "status"), "containerStatuses",
                         json_pack("[{s:{s:{s:s}}}]", "state", "running", "startedAt",
                                   clock_iso((struct wall){ clock_wall().ms - 60000 }, started)));

@@ -18,20 +18,18 @@ static json_t *parse(const char *text)
 
 static const struct {
     const char *own, *before, *existing;
-    bool keep;
     const char *written; /* NULL: nothing; "": a generated password */
 } changes[] = {
-    { OWN("\"s\""), NULL, NULL, false, NULL },
-    { OWN("\"s\\n\""), NULL, GIVEN("\"s\""), false, NULL },
-    { OWN("\"s\""), NULL, GIVEN("\" n':\\\\ \\r\\n\""), false, " n':\\ " },
-    { OWN("\"s\""), NULL, GIVEN("\"new\""), true, NULL },
-    { OWN("\"s\""), NULL, GIVEN("\"\\n\""), false, NULL },
-    { OWN("\"s\""), NULL, GIVEN("\"two\\nlines\""), false, NULL },
-    { OWN("\"s\""), NULL, GIVEN("null"), false, NULL },
-    { OWN("\"\""), OWN("\"s\""), NULL, false, "s" },
-    { OWN("\"\""), NULL, NULL, false, "" },
-    { "{" OTHERS "}", OWN("\"s\""), NULL, false, "" },
-    { "{" OTHERS "}", NULL, GIVEN("\"new\""), true, "new" },
+    { OWN("\"s\""), NULL, NULL, NULL },
+    { OWN("\"s\\n\""), NULL, GIVEN("\"s\""), NULL },
+    { OWN("\"s\""), NULL, GIVEN("\" n':\\\\ \\r\\n\""), " n':\\ " },
+    { OWN("\"s\""), NULL, GIVEN("\"\\n\""), NULL },
+    { OWN("\"s\""), NULL, GIVEN("\"two\\nlines\""), NULL },
+    { OWN("\"s\""), NULL, GIVEN("null"), NULL },
+    { OWN("\"\""), OWN("\"s\""), NULL, "s" },
+    { OWN("\"\""), NULL, NULL, "" },
+    { "{" OTHERS "}", OWN("\"s\""), NULL, "" },
+    { "{" OTHERS "}", NULL, GIVEN("\"new\""), "new" },
 };
 
 START_TEST(only_usable_passwords_are_written)
@@ -40,7 +38,7 @@ START_TEST(only_usable_passwords_are_written)
     auto_json json_t *before = parse(changes[_i].before);
     auto_json json_t *existing = parse(changes[_i].existing);
     auto_json json_t *news =
-        credentials_updates(&(struct credentials_input){ own, before, existing, changes[_i].keep });
+        credentials_updates(&(struct credentials_input){ own, before, existing });
     const char *expected = changes[_i].written;
     const char *written = json_string_value(json_object_get(news, "superuser-password"));
     ck_assert_uint_eq(json_object_size(news), expected != NULL ? 1 : 0);
