@@ -6,8 +6,8 @@
 #include "base/err.h"
 #include "cluster/member.h"
 
-/* Parses the key's value, which may also be in Patroni's old URL format. Unknown JSON keys are
- * ignored. Errors: ERR_PROTOCOL, ERR_LIMIT; the message names the member. */
+/* Parses the key's value. Unknown JSON keys are ignored. Errors: ERR_PROTOCOL, ERR_LIMIT; the
+ * message names the member. */
 enum err_code member_from_json(const char *name, const char *bytes, size_t len,
                                struct member *ret_member, struct err *err);
 /* Builds the member key's value as a new reference. `extras` is a borrowed object or NULL. It is

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/mem.h"
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "cluster/tls_json.h"
@@ -146,21 +145,6 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     return code == ERR_OK ? code : err_wrap(err, "%s", reader.name);
 }
 
-/* Parses postgres://host:port/db?application_name=<api_url>, the format of Patroni before 1.0. */
-static enum err_code read_legacy_url(const char *name, const char *url, struct member *member,
-                                     struct err *err)
-{
-    static const char separator[] = "?application_name=";
-    const char *split = strstr(url, separator);
-    size_t len = split == NULL ? strlen(url) : (size_t)(split - url);
-    if (len >= LIMIT_URL)
-        return err_set(err, ERR_LIMIT, "%s: conn_url: longer than %d bytes", name, LIMIT_URL - 1);
-    memcpy(member->conn_url, url, len);
-    if (split != NULL && !text_copy(member->api_url, LIMIT_URL, split + sizeof(separator) - 1))
-        return err_set(err, ERR_LIMIT, "%s: api_url: longer than %d bytes", name, LIMIT_URL - 1);
-    return ERR_OK;
-}
-
 static enum err_code read_member_object(const char *name, const char *bytes, size_t len,
                                         struct member *member, struct err *err)
 {
@@ -181,18 +165,13 @@ enum err_code member_from_json(const char *name, const char *bytes, size_t len,
                                struct member *ret_member, struct err *err)
 {
     struct member member = { .state = MEMBER_STATE_UNKNOWN, .tags = tags_default() };
-    auto_free char *text = mem_strndup(bytes, len);
     auto_text struct text path = text_new(LIMIT_PATH);
-    enum err_code code;
 
     text_addf(&path, KEY_MEMBERS "%s", name);
     if (name[0] == '\0' || !text_copy(member.name, sizeof(member.name), name))
         return err_set(err, ERR_LIMIT, "member %.80s: the name is empty or longer than %d bytes",
                        name, LIMIT_NAME - 1);
-    if (text_starts_with(text, "postgres"))
-        code = read_legacy_url(text_str(&path), text, &member, err);
-    else
-        code = read_member_object(text_str(&path), bytes, len, &member, err);
+    enum err_code code = read_member_object(text_str(&path), bytes, len, &member, err);
     if (code == ERR_OK)
         *ret_member = member;
     return code;

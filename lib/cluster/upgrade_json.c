@@ -142,9 +142,6 @@ struct upgrade_report upgrade_report_from_json(const json_t *member)
         if (text_equal(json_string_at(json, "finding"), finding_names[i]))
             report.finding = (enum upgrade_finding)i;
     (void)text_copy(report.detail, sizeof(report.detail), json_string_or_empty(json, "detail"));
-    /* Release 0.5.0 neither checks its extensions nor keeps its own files. */
-    if (json_string_at(json, "detail") == NULL)
-        report.finding = UPGRADE_FOUND_UNKNOWN;
     return report;
 }
 

@@ -53,7 +53,7 @@ struct api_pooler_poll {
     const char *tag;
     const char *failure; /* why clients cannot log in through it */
     const char *address; /* from which the poll came */
-    int64_t port;        /* for clients; 0 from the agents of earlier releases */
+    int64_t port;        /* for clients */
     int64_t paused, reconnected;
     struct pooler_risks risks;
     bool leaving;

@@ -71,7 +71,7 @@ static void queue_logins(struct pooler_logins *logins, const char *role, const c
     const char *password = json_string_at(logins->passwords, role);
     for (size_t i = 0; password != NULL && i < logins->roster->n; i++) {
         const struct pooler_entry *pooler = &logins->roster->entries[i];
-        if (pooler->port == 0 || !text_equal(pooler->address, address))
+        if (!text_equal(pooler->address, address))
             continue;
         json_array_append_new(logins->queue,
                               json_pack("{s:s,s:o,s:s,s:s,s:s,s:s,s:s}", "hostaddr", address,

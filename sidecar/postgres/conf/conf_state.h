@@ -9,7 +9,7 @@
 
 enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 
-/* How release 0.6.0 marks a held server. It is still written, for a rollback. */
+/* How release 0.6.0 marks a held server. */
 #define CONF_CRASHED_ON "# crashed as primary on timeline: "
 
 struct conf_state {

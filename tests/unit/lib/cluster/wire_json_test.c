@@ -237,20 +237,6 @@ START_TEST(member_fields)
 }
 END_TEST
 
-/* "A value that starts with postgres is parsed as an old URL form." */
-START_TEST(member_old_url)
-{
-    struct member member;
-    ck_assert_int_eq(
-        read_member("postgres://u@h:5432/p?application_name=http://h:8008/patroni", &member),
-        ERR_OK);
-    ck_assert_str_eq(member.conn_url, "postgres://u@h:5432/p");
-    ck_assert_str_eq(member.api_url, "http://h:8008/patroni");
-    ck_assert_int_eq(read_member("postgres://h:5432/p", &member), ERR_OK);
-    ck_assert_str_eq(member.api_url, "");
-}
-END_TEST
-
 START_TEST(member_extras)
 {
     struct member member = { .state = MEMBER_RUNNING, .role = MEMBER_ROLE_REPLICA };
@@ -300,12 +286,6 @@ START_TEST(member_limits)
     memset(long_text, 'x', LIMIT_URL);
     long_text[LIMIT_URL] = '\0';
     text_addf(&json, "{\"conn_url\":\"%s\"}", long_text);
-    ck_assert_int_eq(read_member(text_str(&json), &member), ERR_LIMIT);
-    text_clear(&json);
-    text_addf(&json, "postgres://%s", long_text);
-    ck_assert_int_eq(read_member(text_str(&json), &member), ERR_LIMIT);
-    text_clear(&json);
-    text_addf(&json, "postgres://h?application_name=%s", long_text);
     ck_assert_int_eq(read_member(text_str(&json), &member), ERR_LIMIT);
     ck_assert_int_eq(member_from_json("", "{}", 2, &member, &err), ERR_LIMIT);
     ck_assert_int_eq(member_from_json(long_text, "{}", 2, &member, &err), ERR_LIMIT);
@@ -574,7 +554,6 @@ static TCase *members_case(void)
     tcase_add_test(tc, tags_limits);
     tcase_add_loop_test(tc, member_there_and_back, 0, COUNT(member_texts));
     tcase_add_test(tc, member_fields);
-    tcase_add_test(tc, member_old_url);
     tcase_add_test(tc, member_extras);
     tcase_add_loop_test(tc, member_refused, 0, COUNT(bad_members));
     tcase_add_test(tc, member_limits);
