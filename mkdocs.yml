@@ -28,10 +28,9 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-# Files outside docs/, and pages that only forward from the paths in earlier releases' messages.
+# Files outside docs/.
 not_in_nav: |
   /source/
-  /*.md
 
 nav:
   - Start:

@@ -101,7 +101,7 @@ def pytest_configure(config):
     if option.timeout is None and os.environ.get("CASE_TIMEOUT"):
         option.timeout = parse_timeout(os.environ["CASE_TIMEOUT"])
     config.pluginmanager.register(Timeouts(config))
-    if minutes := os.environ.get("STOP_AFTER") or os.environ.get("MINUTES"):  # its name until 0.6.0
+    if minutes := os.environ.get("STOP_AFTER"):
         config.pluginmanager.register(TimeLimit(minutes), "time-limit")
     if hasattr(config, "workerinput"):
         config.pluginmanager.register(Resumer(config.workerinput.get("passed", {})))

@@ -20,7 +20,7 @@
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
 PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
-OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
+OUTER += dev-shell demo-down kube-programs etcd-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += applications-image drivers-image debezium-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
@@ -48,10 +48,6 @@ include tests/programs.mk
 # Built on this machine where it can be: it knows the way to the module proxy, the dev container may not.
 kube-programs:
 	@tests/kube/build
-# Earlier releases documented these two.
-kube-helm: helm
-kube-programs-here:
-	@tests/kube/build || true
 kube-check bench-kube kube-cluster-up: kube-programs
 kube-up: kube-cluster-up
 kube-down: kube-cluster-down
