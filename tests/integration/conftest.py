@@ -141,12 +141,8 @@ def pytest_configure(config):
 
 def build_release(config, nodeids):
     """Compiles the releases before the timeout of a case begins. On failure the case retries and reports it."""
-    for prefix, version in (("[upgrade-from-release", released.V0_1_0), ("[upgrade-from-0.2.0", released.V0_2_0),
-                            ("[upgrade-from-0.3.0", released.V0_3_0), ("[upgrade-from-0.4.0", released.V0_4_0),
-                            ("[upgrade-from-0.5.0", released.V0_5_0), ("[upgrade-from-0.6.0", released.V0_6_0),
-                            ("[upgrade-from-0.7.0", released.V0_7_0), ("[upgrade-from-1.0.0", released.V1_0_0),
-                            ("[upgrade-from-1.1.0", released.V1_1_0), ("[held-through-rollback", released.V0_6_0)):
-        if uses_containers(config) and any(prefix in nodeid for nodeid in nodeids):
+    for version in released.ALL:
+        if uses_containers(config) and any(f"-{version.name}" in nodeid for nodeid in nodeids):
             with contextlib.suppress(released.CommandFailed):
                 released.node_image(IMAGE, version)
 

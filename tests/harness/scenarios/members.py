@@ -7,9 +7,11 @@ import re
 import shutil
 import signal
 import tempfile
+from collections.abc import Iterable
 from typing import Any
 
-from lab.cluster import PASSWORDS, Cluster, Node, wait_for
+from lab.cluster import IMAGE, PASSWORDS, Cluster, Node, wait_for
+from lab.docker import docker
 from lab.proc import SIDECAR
 from scenarios import Context
 
@@ -130,3 +132,12 @@ def said(node: Node) -> str:
     """What the node says of itself: reason, alarm and step, in one line."""
     words = node.rest("/patroni", timeout=1)[1].get("pgvigil", {})
     return " | ".join(str(words[k]) for k in ("reason", "alarm", "etcd") if words.get(k))
+
+
+def install_programs(node: Node, programs: Iterable[str]) -> None:
+    """Replaces the files with this tree's, as a package does. The running processes stay."""
+    with tempfile.TemporaryDirectory() as folder:
+        source = docker("create", "--label", f"pgvigil={node.cluster.name}", IMAGE)
+        for program in programs:
+            docker("cp", f"{source}:/usr/local/bin/{program}", folder)
+            docker("cp", f"{folder}/{program}", f"{node.container}:/usr/local/bin/")

@@ -1,5 +1,5 @@
 """Backups across a major upgrade."""
-from lab import backup, majors, released, upgrade
+from lab import backup, majors, upgrade
 from lab.cluster import wait_for
 from lab.docker import docker
 from scenarios.backups import VOLUME, begin
@@ -86,7 +86,7 @@ def use_old_pgbackrest(node, old=True):
 
 @case("backup-too-old-for-19")
 def too_old(context):
-    """One member with pgvigil 1.0.0 or pgBackRest 2.55 prevents the upgrade. On 19, errors name the remedy."""
+    """One member with pgBackRest 2.55 prevents the upgrade. On 19, errors name the remedy."""
     options = majors.V18_TO_19.options()
     recipe = f"FROM {options['image']}\nCOPY --from=pgvigil/node-base /usr/bin/pgbackrest /usr/bin/pgbackrest-old"
     options["image"] += "-old-pgbackrest"
@@ -95,16 +95,6 @@ def too_old(context):
     primary, standby = begin(context, VOLUME)
     backup.wait_backups(primary, ["full"])
     postmaster, tag = primary.postmaster(), "-newer-pgbackrest"
-
-    standby.stop()
-    docker("cp", f"{released.tree(released.V1_0_0)}/build/pgvigil-sidecar", f"{standby.container}:/usr/local/bin/")
-    standby.start()
-    cluster.wait_sync(60, standby=standby)
-    upgrade.wait_refusal(cluster, 19, f"{standby.name} runs a release of pgvigil")
-    standby.stop()
-    standby.recreate()
-    backup.configure(standby, VOLUME)
-    cluster.wait_sync(60, standby=standby)
 
     use_old_pgbackrest(primary)
     assert tag in upgrade.wait_refusal(cluster, 19, f"{primary.name} could not archive")

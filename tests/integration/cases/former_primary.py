@@ -173,9 +173,9 @@ def held_snapshot(context):
     assert evidence.planned(old, "pg_rewind") == 1 and not old_directories(old)
 
 
-@case("held-through-rollback")
-def held_through_rollback(context):
-    """The hold passes from this release to 0.6.0 and back, and the leftover is still found."""
+@case("held-by-0.6.0")
+def held_by_release(context):
+    """The mark that 0.6.0 left in postgresql.conf holds the former primary, and the leftover is still found."""
     previous = released.node_image(IMAGE, released.V0_6_0)
     cluster = context.up()
     context.load().stop()
@@ -187,7 +187,7 @@ def held_through_rollback(context):
     path = crash_in(context, old, CLUSTER)
     new.kill()
     cluster.edit = lambda node, config: config.update(tags={"nofailover": node is old})
-    for cluster.image, expected in ((IMAGE, "current"), (previous, "latest"), (IMAGE, "current")):
+    for cluster.image, expected in ((previous, "latest"), (IMAGE, "current")):
         old.recreate()
         assert wait_for("a standby", lambda: target(old), 90, 0.3) == expected
     new.start()

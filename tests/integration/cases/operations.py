@@ -4,8 +4,7 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
-from lab import released
-from lab.cluster import IMAGE, wait_for
+from lab.cluster import wait_for
 from lab.proc import SIDECAR
 
 from . import case
@@ -126,23 +125,3 @@ def switchover(context):
     assert cluster.witness.rest("/pgvigil/overview", timeout=10)[1]["operations"][0]["id"] == begun
     assert context.settle() is standby
     assert len(cluster.etcd("get", "--prefix", "--keys-only", f"/service/demo{ROUTE}/").split()) <= 32
-
-
-@case("upgrade-from-0.4.0-operations")
-def mixed(context):
-    """Each version's pgvigilctl restarts, reinitializes and replaces a member of the other version."""
-    cluster, old, new = up(context, image=released.node_image(IMAGE, released.V0_4_0))
-    cluster.image = IMAGE
-    new.stop()
-    new.recreate()
-    for client, other in ((new, old), (old, new)):
-        cluster.wait_healthy()
-        client.ctl("switchover", "--candidate", client.name, "--force")
-        wait_record(new, kind="switchover", target=client.name, outcome="succeeded")
-        cluster.wait_healthy()
-        postmaster, data = other.postmaster(), cluster.key(f"pgvigil/data/{other.name}")
-        client.ctl("restart", other.name, "--force")
-        assert other.postmaster() != postmaster
-        client.ctl("reinit", other.name, "--force", "--wait")
-        assert cluster.key(f"pgvigil/data/{other.name}") != data
-    context.settle()

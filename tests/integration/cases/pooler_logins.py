@@ -2,8 +2,7 @@
 import contextlib
 import ssl
 
-from lab import released
-from lab.cluster import IMAGE, PG, wait_for
+from lab.cluster import PG, wait_for
 from lab.pooler import APP, APP_PASSWORD, DEBIANS, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.certificates import Authority
@@ -11,7 +10,7 @@ from scenarios.in_place import findings
 from scenarios.members import scratch, wait_alarm, wait_no_alarms
 from scenarios.pooler import set_up, trust, works
 
-from . import Skip, case
+from . import case
 
 OLD, NEW = "old-password", "new-password"
 GUESSES = (OLD, NEW, "", "md5")
@@ -87,32 +86,6 @@ def logins(context):
         assert (len(pooler.show("USERS")), len(pooler.show("POOLS"))) == before
     assert [code for code in findings(primary) if "pooler" in code] == ["pooler-search-path"] * (int(PG) >= 18)
     context.settle()
-
-
-def mix_releases(context, old_members):
-    try:
-        old = released.node_image(IMAGE, released.V1_0_0)
-    except released.NoHistory as error:
-        raise Skip(str(error)) from None
-    (cluster,) = set_up(context, poolers=0, image=old if old_members else IMAGE)
-    cluster.image = IMAGE if old_members else old
-    pooler = start_pooler(cluster)
-    context.others.append(pooler)
-    assert not judge(cluster.wait_leader(), (pooler,), LOCKS, "locked")
-    assert not judge(cluster.wait_leader(), (pooler,), HIDING, "hidden")
-    context.settle()
-
-
-@case("pooler-logins-older-members")
-def older_members(context):
-    """An upgraded pooler refuses locked roles while the members still have 1.0.0."""
-    mix_releases(context, old_members=True)
-
-
-@case("pooler-logins-older-pooler")
-def older_pooler(context):
-    """So does a pooler of 1.0.0 once the members are upgraded."""
-    mix_releases(context, old_members=False)
 
 
 @case("pooler-logins-without-password")

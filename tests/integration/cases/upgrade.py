@@ -1,9 +1,15 @@
-"""Upgrade from release 0.1.0 to this tree."""
+"""The data of release 0.1.0 opens with this tree's programs."""
+import json
+import re
+
+import pytest
+
 from lab import released
 from lab.cluster import IMAGE, wait_for
-from scenarios import evidence
+from lab.docker import CommandFailed
+from scenarios.members import install_programs, roles
 
-from . import case, now, within
+from . import case
 
 CHECKSUM = "select count(*), md5(string_agg(value, '' order by id)) from before_upgrade"
 
@@ -22,30 +28,45 @@ def wait_ready(cluster):
     return cluster.wait_healthy()
 
 
-def upgrade(context, order):
+def expect_refusal(node):
+    """The new sidecar names the remedy for the release's running guards, and leaves them to their sidecar."""
+    install_programs(node, ["pgvigil-sidecar"])
+    for options in (["--check-config"], []):
+        with pytest.raises(CommandFailed, match="upgrade to 1.1.0 first"):
+            node.exec("pgvigil-sidecar", *options, *["--witness"] * node.witness, node.config_path)
+    assert is_released(node)
+
+
+def documented_format():
+    text = (released.REPOSITORY / "docs/internals/formats.md").read_text()
+    return int(re.search(r"\| This version \| (\d+) \|", text)[1])
+
+
+@case("upgrade-from-0.1.0", short=True)
+def stopped(context):
+    """Every member stops, and starts with this release. Data and settings are unchanged, and failover works."""
     cluster = context.up(image=released.node_image(IMAGE))
-    primary = wait_ready(cluster)
-    roles = {"primary": primary, "witness": cluster.witness,
-             "standby": next(node for node in cluster.data if node is not primary)}
+    wait_ready(cluster)
+    primary, standby = roles(cluster)
     assert all(is_released(node) for node in cluster.nodes)
     assert released.V0_1_0.debian_etcd in cluster.etcd("endpoint", "status")
     primary.sql("create table before_upgrade as select id, md5(id::text) as value from generate_series(1, 10000) id")
     assert primary.rest("/config", "PATCH", {"postgresql": {"parameters": {"work_mem": "7MB"}}})[0] == 200
     checksum, before = primary.sql(CHECKSUM), identity(cluster)
     writer = context.load()
+    for node in (standby, cluster.witness):
+        expect_refusal(node)
 
-    began = now()
+    for node in (standby, primary, cluster.witness):
+        node.stop()
     cluster.image = IMAGE
-    for role in order:
-        roles[role].stop()
-        roles[role].recreate()
-        primary = wait_ready(cluster)
-        assert not is_released(roles[role])
-        writer.wait_writes()
-    gap = context.gap_since(began)
-    assert primary is roles[next(role for role in order if role != "witness")]
-    evidence.assert_handed_over(next(node for node in cluster.data if node is not primary))
+    for node in cluster.nodes:
+        node.recreate()
+    primary = wait_ready(cluster)
+    writer.wait_writes()
     assert identity(cluster) == before
+    for key in ("members/n1", "members/n2", f"pgvigil/witness/{cluster.witness.name}"):
+        assert json.loads(cluster.key(key))["pgvigil_format"] == documented_format()
 
     primary.kill()
     cluster.wait_leader(other_than=primary)
@@ -55,16 +76,4 @@ def upgrade(context, order):
         assert node.sql(CHECKSUM) == checksum
         assert node.sql("show work_mem") == [("7MB",)]
         wait_for(f"no alarm on {node}", lambda n=node: not n.alarms(), 15)
-    return f"{within('write gap during the upgrade', gap, 4)}, {len(writer.acks)} rows"
-
-
-@case("upgrade-from-release", short=True)
-def standby_first(context):
-    """Witness, standby, then primary are upgraded under load; data and settings are unchanged, and failover works."""
-    return upgrade(context, ("witness", "standby", "primary"))
-
-
-@case("upgrade-from-release-primary-first")
-def primary_first(context):
-    """The reverse order: a released member is promoted in the mixed cluster, and the witness is upgraded last."""
-    return upgrade(context, ("primary", "standby", "witness"))
+    return f"{len(writer.acks)} rows"

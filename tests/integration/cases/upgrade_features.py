@@ -1,21 +1,19 @@
-"""Upgrade from releases 0.2.0 to 1.1.0 to this tree, with TLS, backups, declared roles, slots and a pooler in use."""
+"""Rolling upgrades from 1.1.0 and stopped ones from earlier releases, with TLS, backups, roles, slots and a pooler."""
 
 import json
 import re
 import signal
-import tempfile
 
 import yaml
 
 from lab import backup, released
 from lab.cluster import BIN, DATA, IMAGE, wait_for
-from lab.docker import docker
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, new_pooler
 from lab.proc import SIDECAR
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.archive import write_segments
 from scenarios.certificates import Authority, assert_secure, use_tls_in_test, wait_ready
-from scenarios.members import roles
+from scenarios.members import install_programs, roles
 from scenarios.restore import Program, rows_of
 from scenarios.roles import FILE, PASSWORD_FILE, extensions, groups, logs_in, query, use_file, write
 from scenarios.slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, wait_slot, wait_synchronized
@@ -129,11 +127,7 @@ class Installation:
     def replace_sidecar(self, node):
         """Installs this tree's programs and restarts only the sidecar. The release's guards keep running."""
         postmaster = node.postmaster()
-        with tempfile.TemporaryDirectory() as folder:
-            source = docker("create", "--label", f"pgvigil={self.cluster.name}", IMAGE)
-            for program in self.release.programs:
-                docker("cp", f"{source}:/usr/local/bin/{program}", folder)
-                docker("cp", f"{folder}/{program}", f"{node.container}:/usr/local/bin/")
+        install_programs(node, self.release.programs)
         assert node.signal(SIDECAR, signal.SIGKILL) == 1
         wait_for(f"the new sidecar on {node}", lambda: version_of(node) != self.release.name, 60, 0.3)
         self.wait_steady()
@@ -189,7 +183,41 @@ def check_backups(installation, old_labels):
         assert not missing, f"{len(missing)} acknowledged rows are missing after a restore of {label}"
 
 
-def upgrade(context, release, order, replace=Installation.replace):
+def one_by_one(order, replace=Installation.replace):
+    def change(installation, nodes):
+        pooler, pooled = installation.pooler, []
+        for role in order:
+            if role == "pooler":  # this disconnects its clients
+                installation.replace(pooler)
+            with Clients(pooler, pause=0.02) as clients:
+                if role != "pooler":
+                    replace(installation, nodes[role])
+                installation.wait_steady()
+                clients.wait_writes()
+            assert not clients.errors, f"pooled clients failed while the {role} was upgraded: {clients.errors[:3]}"
+            assert version_of(nodes[role]) != installation.release.name
+            pooled.append(clients)
+            installation.archive_all()
+            installation.received |= consume(installation.cluster.wait_leader())
+        return pooled
+    return change
+
+
+def all_at_once(installation, nodes):
+    for role in ("pooler", "standby", "primary", "witness"):
+        nodes[role].stop()
+    installation.cluster.image = IMAGE
+    for role in ("witness", "primary", "standby", "pooler"):
+        nodes[role].remove(volume=False)
+        nodes[role].create()
+        installation.start(nodes[role])
+    installation.wait_steady()
+    assert installation.release.name not in map(version_of, nodes.values())
+    return []
+
+
+def upgrade(context, release, change):
+    """`change` replaces the programs, and returns the pooled clients that ran meanwhile."""
     installation = Installation(context, release)
     cluster, pooler = installation.cluster, installation.pooler
     installation.wait_steady()
@@ -202,21 +230,7 @@ def upgrade(context, release, order, replace=Installation.replace):
     before = lasting_state(cluster)
 
     nodes = {"primary": primary, "standby": standby, "witness": cluster.witness, "pooler": pooler}
-    pooled = []
-    for role in order:
-        if role == "pooler":  # this disconnects its clients
-            installation.replace(pooler)
-        with Clients(pooler, pause=0.02) as clients:
-            if role != "pooler":
-                replace(installation, nodes[role])
-            installation.wait_steady()
-            clients.wait_writes()
-        assert not clients.errors, f"pooled clients failed while the {role} was upgraded: {clients.errors[:3]}"
-        assert version_of(nodes[role]) != release.name
-        pooled.append(clients)
-        installation.archive_all()
-        installation.received |= consume(cluster.wait_leader())
-
+    pooled = change(installation, nodes)
     primary = assert_secure(cluster)
     after = lasting_state(cluster)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
@@ -264,28 +278,32 @@ def return_to_previous(context):
     check_backups(installation, before["backups"])
 
 
-def add_cases(release):
+@case("upgrade-from-1.1.0")
+def standby_first(context):
+    """Witness, standby, primary and pooler are upgraded under load; every feature keeps its data and fails over."""
+    return upgrade(context, released.V1_1_0, one_by_one(("witness", "standby", "primary", "pooler")))
+
+
+@case("upgrade-from-1.1.0-primary-first")
+def primary_first(context):
+    """The reverse order: a new pooler serves the release's members, and one is promoted beside a new one."""
+    return upgrade(context, released.V1_1_0, one_by_one(("pooler", "primary", "standby", "witness")))
+
+
+@case("upgrade-from-1.1.0-sidecars-only")
+def sidecars_only(context):
+    """Only the sidecars restart. They adopt the release's guards, and one of those serves the promoted member."""
+    change = one_by_one(("witness", "standby", "primary"), Installation.replace_sidecar)
+    return upgrade(context, released.V1_1_0, change)
+
+
+def add_stopped_upgrade(release):
     @case(f"upgrade-from-{release.name}")
-    def standby_first(context):
-        """Witness, standby, primary and pooler are upgraded under load; every feature keeps its data and fails over."""
-        return upgrade(context, release, ("witness", "standby", "primary", "pooler"))
-
-    @case(f"upgrade-from-{release.name}-primary-first")
-    def primary_first(context):
-        """The reverse order: a new pooler serves the release's members, and one is promoted beside a new one."""
-        return upgrade(context, release, ("pooler", "primary", "standby", "witness"))
-
-    @case(f"upgrade-from-{release.name}-sidecars-only")
-    def sidecars_only(context):
-        """Only the sidecars restart. They adopt the release's guards, and one of those serves the promoted member."""
-        return upgrade(context, release, ("witness", "standby", "primary"), Installation.replace_sidecar)
+    def stopped(context):
+        """Everything stops under load, and starts with this release. Every feature keeps its data and fails over."""
+        return upgrade(context, release, all_at_once)
 
 
-add_cases(released.V0_2_0)
-add_cases(released.V0_3_0)
-add_cases(released.V0_4_0)
-add_cases(released.V0_5_0)
-add_cases(released.V0_6_0)
-add_cases(released.V0_7_0)
-add_cases(released.V1_0_0)
-add_cases(released.V1_1_0)
+for version in released.ALL:
+    if version not in (released.V0_1_0, released.V1_1_0):  # the first lacks these features; see upgrade.py
+        add_stopped_upgrade(version)

@@ -3,8 +3,8 @@ import json
 import re
 import signal
 
-from lab import cold_disk, majors, released, upgrade
-from lab.cluster import DATA, IMAGE, PASSWORDS, wait_for
+from lab import cold_disk, majors, upgrade
+from lab.cluster import DATA, PASSWORDS, wait_for
 from lab.source import Source, importing
 from scenarios import evidence
 from scenarios.members import psql, reason, roles, streaming, switch, wait_no_alarms
@@ -231,27 +231,6 @@ def cascade(context):
     assert wait_round(cascading) > 0 and not findings(primary)
     assert not rounds(source) and not is_warming(source)
     context.settle()
-
-
-@case("warm-beside-1.0.0")
-def beside_release(context):
-    """A primary of 1.0.0 ignores the setting, so nothing waits. As a standby, it follows a primary that has it."""
-    cluster = context.make(image=released.node_image(IMAGE, released.V1_0_0))
-    cluster.start()
-    primary = cluster.wait_healthy()
-    standby = roles(cluster)[1]
-    context.load()
-    standby.stop()
-    cluster.image = IMAGE
-    standby.recreate()
-    wait_for("a synchronous standby", lambda: standby.rest("/sync")[0] == 200, 90)
-    assert standby.rest("/config", "PATCH", ON)[0] == 200
-    wait_for("the finding", lambda: any("1.1.0" in found for found in findings(standby)), 60, 0.5)
-    wait_for("the end of the wait", lambda: not is_warming(standby), 10)
-    assert switch(primary, standby) == 200
-    wait_for("the extension", lambda: standby.sql(HOME) and not findings(standby), 60, 0.5)
-    context.settle()
-    return f"alarms of 1.0.0: {sorted(primary.alarms())}"
 
 
 @case("warm-major-upgrade")
