@@ -1,19 +1,23 @@
-"""The setting require_client_tls, and the CA in the applications' Secrets."""
+"""The settings that require TLS, also in a cluster from 1.1.0, and the CA in the applications' Secrets."""
+import contextlib
+import itertools
 import json
+import re
 import shlex
 
-from kubelab import images
 from kubelab.backups import wait_backup
 from kubelab.client import Client
 from kubelab.cluster import wait_for
 from kubelab.credentials import make_secrets
 from kubelab.findings import findings, paste, wait_finding
 from kubelab.plugin import output
-from kubelab.poolers import wait_poolers
-from kubelab.release import CHART, Release
+from kubelab.poolers import PooledWriter, switch_over, wait_poolers
+from kubelab.release import Release
 from kubelab.tls import DNS_S, requires_client_tls, wait_rollout
+from kubelab.upgrades import install_release, upgrade_reusing_values, version_of
 from lab import released
 from lab.docker import CommandFailed
+from suite import speed
 
 from . import DEFAULTS, case
 
@@ -142,36 +146,108 @@ def own_rules(context):
     context.tear_down()
 
 
+@contextlib.contextmanager
+def one_switchover(context, words):
+    """The block runs under load. Its only outage is a switchover, in which each session ends once."""
+    context.begin_watch()
+    writer = context.load()
+    began = writer.now()
+    yield
+    writer.wait_writes(after=writer.now())
+    lines = writer.lines(began)
+    since, until = writer.gap(began)
+    connected = [line[2] for line in lines if line[0] == "C"]
+    assert sorted(connected) == ["1", "2"], [line for line in lines if line[0] != "A"]
+    times = sorted(float(line[1]) for line in lines if line[0] == "A")
+    other = max(later - earlier for earlier, later in itertools.pairwise(times) if not since <= earlier < until)
+    words.append(f"{context.settle(began)}; {speed.within('the next longest gap', other, 1)}")
+
+
+def install_1_1_0(context):
+    context.tear_down()
+    context.release.make_namespace()
+    install_release(context, released.V1_1_0, {**DEFAULTS, "pooler.enabled": True})
+    wait_poolers(context.release)
+    return context.release
+
+
+def follow_advice_on_https(release):
+    def advice():
+        text = release.in_container(release.primary(), "sidecar", "sh", "-c", "pgvigilctl doctor || true")
+        return re.search(r'"pgvigilctl (edit-config [^"]*require_https=true)"', " ".join(text.split()))
+    output(release, *wait_for("doctor's advice", advice, 60, 2)[1].split(), "--force")
+    wait_https(release, "required")
+
+
+def wait_https(release, state):
+    for pod in ("db-0", "db-1"):
+        wait_for(f"HTTPS to be {state}", lambda p=pod: release.rest(p, "/patroni")[1]["pgvigil"]["https"] == state, 30)
+
+
+def step_before_the_return(release):
+    output(release, "edit-config", "--force", "-s", "require_https=null", "-s", "require_client_tls=null")
+
+
 @case("client-tls-from-1.1.0", own=True, **POOLER)
 def from_1_1_0(context):
-    """An upgraded cluster admits its clients until doctor's command is run. It can return with the setting."""
-    old = images.load_release(released.V1_1_0)
-    release = context.release
-    context.tear_down()
-    release.make_namespace()
-    chart = str(released.tree(released.V1_1_0) / "charts/pgvigil")
-    release.install(chart, **DEFAULTS, **{"pooler.enabled": True}, **old)
-    release.wait_healthy(240)
-    context.begin_watch()
-    began = context.load().now()
-    words = [f"--set={part}.image={image}" for part, image in images.own().items()] + ["--set=pooler.mode=transaction"]
-    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, timeout=660)
-    wait_rollout(release)
-    wait_poolers(release)
+    """An upgraded cluster admits its clients until doctor's commands are run. It then returns with one step."""
+    release, words = install_1_1_0(context), []
+    with one_switchover(context, words):
+        upgrade_reusing_values(release)
+        wait_poolers(release)
     application = Application(release).start()
     assert requires_client_tls(release) is None
     assert release.secret("db-app", "ca.crt") == release.secret("db-server", "ca.crt")
+    assert not release.rest("db-0", "/config", anonymous=True)[0]
     application.expect(plaintext=True)
     follow_doctor(release, application)
+    follow_advice_on_https(release)
 
-    release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
-    wait_rollout(release)
-    assert release.in_container("db-0", "sidecar", "pgvigil-sidecar", "--version").endswith("1.1.0")
-    wait_poolers(release)
+    with one_switchover(context, words):
+        step_before_the_return(release)
+        release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
+        wait_rollout(release)
+        wait_poolers(release)
+    assert version_of(release) == "1.1.0"
     application.expect(plaintext=True)
-    words = context.settle(began, moves=2)
     context.tear_down()
-    return words
+    return " / ".join(words)
+
+
+@case("pooler-pinned-to-1.1.0", own=True, **POOLER)
+def pinned_pooler(context):
+    """A pooler of 1.1.0 hides a switchover of new members that require TLS. A return without its step only waits."""
+    release, words = install_1_1_0(context), []
+    pinned = release.values["sidecar.image"]
+    upgrade_reusing_values(release, f"--set=pooler.image={pinned}")
+    follow_advice_on_https(release)
+    output(release, "edit-config", "--force", "-s", "require_client_tls=true")
+    wait_poolers(release)
+    assert {pod["spec"]["containers"][0]["image"] for pod in release.pods("pooler")} == {pinned}
+    application = Application(release).start()
+    application.expect(plaintext=False, services=["primary"])
+    application.expect(plaintext=True, services=["pooler"])
+
+    context.begin_watch()
+    writer = context.writer = PooledWriter(release).start()
+    began = writer.now()
+    switch_over(release)
+    writer.wait_writes(after=writer.now())
+    assert not [line for line in writer.lines(began) if line[0] == "E"]
+    words.append(context.settle(began))
+
+    with one_switchover(context, words):
+        primary = release.primary()
+        release.helm("rollback", release.name)
+        wait_for("the refusal of 1.1.0's controller", lambda: "HTTPS is required" in release.kubectl(
+            "logs", "--tail=-1", "-l", "app.kubernetes.io/component=controller"), 300, 2)
+        context.writer.wait_writes(after=context.writer.now())
+        assert release.primary() == primary
+        step_before_the_return(release)
+        wait_rollout(release)
+    assert version_of(release) == "1.1.0"
+    context.tear_down()
+    return " / ".join(words)
 
 
 @case("client-tls-renewed-ca", singleInstance=True, roles=ROLES, **{"tls.mode": "given"})

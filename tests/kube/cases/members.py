@@ -1,11 +1,9 @@
 """Ordinary operations that overlap or go wrong. The controller decides when a member is replaced or stops."""
 
-from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import is_ready
 from kubelab.rollouts import TOO_LARGE, install
 from kubelab.standbys import not_streaming
-from lab import released
 
 from . import case
 
@@ -66,22 +64,6 @@ def upgrade_during_a_drain(context):
     operations.uncordon()
     words = operations.check(handovers=2)
     assert operations.witness() != witness
-    return words
-
-
-@case("upgrade-from-0.3.0-during-a-drain", own=True)
-def upgrade_from_release_during_a_drain(context):
-    """The witness of an earlier chart, which has no scheduling gate, also stays while its vote is needed."""
-    old = images.load_release(released.V0_3_0)
-    operations, release = install(context, chart=str(released.tree(released.V0_3_0) / "charts/pgvigil"), **old)
-    witness = operations.witness()
-    operations.drain(release.node_of(release.sync_standby()))
-    operations.upgrade(**dict.fromkeys(old))
-    operations.wait_rollout_reason(VOTE_NEEDED)
-    assert operations.witness() == witness
-    operations.uncordon()
-    words = operations.check(handovers=1)
-    assert len(release.get("secrets", "-l", "pgvigil/generated-for=db")["items"]) >= 5
     return words
 
 

@@ -1,22 +1,20 @@
-"""TLS by default, turning it on in a released cluster, and changes that the controller refuses."""
+"""TLS by default, turning it on in a running cluster, and changes that the controller refuses."""
 
 import time
 
 import yaml
 
-from kubelab import images
 from kubelab.cluster import wait_for
 from kubelab.release import CHART
 from kubelab.tls import alarms, assert_secure, can_write, requires_client_tls, wait_rollout
-from lab import released
 
 from . import DEFAULTS, case
 
 
-def sync(release, chart, **values):
+def sync(release, **values):
     """As Argo CD does it: no lookup, and Release.IsInstall."""
     words = [word for key, value in values.items() for word in ("--set", f"{key}={value}")]
-    text = release.helm("template", release.name, chart, "--no-hooks", *words)
+    text = release.helm("template", release.name, CHART, "--no-hooks", *words)
     release.apply(*filter(None, yaml.safe_load_all(text)))
     release.values = values
 
@@ -65,17 +63,17 @@ def changes(context):
     return context.settle(began, moves=1)
 
 
-@case("tls-upgrade", own=True)
-def upgrade(context):
-    """A released plaintext cluster upgrades without lookup, stays as it is and warns; require turns TLS on."""
+@case("tls-turned-on", own=True)
+def turned_on(context):
+    """Without lookup, a plaintext cluster with the default values stays as it is and warns; require turns TLS on."""
     release = context.release
     context.tear_down()
     release.make_namespace()
-    sync(release, str(released.tree() / "charts/pgvigil"), **DEFAULTS, **images.load_release(released.V0_1_0))
+    sync(release, **DEFAULTS, **{"tls.mode": "off"})
     release.wait_healthy(180)
     context.begin_watch()
     began = context.load().now()
-    sync(release, CHART, **DEFAULTS)
+    sync(release, **DEFAULTS)
     wait_rollout(release)
     primary = release.wait_healthy(180)
     assert can_write(release, primary, "http")
@@ -83,22 +81,21 @@ def upgrade(context):
     assert alarms(release, primary) == ["plaintext"]
     wait_for("the Event Plaintext", lambda: release.event("Plaintext"), 30, 1)
 
-    sync(release, CHART, **DEFAULTS, **{"tls.mode": "require"})
+    sync(release, **DEFAULTS, **{"tls.mode": "require"})
     wait_rollout(release)
     assert_secure(release)
     assert requires_client_tls(release) is None
     return context.settle(began, moves=2)
 
 
-@case("tls-upgrade-make", own=True)
-def upgrade_to_make(context):
-    """Straight from the released plaintext cluster: given without Secrets is refused, and make turns TLS on."""
+@case("tls-turned-on-make", own=True)
+def turned_on_with_make(context):
+    """Straight from plaintext: given without Secrets is refused, and make turns TLS on."""
     release = context.release
     context.tear_down()
     release.make_namespace()
-    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **images.load_release(released.V0_1_0))
+    release.install(**DEFAULTS, **{"tls.mode": "off"})
     release.wait_healthy(180)
-    release.values = dict(DEFAULTS)
     context.begin_watch()
     began = context.load().now()
     expect_refusal(context, "given")

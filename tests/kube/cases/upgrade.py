@@ -1,9 +1,8 @@
-"""Upgrade from release 0.1.0, installed with its own chart, to this tree."""
+"""This chart on the volumes and Secrets that release 0.1.0 has left."""
 import json
 
-from kubelab import images
-from kubelab.cluster import wait_for
 from kubelab.credentials import earlier_keys
+from kubelab.upgrades import install_release, reinstall
 from lab import released
 
 from . import DEFAULTS, case
@@ -23,29 +22,23 @@ def state(release):
             "secrets": [earlier_keys(release, f"{release.name}-{name}") for name in ("credentials", "app")]}
 
 
-@case("upgrade-from-release", own=True, **VALUES)
-def upgrade_from_release(context):
-    """helm upgrade under load replaces every pod; data, settings and secrets are unchanged, and failover works."""
-    old = images.load_release(released.V0_1_0)
+@case("upgrade-from-0.1.0", own=True, **VALUES)
+def upgrade_from_0_1_0(context):
+    """Uninstalled under load and installed again, the cluster keeps its data, settings and secrets, and fails over."""
     release = context.release
     context.tear_down()
     release.make_namespace()
-    release.install(str(released.tree() / "charts/pgvigil"), **DEFAULTS, **VALUES, **old)
-    primary = release.wait_healthy(180)
+    primary = install_release(context, released.V0_1_0, {**DEFAULTS, **VALUES})
     assert released.V0_1_0.debian_etcd in release.in_container(primary, "etcd", "etcd", "--version")
     release.sql("alter role app password 'set by hand'")
-    before, pods = state(release), release.uids()
+    before = state(release)
 
-    context.begin_watch()
-    began = context.load().now()
-    release.values = {**DEFAULTS, **VALUES}
-    release.upgrade()
-    wait_for("every pod to be replaced", lambda: not release.uids() & pods, 300, pause=2)
-    primary = release.wait_healthy(180)
-    assert released.V0_1_0.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..image}")
+    context.load()
+    reinstall(context, {**DEFAULTS, **VALUES})
+    began, primary = context.writer.now(), release.wait_healthy(180)
     after = state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
 
     release.kill_postmaster(primary)
     release.wait_primary(other_than=primary)
-    return context.settle(began, moves=2)
+    return context.settle(began)

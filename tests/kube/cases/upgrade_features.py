@@ -1,15 +1,14 @@
-"""Upgrade from releases 0.2.0 to 1.1.0, with TLS, backups, declared roles, slots and the pooler in use."""
+"""Upgrades from earlier releases, with TLS, backups, declared roles, slots and the pooler in use."""
 
 import re
 
-from kubelab import images
 from kubelab.backups import archive_all, backup_labels
 from kubelab.cluster import wait_for
 from kubelab.credentials import earlier_keys, secret, set_secret, user_of
 from kubelab.plugin import output
 from kubelab.poolers import wait_poolers
-from kubelab.release import CHART
 from kubelab.tls import assert_secure, wait_rollout
+from kubelab.upgrades import install_release, reinstall, upgrade_reusing_values, version_of
 from lab import released
 
 from . import DEFAULTS, case
@@ -98,26 +97,26 @@ def check_rotation(release, keys):
 
 
 def upgrade_with_features(context, version, roll_back=False):
-    old = images.load_release(version)
+    rolling = version == released.V1_1_0
     release = context.release
     context.tear_down()
     release.make_namespace()
     secret(release, "key", passphrase="demo passphrase")
-    release.install(str(released.tree(version) / "charts/pgvigil"), **DEFAULTS, **VALUES, **old)
-    release.wait_healthy(300)
+    install_release(context, version, {**DEFAULTS, **VALUES})
     wait_for("a copy of the logical slot", lambda: advance_until_copied(release), 120, 2)
     wait_steady(release)
-    assert release.in_container("db-0", "sidecar", "pgvigil-sidecar", "--version").endswith(version.name)
     wait_for("the first backup", lambda: backup_labels(release), 180, 2)
     context.begin_watch()
-    writer = context.load()
-    began = writer.now()
+    began = context.load().now()
     old_label = output(release, "backup").split()[-1]
     received, before = consume(release), lasting_state(release)
 
-    words = [f"--set={part}.image={image}" for part, image in images.own().items()] + ["--set=pooler.mode=transaction"]
-    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, timeout=660)
-    wait_rollout(release)
+    acknowledged = set()
+    if rolling:
+        upgrade_reusing_values(release)
+    else:
+        acknowledged = reinstall(context, {**DEFAULTS, **VALUES, "pooler.mode": "transaction"})
+        began = context.writer.now()
     wait_for("every pod to be replaced",
              lambda: version.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..spec..image}"), 300, 2)
     if roll_back:
@@ -125,7 +124,7 @@ def upgrade_with_features(context, version, roll_back=False):
         release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
         wait_rollout(release)
         assert not release.uids() & upgraded
-        assert release.in_container("db-0", "sidecar", "pgvigil-sidecar", "--version").endswith(version.name)
+        assert version_of(release) == version.name
     primary = wait_steady(release)
     after = lasting_state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
@@ -137,7 +136,7 @@ def upgrade_with_features(context, version, roll_back=False):
     release.wait_primary(other_than=primary)
     wait_steady(release)
     check_rotation(release, ["pooler-uri"] if roll_back else ["pooler-uri", "read-uri"])
-    acknowledged = {(line[2], line[3]) for line in writer.lines() if line[0] == "A"}
+    acknowledged |= {(line[2], line[3]) for line in context.writer.lines() if line[0] == "A"}
     archive_all(release)
     assert not acknowledged - received - consume(release), "the logical slot has skipped rows"
     new_label = output(release, "backup").split()[-1]
@@ -145,30 +144,12 @@ def upgrade_with_features(context, version, roll_back=False):
     for label in (old_label, new_label):
         missing = acknowledged - restored_rows(release, label)
         assert not missing, f"{len(missing)} acknowledged rows are missing after a restore of {label}"
-    return context.settle(began, moves=3 if roll_back else 2)
-
-
-@case("upgrade-from-0.6.0", own=True, **VALUES)
-def upgrade_from_0_6_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
-    return upgrade_with_features(context, released.V0_6_0)
-
-
-@case("upgrade-from-0.7.0", own=True, **VALUES)
-def upgrade_from_0_7_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
-    return upgrade_with_features(context, released.V0_7_0)
-
-
-@case("upgrade-from-1.0.0", own=True, **VALUES)
-def upgrade_from_1_0_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
-    return upgrade_with_features(context, released.V1_0_0)
+    return context.settle(began, moves=1 + rolling + roll_back)
 
 
 @case("upgrade-from-1.1.0", own=True, **VALUES)
 def upgrade_from_1_1_0(context):
-    """The same upgrade from 1.1.0."""
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
     return upgrade_with_features(context, released.V1_1_0)
 
 
@@ -180,23 +161,11 @@ def return_to_1_1_0(context):
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)
 def upgrade_from_0_5_0(context):
-    """The same upgrade from 0.5.0."""
+    """The same checks after an installation on the volumes and Secrets that 0.5.0 has left."""
     return upgrade_with_features(context, released.V0_5_0)
-
-
-@case("upgrade-from-0.4.0", own=True, **VALUES)
-def upgrade_from_0_4_0(context):
-    """The same upgrade from 0.4.0."""
-    return upgrade_with_features(context, released.V0_4_0)
-
-
-@case("upgrade-from-0.3.0", own=True, **VALUES)
-def upgrade_from_0_3_0(context):
-    """The same upgrade from 0.3.0."""
-    return upgrade_with_features(context, released.V0_3_0)
 
 
 @case("upgrade-from-0.2.0", own=True, **VALUES)
 def upgrade_from_0_2_0(context):
-    """The same upgrade from 0.2.0."""
+    """The same from 0.2.0."""
     return upgrade_with_features(context, released.V0_2_0)
