@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "controller/controller_internal.h"
 #include "controller/core/hosts.h"
 #include "controller/members/pooler_probes.h"
@@ -375,7 +376,7 @@ static void watch_pods(struct controller *controller)
     auto_text struct text path =
         text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/pods", controller->ns);
     text_add(&query, "labelSelector=");
-    kube_append_url_encoded(&query, controller->options->selector);
+    url_add_encoded(&query, controller->options->selector);
     const struct kube_watch_spec spec = { .loop = controller->loop,
                                           .kube = controller->kube,
                                           .what = "pods",

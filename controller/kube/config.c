@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "etcd/codec.h"
 #include "settings/password.h"
 #include "settings/yaml.h"
 #include "json/json.h"
@@ -109,7 +109,7 @@ static enum err_code decode_base64_field(struct json_reader from, const char *ke
     for (size_t i = 0; i < len; i++)
         if (strchr(" \r\n\t", data[i]) == NULL)
             compact[n++] = data[i];
-    if (codec_decode_base64(compact, n, bytes, &len, NULL) != ERR_OK)
+    if (base64_decode(compact, n, bytes, &len, NULL) != ERR_OK)
         return err_set(err, ERR_INVALID, "%s: %s: not base64", from.name, key);
     *ret_text = take(bytes);
     return ERR_OK;

@@ -1,6 +1,5 @@
 #include "controller/kube/kube.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,14 +246,4 @@ const char *kube_watch_failure(const struct kube *kube)
 {
     return mono_before(loop_now(kube->loop), kube->watch_failure_until) ? kube->watch_failure
                                                                         : NULL;
-}
-
-void kube_append_url_encoded(struct text *to, const char *text)
-{
-    for (const char *c = text; *c != '\0'; c++) {
-        if (isalnum((unsigned char)*c) || strchr("-._~", *c) != NULL)
-            text_add_bytes(to, c, 1);
-        else
-            text_addf(to, "%%%02X", (unsigned char)*c);
-    }
 }

@@ -57,6 +57,3 @@ void kube_note_watch_failure(struct kube *kube, const char *what, const char *wh
                              int64_t valid_ms);
 /* Returns one such failure, or NULL. */
 const char *kube_watch_failure(const struct kube *kube);
-
-/* Appends `text`, percent-encoded for a URL query. */
-void kube_append_url_encoded(struct text *to, const char *text);

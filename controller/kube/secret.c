@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "etcd/codec.h"
 
 #define GENERATED_LABEL "pgvigil/generated-for"
 
@@ -38,7 +38,7 @@ static json_t *decode_data(const json_t *object)
             continue;
         size_t len = strlen(encoded);
         auto_free char *text = mem_new(len / 4 * 3 + 4);
-        if (codec_decode_base64(encoded, len, text, &len, NULL) != ERR_OK)
+        if (base64_decode(encoded, len, text, &len, NULL) != ERR_OK)
             continue;
         json_t *string = strlen(text) == len ? json_string(text) : NULL;
         json_object_set_new(texts, key, string != NULL ? string : json_null());

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "controller/kube/event_line.h"
 
 enum {
@@ -170,7 +171,7 @@ static void send_watch_request(struct kube_watch *watch)
     text_addf(&path,
               "%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=%u&resourceVersion=", watch->path,
               WATCH_MIN_S + random_below(WATCH_SPREAD_S));
-    kube_append_url_encoded(&path, watch->version);
+    url_add_encoded(&path, watch->version);
     if (watch->query[0] != '\0')
         text_addf(&path, "&%s", watch->query);
     watch->got_event = false;
@@ -242,7 +243,7 @@ static void send_list_request(struct kube_watch *watch)
         text_addf(&path, "&%s", watch->query);
     if (watch->cursor != NULL) {
         text_add(&path, "&continue=");
-        kube_append_url_encoded(&path, watch->cursor);
+        url_add_encoded(&path, watch->cursor);
     }
     source_disarm(watch->timer);
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = PAGE_TIMEOUT_MS };
@@ -281,7 +282,7 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
     struct text query = text_newf(LIMIT_HTTP_HEADER, "%s", spec->query != NULL ? spec->query : "");
     if (spec->name != NULL) {
         text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
-        kube_append_url_encoded(&query, spec->name);
+        url_add_encoded(&query, spec->name);
     }
     watch->query = text_take(&query);
     watch->timer = loop_timer(spec->loop, on_retry_or_silence_timer, watch);

@@ -5,7 +5,7 @@
 
 #include "base/clean.h"
 #include "base/limits.h"
-#include "controller/kube/kube.h"
+#include "base/url.h"
 #include "settings/password.h"
 
 #define CA_KEY "ca.crt"
@@ -144,10 +144,9 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     const char *port = value_or_default(updates, data, "port", json_sprintf("%d", defaults->port));
     auto_text struct text user = text_new(LIMIT_PATH);
     auto_text struct text database = text_new(LIMIT_PATH);
-    kube_append_url_encoded(&user,
-                            value_or_default(updates, data, "user", json_string(defaults->user)));
-    kube_append_url_encoded(
-        &database, value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
+    url_add_encoded(&user, value_or_default(updates, data, "user", json_string(defaults->user)));
+    url_add_encoded(&database,
+                    value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
     if (defaults->ca != NULL && !text_equal(defaults->ca, json_string_at(data, CA_KEY)))
         json_object_set_new(updates, CA_KEY, json_string(defaults->ca));
     const char *given = defaults->password;
@@ -159,7 +158,7 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     if (password_trim_and_validate(given, &clean, NULL) != ERR_OK)
         return updates; /* the role keeps its password, so the URIs do too */
     auto_text struct text password = text_new(ENCODED_MAX);
-    kube_append_url_encoded(&password, clean);
+    url_add_encoded(&password, clean);
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
     auto_text struct text hosts = read_hosts(host, port, defaults->release);
     update_uris(updates, data, &direct, host, &login);

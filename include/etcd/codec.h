@@ -1,18 +1,12 @@
 #pragma once
-/* Encodes and decodes the formats of etcd's JSON gateway: base64, integers as strings, headers and
+/* Encodes and decodes the formats of etcd's JSON gateway: keys, integers as strings, headers and
  * errors. These functions do no I/O. */
 #include "base/text.h"
 #include "etcd/etcd.h"
 #include "json/json.h"
 
-void codec_add_base64(struct text *to, const void *bytes, size_t len);
 /* Appends "key":"<base64>" and, for a prefix, "range_end" as well. */
 void codec_add_key(struct text *to, const char *key, bool prefix);
-
-/* Decodes into `to`, which must hold len / 4 * 3 + 1 bytes, and NUL-terminates it. Errors:
- * ERR_PROTOCOL. */
-enum err_code codec_decode_base64(const char *from, size_t len, char *to, size_t *ret_len,
-                                  struct err *err);
 
 /* These read an integer given as a string or a number. An absent field is 0, as in protobuf.
  * Errors: ERR_PROTOCOL. */

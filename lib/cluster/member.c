@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utf8.h"
+
 #define MEMBER_STATE_NAME(name, text) [MEMBER_##name] = (text),
 static const char *const state_names[] = {
     MEMBER_STATES(MEMBER_STATE_NAME)[MEMBER_STATE_UNKNOWN] = "unknown",
@@ -52,25 +54,6 @@ bool member_role_leads(enum member_role role)
     return role == MEMBER_ROLE_PRIMARY || role == MEMBER_ROLE_STANDBY_LEADER;
 }
 
-/* Decodes the next UTF-8 code point and advances `*text`. An invalid byte is returned as it is. */
-static unsigned next_code_point(const char **text)
-{
-    const unsigned char *at = (const unsigned char *)*text;
-    size_t more = at[0] >= 0xf0 ? 3 : at[0] >= 0xe0 ? 2 : at[0] >= 0xc0 ? 1 : 0;
-    unsigned point = more == 0 ? at[0] : at[0] & (0x3fu >> more);
-
-    for (size_t i = 1; i <= more; i++) {
-        if ((at[i] & 0xc0) != 0x80) {
-            point = at[0];
-            more = 0;
-            break;
-        }
-        point = point << 6 | (at[i] & 0x3f);
-    }
-    *text += more + 1;
-    return point;
-}
-
 static bool is_slot_char(unsigned c)
 {
     return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '_';
@@ -80,7 +63,7 @@ void member_slot_name(const char *member, char ret_slot[LIMIT_NAME])
 {
     size_t used = 0;
     while (*member != '\0' && used + 1 < LIMIT_NAME) {
-        unsigned c = next_code_point(&member);
+        unsigned c = utf8_next(&member);
         char part[16];
         if (c >= 'A' && c <= 'Z')
             c = c - 'A' + 'a';

@@ -1,9 +1,8 @@
 #include "etcd/codec.h"
+#include "base/base64.h"
 #include "base/clean.h"
-#include "base/mem.h"
 
 #include <errno.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,56 +14,6 @@ _Static_assert(sizeof(failure_names) / sizeof(failure_names[0]) == ETCD_FAILURE_
 const char *etcd_failure_name(enum etcd_failure failure)
 {
     return failure_names[failure];
-}
-
-void codec_add_base64(struct text *to, const void *bytes, size_t len)
-{
-    auto_free unsigned char *encoded = mem_new((len + 2) / 3 * 4 + 1);
-    text_add_bytes(to, encoded, (size_t)EVP_EncodeBlock(encoded, bytes, (int)len));
-}
-
-static int base64_digit_value(char c)
-{
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (c >= '0' && c <= '9')
-        return c - '0' + 52;
-    if (c == '+')
-        return 62;
-    return c == '/' ? 63 : -1;
-}
-
-/* Returns the number of base64 digits in a group: 4, or 3 or 2 in a last group padded with '='. */
-static size_t base64_group_digits(const char *group, bool last)
-{
-    if (!last || group[3] != '=')
-        return 4;
-    return group[2] == '=' ? 2 : 3;
-}
-
-enum err_code codec_decode_base64(const char *from, size_t len, char *to, size_t *ret_len,
-                                  struct err *err)
-{
-    if (len % 4 != 0)
-        return err_set(err, ERR_PROTOCOL, "base64 of %zu characters", len);
-    size_t out = 0;
-    for (size_t at = 0; at < len; at += 4) {
-        size_t digits = base64_group_digits(from + at, at + 4 == len);
-        uint32_t bits = 0;
-        for (size_t i = 0; i < 4; i++) {
-            int digit = i < digits ? base64_digit_value(from[at + i]) : 0;
-            if (digit < 0)
-                return err_set(err, ERR_PROTOCOL, "not base64 at %zu", at + i);
-            bits = (bits << 6) | (uint32_t)digit;
-        }
-        for (size_t i = 0; i + 1 < digits; i++)
-            to[out++] = (char)(unsigned char)(bits >> (16 - 8 * i));
-    }
-    to[out] = '\0';
-    *ret_len = out;
-    return ERR_OK;
 }
 
 /* range_end is the first key after all keys with this prefix: the prefix with its last byte
@@ -82,7 +31,7 @@ static void add_range_end(struct text *to, const char *prefix)
         text_add_bytes(&end, prefix, len);
         end.data[len - 1] = (char)(unsigned char)((unsigned char)end.data[len - 1] + 1);
     }
-    codec_add_base64(to, end.data, end.len);
+    base64_add(to, end.data, end.len);
     text_done(&end);
     text_add(to, "\"");
 }
@@ -90,7 +39,7 @@ static void add_range_end(struct text *to, const char *prefix)
 void codec_add_key(struct text *to, const char *key, bool prefix)
 {
     text_add(to, "\"key\":\"");
-    codec_add_base64(to, key, strlen(key));
+    base64_add(to, key, strlen(key));
     text_add(to, "\"");
     if (prefix)
         add_range_end(to, key);

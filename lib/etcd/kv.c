@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/mem.h"
 #include "etcd_internal.h"
@@ -32,7 +33,7 @@ static enum err_code decode_base64_field(struct json_reader reader, const char *
     const char *string = NULL;
     enum err_code code = json_opt_string(reader, key, "", &string, err);
     if (code == ERR_OK)
-        code = codec_decode_base64(string, strlen(string), *at, ret_len, err);
+        code = base64_decode(string, strlen(string), *at, ret_len, err);
     if (code != ERR_OK)
         return code;
     *ret_bytes = *at;
@@ -102,7 +103,7 @@ void add_put_request(struct text *to, const struct etcd_put *put)
     text_add(to, "{");
     codec_add_key(to, put->key, false);
     text_add(to, ",\"value\":\"");
-    codec_add_base64(to, put->value, put->value_len);
+    base64_add(to, put->value, put->value_len);
     text_add(to, "\"");
     if (put->lease != 0)
         text_addf(to, ",\"lease\":\"%lld\"", (long long)put->lease);

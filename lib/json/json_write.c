@@ -5,33 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/utf8.h"
 #include "json/json.h"
 
 struct separators {
     const char *comma;
     const char *colon;
 };
-
-/* Decodes one character of UTF-8 that jansson has already checked; returns its length. */
-static size_t decode_utf8(const char *from, uint32_t *ret_character)
-{
-    const unsigned char *byte = (const unsigned char *)from;
-    if (byte[0] < 0x80) {
-        *ret_character = byte[0];
-        return 1;
-    }
-    size_t len = byte[0] >= 0xf0 ? 4 : byte[0] >= 0xe0 ? 3 : 2;
-    uint32_t character = byte[0] & (0xffU >> (len + 1));
-    for (size_t i = 1; i < len; i++) {
-        if ((byte[i] & 0xc0) != 0x80) { /* invalid UTF-8: return the first byte alone */
-            *ret_character = byte[0];
-            return 1;
-        }
-        character = (character << 6) | (byte[i] & 0x3f);
-    }
-    *ret_character = character;
-    return len;
-}
 
 static void write_escaped(struct text *to, uint32_t character)
 {
@@ -63,9 +43,7 @@ void json_write_string(struct text *to, const char *string)
         string += plain;
         if (*string == '\0')
             break;
-        uint32_t character;
-        string += decode_utf8(string, &character);
-        write_escaped(to, character);
+        write_escaped(to, utf8_next(&string));
     }
     text_add_bytes(to, "\"", 1);
 }

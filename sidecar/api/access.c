@@ -4,11 +4,11 @@
 
 #include <arpa/inet.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/base64.h"
 #include "base/url.h"
 #include "json/json.h"
 
@@ -144,26 +144,20 @@ static bool is_authenticated(const struct api_settings *settings, const char *he
                              struct mono now)
 {
     static const char scheme[] = "Basic ";
-    unsigned char decoded[768];
+    char user[768 + 1]; /* and, after a colon, the password */
     if (strncasecmp(header, scheme, sizeof(scheme) - 1) != 0)
         return false;
     const char *code = header + sizeof(scheme) - 1;
-    size_t len = strlen(code);
-    if (len == 0 || len % 4 != 0 || len / 4 * 3 > sizeof(decoded))
+    size_t len = strlen(code), n;
+    if (len / 4 * 3 >= sizeof(user) || base64_decode(code, len, user, &n, NULL) != ERR_OK)
         return false;
-    int n = EVP_DecodeBlock(decoded, (const unsigned char *)code, (int)len);
-    if (n < 0)
-        return false;
-    n -= code[len - 1] == '=' ? 1 : 0;
-    n -= code[len - 2] == '=' ? 1 : 0;
-    const char *user = (const char *)decoded;
-    const char *colon = memchr(user, ':', (size_t)n);
+    const char *colon = memchr(user, ':', n);
     if (colon == NULL)
         return false;
     size_t user_len = (size_t)(colon - user);
     bool user_ok = same_secret(user, user_len, settings->username);
     const char *password = settings->password != NULL ? settings->password : "";
-    size_t password_len = (size_t)n - user_len - 1;
+    size_t password_len = n - user_len - 1;
     bool previous = settings->previous_password != NULL &&
                     mono_before(now, settings->previous_until) &&
                     same_secret(colon + 1, password_len, settings->previous_password);

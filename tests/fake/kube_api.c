@@ -9,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "etcd/codec.h"
 #include "json/json.h"
 
 enum { OBJECTS = 64, HISTORY = 1024, REQUEST_MAX = 1 << 16, PATH_MAX_LEN = 400 };
@@ -313,7 +313,7 @@ static void take_string_data(json_t *object)
         json_object_set_new(object, "data", json_object());
     json_object_foreach (json_object_get(object, "stringData"), key, value) {
         auto_text struct text encoded = text_new(LIMIT_FILE);
-        codec_add_base64(&encoded, json_string_value(value), json_string_length(value));
+        base64_add(&encoded, json_string_value(value), json_string_length(value));
         json_object_set_new(json_object_get(object, "data"), key, json_string(text_str(&encoded)));
     }
     json_object_del(object, "stringData");

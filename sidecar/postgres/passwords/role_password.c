@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/probe/session.h"
@@ -20,15 +21,6 @@ static bool is_ascii(const char *text)
         if ((unsigned char)*text > 0x7f)
             return false;
     return true;
-}
-
-/* Decodes a base64 salt. Returns its length in bytes, or a negative number if it is invalid. */
-static int decode_salt(const char *text, size_t len, unsigned char ret_salt[SALT_BASE64_MAX])
-{
-    if (len == 0 || len % 4 != 0 || len > SALT_BASE64_MAX)
-        return -1;
-    int n = EVP_DecodeBlock(ret_salt, (const unsigned char *)text, (int)len);
-    return n - (text[len - 1] == '=' ? 1 : 0) - (text[len - 2] == '=' ? 1 : 0);
 }
 
 /* RFC 5802: ServerKey = HMAC(PBKDF2(password, salt, iterations), "Server Key"). */
@@ -52,10 +44,12 @@ static enum password_match matches_scram(const char *password, const char *field
     long iterations = strtol(fields, &colon, 10);
     if (*colon != ':' || iterations < 1)
         return PASSWORD_OTHER;
-    int salt_len = decode_salt(colon + 1, strcspn(colon + 1, "$"), salt);
-    if (salt_len < 0)
+    size_t digits = strcspn(colon + 1, "$"), salt_len;
+    if (digits == 0 || digits > SALT_BASE64_MAX ||
+        base64_decode(colon + 1, digits, (char *)salt, &salt_len, NULL) != ERR_OK)
         return PASSWORD_OTHER;
-    if (iterations > ITERATIONS_MAX || !server_key(password, salt, salt_len, (int)iterations, key))
+    if (iterations > ITERATIONS_MAX ||
+        !server_key(password, salt, (int)salt_len, (int)iterations, key))
         return PASSWORD_UNKNOWN;
     if (strcmp(strrchr(colon, ':') + 1, (const char *)key) == 0)
         return PASSWORD_SAME;

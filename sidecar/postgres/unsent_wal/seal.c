@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/mem.h"
-#include "etcd/codec.h"
 
 enum { KEY_LEN = 32, NONCE_LEN = 12, TAG_LEN = 16, HEAD_LEN = NONCE_LEN + TAG_LEN };
 
@@ -70,22 +70,20 @@ bool seal_message(const struct seal_context *context, const struct text *plain, 
     memcpy(message + HEAD_LEN, text_str(plain), plain->len);
     if (RAND_bytes(message, NONCE_LEN) != 1 || !run_cipher(context, true, message, (int)plain->len))
         return false;
-    codec_add_base64(to, message, len);
+    base64_add(to, message, len);
     return !to->overflow;
 }
 
 bool seal_open(const struct seal_context *context, const char *sealed, struct text *to)
 {
-    size_t digits = strlen(sealed);
+    size_t digits = strlen(sealed), len;
     if (digits < HEAD_LEN || digits > LIMIT_HTTP_BODY)
         return false;
     auto_free unsigned char *message = mem_new(digits);
-    int padding = (sealed[digits - 1] == '=') + (sealed[digits - 2] == '=');
-    int len =
-        EVP_DecodeBlock(message, (const unsigned char *)sealed, (int)digits) - padding - HEAD_LEN;
-    if (len < 0 || !run_cipher(context, false, message, len))
+    if (base64_decode(sealed, digits, (char *)message, &len, NULL) != ERR_OK || len < HEAD_LEN ||
+        !run_cipher(context, false, message, (int)(len - HEAD_LEN)))
         return false;
-    text_add_bytes(to, message + HEAD_LEN, (size_t)len);
+    text_add_bytes(to, message + HEAD_LEN, len - HEAD_LEN);
     return !to->overflow;
 }
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "etcd/codec.h"
 #include "pki/pki.h"
 #include "tests/unit/support/controller_world.h"
 #include "tests/unit/support/suite.h"
@@ -337,7 +337,7 @@ static char *secret(const char *name, const char *key_name)
         return NULL;
     size_t len = strlen(encoded);
     char *text = calloc(1, len + 4);
-    ck_assert_int_eq(codec_decode_base64(encoded, len, text, &len, NULL), ERR_OK);
+    ck_assert_int_eq(base64_decode(encoded, len, text, &len, NULL), ERR_OK);
     return text;
 }
 
@@ -429,7 +429,7 @@ static void make_secret(const char *name, json_t *texts)
     json_t *text;
     json_object_foreach (texts, key, text) {
         auto_text struct text encoded = text_new(LIMIT_FILE);
-        codec_add_base64(&encoded, json_string_value(text), json_string_length(text));
+        base64_add(&encoded, json_string_value(text), json_string_length(text));
         json_object_set_new(data, key, json_string(text_str(&encoded)));
     }
     json_decref(texts);

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
 #include "base/clean.h"
 #include "base/mem.h"
-#include "etcd/codec.h"
 #include "tests/unit/support/controller_world.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
@@ -46,7 +46,7 @@ static void read_secret(const char *path, const char *key, struct text *to)
         return;
     auto_free char *decoded = mem_new(strlen(encoded) + 1);
     size_t len;
-    ck_assert_int_eq(codec_decode_base64(encoded, strlen(encoded), decoded, &len, NULL), ERR_OK);
+    ck_assert_int_eq(base64_decode(encoded, strlen(encoded), decoded, &len, NULL), ERR_OK);
     text_add_bytes(to, decoded, len);
 }
 

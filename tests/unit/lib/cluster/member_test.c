@@ -42,6 +42,8 @@ static const struct {
     { "\xf0\x9f\x90\x98", "u128024" }, /* an elephant */
     { "x\xc3", "xu0195" },             /* not UTF-8: the byte */
     { "x\xe2\x82", "xu0226u0130" },
+    { "\x82\xac", "u0130u0172" },
+    { "\xf8\x80\x80\xa1", "u0033" },
     { "", "" },
     { "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa",
       "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" },
