@@ -126,7 +126,8 @@ def password_rotation(context):
     old = cluster.leader()
     standby = other_than(cluster, old)
     processes = [(node.postmaster(), node.pids(SIDECAR)) for node in cluster.data]
-    assert [config_status(old, "demo-rest"), config_status(old, "wrong"), old.rest("/config", auth=False)[0]] == [200, 401, 401]
+    assert [config_status(old, "demo-rest"), config_status(old, "wrong")] == [200, 401]
+    assert old.rest("/config", auth=False)[0] == 401
 
     # The standby is first: it must go on with the previous passwords.
     write_files(standby, AWKWARD)

@@ -190,7 +190,7 @@ def https_without_password(context):
 
 @case("rest-https-pooler-without-ca")
 def pooler_without_ca(context):
-    """A pooler that cannot verify the members keeps its credential and names the remedy, which works without a restart."""
+    """A pooler that cannot verify the members keeps its credential. The remedy that it names needs no restart."""
     authority = Authority(context)
     cluster = up_with_https(context, authority)
     context.load()
