@@ -2,7 +2,6 @@
 
 import yaml
 
-from kubelab.release import CHART
 from rendering import one, pods, refused, render
 
 REMOTE = {
