@@ -235,6 +235,11 @@ void check_writable(struct sim *sim, int node)
     if (begun_before(sim, node))
         return;
     upgrade_check_start(sim, node, true);
+    const struct wal_place *kept = &sim->paused.kept;
+    if (!has(sim, node, kept->branch, kept->lsn))
+        check_broken(sim, "V4",
+                     "%s accepts writes without %llu, which a standby or the repository has",
+                     node_name(node), (unsigned long long)kept->lsn);
     check_lost(sim, node);
     check_confirmed(sim, node);
     check_guarded(sim, node);
@@ -417,6 +422,6 @@ void check_tick(struct sim *sim)
 {
     check_stall(sim);
     check_woken(sim);
-    if (sim->healed_us != 0)
+    if (sim->healed_us != 0 && !sim->paused.began)
         check_healed(sim);
 }

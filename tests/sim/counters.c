@@ -47,5 +47,5 @@ void counters_print(const struct counters *counters)
 
 int counters_print_missing(const struct counters *counters)
 {
-    return each_count(counters, print_if_zero);
+    return each_count(counters, print_if_zero) + flags_print_missing(&counters->flags);
 }

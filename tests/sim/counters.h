@@ -3,6 +3,7 @@
 #include <stdint.h>
 
 #include "tests/sim/evidence.h"
+#include "tests/sim/flags.h"
 #include "tests/sim/formation.h"
 #include "tests/sim/sources.h"
 
@@ -21,7 +22,15 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(CASCADE_PROMOTED, "a cascading standby's upstream was promoted")                             \
     X(UNMANAGED_STANDBY, "a standby was started by hand")                                          \
     X(UNMANAGED_PRIMARY, "a primary was started by hand")                                          \
-    X(UNMANAGED_STOPPED, "the sidecar stopped such a server")
+    X(UNMANAGED_STOPPED, "the sidecar stopped such a server")                                      \
+    X(AWAITS_LIMITS, "replay paused for higher limits")                                            \
+    X(LIMITS_IN_PROMOTION, "a promotion replayed the higher limits")                               \
+    X(REPOSITORY_READ, "a standby read WAL from the repository")                                   \
+    X(TIMELINE_GIVEN_UP, "a standby leader gave up the timeline that it aimed at")                 \
+    X(RETURNED_SHORT, "the last leader's data returned without its last WAL")                      \
+    X(PAUSED_FAILOVER, "a failover gave a paused cluster its primary")                             \
+    X(PAUSED_RESTART, "a restart gave a paused cluster its primary")                               \
+    X(PAUSED_PROMOTION, "a paused standby cluster was promoted")
 #define SITUATION_ENUM(name, text) SITUATION_##name,
 enum situation { SITUATIONS(SITUATION_ENUM) SITUATION_MAX };
 
@@ -33,6 +42,7 @@ struct counters {
     uint64_t irreversible[IRREVERSIBLE_MAX];
     uint64_t impaired[SOURCE_MAX]; /* readings that were late or unknown */
     struct formation_counts formation;
+    struct flags flags;
     uint64_t rounds, lifts, retakes; /* L6, L8 */
     uint64_t forgiven, leader_changes, promotions, acked, events, cycles;
 };

@@ -42,9 +42,12 @@ enum setting {
     SETTING_OTHER_MODE, /* on instead of quorum, or the reverse */
     SETTING_OTHER_STRICT,
     SETTING_SYNC_COUNT,
-    SETTING_STANDBY_CLUSTER,
+    SETTING_STANDBY_CLUSTER, /* enum site_kind */
     SETTINGS
 };
+
+/* SITE_PROMOTING: standby_cluster was removed, and its copy in pgvigil/remote still exists. */
+enum site_kind { SITE_PRIMARY, SITE_STANDBY, SITE_PROMOTING };
 
 /* All keys at one revision. */
 struct kv {

@@ -1,6 +1,8 @@
 /* When and where things go wrong: two rounds of faults, each healed as a whole and then watched. */
 #include "tests/sim/faults.h"
 
+#include <string.h>
+
 #include "tests/sim/sim.h"
 
 /* ---- the network ------------------------------------------------------------------------ */
@@ -257,6 +259,14 @@ const char *fault_name(int fault)
     return fault < fault_kinds_n() ? fault_kinds[fault].name : NULL;
 }
 
+int fault_kind_named(const char *name)
+{
+    int kind = 0;
+    while (strcmp(fault_name(kind), name) != 0)
+        kind++;
+    return kind;
+}
+
 /* ---- when ------------------------------------------------------------------------------- */
 
 static int draw_target(struct sim *sim)
@@ -320,6 +330,13 @@ static void begin_fault(struct sim *sim, struct fault *fault, int64_t healed_us)
         .arg = { fault->kind | healed_us << 8, fault->target, fault->a, fault->b },
     };
     sim_at(sim, ends - sim->now_us, &end);
+}
+
+void fault_begin_named(struct sim *sim, const char *name, int64_t healed_us)
+{
+    struct fault fault = { .kind = fault_kind_named(name), .target = draw_target(sim) };
+    if (fault.kind == PARTITIONED || fault_kinds[fault.kind].begin(sim, &fault))
+        begin_fault(sim, &fault, healed_us);
 }
 
 /* arg: when this round is healed, the target. */

@@ -28,6 +28,10 @@ struct fault_kind {
 extern const struct fault_kind fault_kinds[];
 int fault_kinds_n(void);
 
+/* faults.c: begins the fault of that name if it is possible now, and ends it by `healed_us`. */
+void fault_begin_named(struct sim *sim, const char *name, int64_t healed_us);
+int fault_kind_named(const char *name);
+
 /* faults.c: from everybody, both ways; by +1 and -1. */
 void fault_cut(struct sim *sim, int host, int by);
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "tests/sim/faults.h"
 #include "tests/sim/sim.h"
 
 enum { FAULTS_PERMILLE = 750 };
@@ -55,6 +56,9 @@ static const struct focus focuses[] = {
     { .name = "stalls",
       .faults = { "postmaster stopped or disk hung", "switchover asked for",
                   "node partitioned from other Postgres only", "synchronous settings changed" } },
+    { .name = "paused", .paused = true },
+    { .name = "paused-asynchronous", .paused = true, .sync_off = true },
+    { .name = "paused-quorum", .paused = true, .quorum = true },
     { .name = "early-failover", .faults = { "leader dead, a failover asked for at once" } },
     { .name = "failed-starts",
       .faults = { "starts fail", "node dead and back", "observations late or unknown" } },
@@ -257,11 +261,7 @@ int focus_draw_fault(const struct focus *focus, struct rng *rng)
     int n = 0;
     while (n < FOCUS_FAULTS && focus->faults[n] != NULL)
         n++;
-    const char *name = focus->faults[rng_range(rng, 0, n - 1)];
-    int kind = 0;
-    while (strcmp(fault_name(kind), name) != 0)
-        kind++;
-    return kind;
+    return fault_kind_named(focus->faults[rng_range(rng, 0, n - 1)]);
 }
 
 int64_t focus_late_us(const struct focus *focus, struct rng *rng, const struct request *request)

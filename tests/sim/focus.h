@@ -21,6 +21,7 @@ struct focus {
     const char *name;
     const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
     bool failsafe, sync_off, upgrades, restores;
+    bool paused; /* only the paused round (paused.h) */
     bool quorum; /* the run begins in quorum mode, with at least three data members */
     bool wide;   /* five data members, three of them synchronous standbys */
     int ttl_ms;  /* 0: drawn as usual */

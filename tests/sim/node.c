@@ -7,6 +7,7 @@
 #include "tests/sim/operations.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_archive.h"
+#include "tests/sim/site_promotion.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };
 
@@ -132,6 +133,7 @@ static void follow_archive(struct sim *sim, int i)
                                          .replayed = pg->standby.replayed,
                                          .stalled_ms = pg->standby.restore_stalled_ms,
                                          .streams = pg->standby.streaming,
+                                         .has_repository = sim->paused.repository,
                                          .reads_archive = !node->archive.access.bypassed };
     sim->counters.situation[SITUATION_ARCHIVE_FATAL] +=
         archive_use_update(&node->archive, &facts, &node->view).fatal;
@@ -151,12 +153,14 @@ static void on_cycle(struct sim *sim, const struct event *event)
     const struct machine_event observed = observe_fill(sim, i);
     follow_archive(sim, i);
     node_send(sim, i, &observed);
+    flags_note(&sim->counters.flags, &node->view);
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
     answer_stall(sim, i);
     answer_doubt(sim, i);
     upgrade_after_cycle(sim, i);
     site_archive_after_cycle(sim, i);
+    site_promotion_after_cycle(sim, i);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);

@@ -60,6 +60,8 @@ struct node {
     lsn_t copy_forks_at;     /* of a history in pg_wal (site_archive.h); LSN_NONE: there is none */
     int64_t copy_seen_of_us; /* the stop after which it was fetched */
     bool archive_due, site_restarted;
+    int64_t drains_since_us; /* it waits for WAL before a promotion (site_promotion.h); 0: no */
+    int64_t copy_deleted_us;
     bool watches_shutdown;  /* since a STOP_FAST with until_no_commits */
     int64_t leader_deleted; /* the revision at which etcd reported the key as absent; 0: none */
     struct failover_timing failover;

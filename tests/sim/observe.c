@@ -4,7 +4,7 @@
 
 #include "sidecar/core/election/vote.h"
 #include "tests/sim/sim.h"
-#include "tests/sim/site_archive.h"
+#include "tests/sim/site_promotion.h"
 
 void put_name(char to[LIMIT_NAME], int node)
 {
@@ -439,8 +439,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.ttl_ms = sim_ttl_ms(sim, &node->cache);
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
-    view->policy.standby_cluster = node->cache.config.setting[SETTING_STANDBY_CLUSTER];
-    view->policy.remote_archive = view->policy.standby_cluster && site_archive_is_modelled(sim);
+    site_promotion_fill_policy(sim, i);
     view->policy.failsafe = sim->failsafe && !node->cache.config.setting[SETTING_FAILSAFE_OFF];
     const int64_t *setting = node->cache.config.setting;
     view->policy.sync_strict = view->policy.sync_on && sim->strict != setting[SETTING_OTHER_STRICT];
@@ -461,6 +460,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.stopped = sim->no_failover[i] && sim->seed % 97 == 0;
     fill_dcs(sim, i);
     observe_pg(sim, i);
+    site_promotion_fill_view(sim, i);
     upgrade_observe(sim, i);
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     view->guard.watchdog_failed =

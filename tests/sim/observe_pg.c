@@ -155,7 +155,7 @@ static enum replay_wait replay_wait(const struct pg *pg)
 {
     if (pg->backlog == 0)
         return pg->restore_hung_us != 0 ? REPLAY_RESTORING : REPLAY_AWAITS_WAL;
-    if (pg->replay == REPLAY_IS_PAUSED && !pg->promoting)
+    if (pg->awaits_limits || (pg->replay == REPLAY_IS_PAUSED && !pg->promoting))
         return REPLAY_PAUSED;
     return pg->replay == REPLAY_IS_DELAYED && !pg->promoting ? REPLAY_DELAYED : REPLAY_UNKNOWN;
 }
@@ -168,6 +168,7 @@ static void fill_replay(struct sim *sim, int i, struct pg_view *view)
     view->standby.streaming = pg->connected;
     view->standby.follow_stuck =
         standby && pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
+    view->standby.needs_higher_limits = standby && pg->awaits_limits;
     view->standby.replayed = standby ? pg_replayed(pg) : LSN_NONE;
     view->standby.replay_wait = standby ? replay_wait(pg) : REPLAY_UNKNOWN;
     view->standby.wal_exhausted = view->standby.replay_wait == REPLAY_AWAITS_WAL;
@@ -300,8 +301,10 @@ void observe_pg(struct sim *sim, int i)
     followers_fill_view(node->followers, view, node->seen_at, &node->view);
     view->primary.checkpointed = pg->checkpointed;
     bool skips_archive = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
+    bool other_source = is_running(files->state) && files->in_recovery && !files->unmanaged &&
+                        files->reads_repository != node->archive.access.from_repository;
     view->pending_reload =
-        node->pending_reload || (skips_archive && !node->archive.access.bypassed);
+        node->pending_reload || other_source || (skips_archive && !node->archive.access.bypassed);
     site_archive_fill_view(sim, i, view);
     view->slots_differ = node->slots_known != sim->n && pg->state == PG_UP && !pg->in_recovery;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/sim/pg_internal.h"
+#include "tests/sim/site_archive.h"
 
 void pg_init(struct sim *sim)
 {
@@ -191,6 +192,7 @@ void pg_cancel_waiters(struct sim *sim, int node)
 static void accept_writes(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
+    replay_record_limits(sim, node);
     pg->backends = true;
     pg->flag = pg->sync_names.kind != SYNC_NAMES_EMPTY;
     pg->released = LSN_NONE;
@@ -205,12 +207,16 @@ static void on_promoted(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[node];
     if (!pg->promoting || !pg->postmaster)
         return;
+    replay_from_repository(sim, node);
+    pg->backlog = 0;
+    replay_check_limits(sim, node);
+    if (pg->awaits_limits) /* until the server is restarted */
+        return;
     check_promoting(sim, node);
     evidence_for_promotion(sim, node);
     for (int i = 0; i < sim->n; i++)
         sim->counters.situation[SITUATION_CASCADE_PROMOTED] +=
             pg->sender[i].connected && sim_replicatefrom(sim, i) == node;
-    pg->backlog = 0;
     pg->start_failures = 0;
     pg->promoting = false;
     pg->in_recovery = false;
@@ -333,6 +339,9 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->blockers_ended = false;
     pg->restore_hung_us = 0;
     pg->without_archive = sim->node[node].archive.access.bypassed;
+    pg->reads_repository = sim->node[node].archive.access.from_repository;
+    pg->aims_at_copy = !as_primary && site_archive_offers_copy(sim, node);
+    pg->limits = sim->limits;
     pg->replaying = pg->start != START_FAILS_AT_ONCE;
     pg->hung = rng_chance(&sim->rng, 20) && sim->healed_us == 0;
     pg->sync_names = pg->sync_names_disk;

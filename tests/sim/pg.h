@@ -29,6 +29,12 @@ struct sync_names {
     int any; /* the k of "ANY k"; 0: all names */
 };
 
+/* The end of a record on a branch. */
+struct wal_place {
+    int branch;
+    lsn_t lsn; /* LSN_NONE: there is no such record */
+};
+
 enum replay_pace { REPLAY_KEEPS_UP, REPLAY_IS_SLOW, REPLAY_IS_PAUSED, REPLAY_IS_DELAYED };
 enum start_result {
     START_SUCCEEDS,
@@ -102,6 +108,10 @@ struct pg {
     bool disk_hangs;
     bool replaying; /* this start got as far as recovery */
     bool recovered;
+    int limits;            /* the level of max_connections and the like that it was started with */
+    bool awaits_limits;    /* replay is paused before a record that raises them */
+    bool reads_repository; /* its restore_command does */
+    bool aims_at_copy;     /* recovery has read the history of a promoted copy (site_archive.h) */
 
     /* As primary. */
     struct sender sender[DATA_MAX];

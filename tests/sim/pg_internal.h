@@ -13,4 +13,8 @@ void pg_release_waiters(struct sim *sim, int node, lsn_t up_to);
 void replay_begin(struct pg *pg); /* at the start of recovery */
 void replay_received(struct pg *pg, lsn_t flush);
 void replay_tick(struct sim *sim, int node);
+/* Holds replay before a record that raises the limits above the server's. Call it when WAL arrives. */
+void replay_check_limits(struct sim *sim, int node);
+void replay_record_limits(struct sim *sim, int node); /* as the server begins to accept writes */
+void replay_from_repository(struct sim *sim, int node);
 int64_t replay_remaining_us(const struct pg *pg);

@@ -22,6 +22,7 @@ void pg_dead(struct sim *sim, int node)
         sim->counters.situation[SITUATION_THIRD_START_FAILED] += ++pg->start_failures == 3;
     }
     pg->backlog = 0;
+    pg->awaits_limits = false;
     pg->unmanaged = false;
     pg->postmaster = false;
     pg->backends = false;

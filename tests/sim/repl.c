@@ -146,6 +146,7 @@ static void on_wal(struct sim *sim, const struct event *event)
     }
     const struct pg *up = &sim->pg[event->arg[0]];
     replay_received(pg, (lsn_t)event->arg[2]);
+    replay_check_limits(sim, standby);
     if (pg->lost && pg->flush >= up->flush && (!up->in_recovery || (up->connected && !up->lost)))
         pg->lost = false; /* set back, and has caught up again */
     for (int i = 0; i < sim->n; i++)

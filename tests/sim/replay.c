@@ -44,9 +44,53 @@ int64_t replay_remaining_us(const struct pg *pg)
     return (int64_t)(pg->backlog / RECORD) * MS(100) / CATCH_UP_RECORDS;
 }
 
+static lsn_t first_raise(const struct sim *sim, const struct pg *pg)
+{
+    for (const struct wal_place *at = sim->raised; at < sim->raised + sim->n_raised; at++)
+        if (wal_contains(sim, pg->branch, pg->flush, at->branch, at->lsn))
+            return at->lsn;
+    return LSN_NONE;
+}
+
+void replay_record_limits(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    if (pg->limits == 0 || first_raise(sim, pg) != LSN_NONE || sim->n_raised == BRANCHES_MAX)
+        return;
+    pg->flush += RECORD;
+    sim->raised[sim->n_raised++] = (struct wal_place){ pg->branch, pg->flush };
+}
+
+void replay_check_limits(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    lsn_t raise = pg->limits == 0 && pg->in_recovery ? first_raise(sim, pg) : LSN_NONE;
+    if (raise == LSN_NONE || !pg->postmaster || pg_replayed(pg) < raise)
+        return;
+    pg->backlog = pg->flush - (raise - RECORD);
+    sim->counters.situation[SITUATION_AWAITS_LIMITS] += !pg->awaits_limits;
+    sim->counters.situation[SITUATION_LIMITS_IN_PROMOTION] += !pg->awaits_limits && pg->promoting;
+    pg->awaits_limits = true;
+}
+
+void replay_from_repository(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    if (!pg->reads_repository || pg->without_archive || pg->connected || !pg->postmaster ||
+        !pg->in_recovery || pg->branch != sim->archived.branch || pg->flush >= sim->archived.lsn)
+        return;
+    sim->counters.situation[SITUATION_REPOSITORY_READ]++;
+    replay_received(pg, sim->archived.lsn);
+    replay_check_limits(sim, node);
+}
+
 void replay_tick(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
+    if (pg->recovered && !pg->stop_told && sim->now_us / MS(100) % 5 == 0)
+        replay_from_repository(sim, node);
+    if (pg->awaits_limits && pg->state == PG_STARTING) /* only an open standby pauses */
+        pg_dead(sim, node);
     if (pg->backlog == 0 || !pg->postmaster || pg->stop_told ||
         !sim_lives(sim, node, PROC_POSTGRES))
         return;
@@ -54,6 +98,7 @@ void replay_tick(struct sim *sim, int node)
     if (lags(pg) && !pg->promoting)
         step = pg->replay == REPLAY_IS_SLOW && sim->now_us / MS(100) % 10 == 0 ? RECORD : 0;
     pg->backlog -= step < pg->backlog ? step : pg->backlog;
+    replay_check_limits(sim, node);
 }
 
 /* a: the nodes. A primary is affected once it is a standby. */

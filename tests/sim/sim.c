@@ -185,6 +185,9 @@ static void reset(struct sim *sim)
     memset(sim->source, 0, sizeof(sim->source));
     sim->forgiven_mod = 0;
     sim->loss_forgiven = false;
+    sim->paused = (struct paused_round){ .began = false };
+    sim->limits = sim->n_raised = 0;
+    sim->archived.lsn = LSN_NONE;
     sim->broken = NULL;
     sim->n_trace = 0;
     queue_init(&sim->queue);
@@ -250,7 +253,10 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     }
     struct event clock = { .fn = tick, .host = HOST_NONE };
     sim_at(sim, MS(100), &clock);
-    faults_plan(sim);
+    if (focus != NULL && focus->paused)
+        sim->end_us = SECONDS(30);
+    else
+        faults_plan(sim);
 }
 
 void sim_run(struct sim *sim)
@@ -259,7 +265,7 @@ void sim_run(struct sim *sim)
     if (sim->seed % FORMATION_EVERY == 0)
         formation_run(sim);
     while (sim->broken == NULL && queue_take(&sim->queue, &event)) {
-        if (event.at_us > sim->end_us)
+        if (event.at_us > sim->end_us && !paused_round_begin(sim))
             return;
         sim->now_us = event.at_us;
         dispatch(sim, &event);

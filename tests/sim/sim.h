@@ -13,6 +13,7 @@
 #include "tests/sim/focus.h"
 #include "tests/sim/formation.h"
 #include "tests/sim/node.h"
+#include "tests/sim/paused.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/pooler.h"
 #include "tests/sim/queue.h"
@@ -91,6 +92,11 @@ struct sim {
     struct guard guard[DATA_MAX];
     struct node node[DATA_MAX];
     struct sim_pooler pooler;
+    struct paused_round paused;
+    int limits; /* the level in the settings: 0, or 1 once they were raised */
+    struct wal_place raised[BRANCHES_MAX]; /* where a primary has written the higher level */
+    int n_raised;
+    struct wal_place archived; /* the end of the backup repository's WAL */
 
     const struct focus *focus; /* NULL: the common dice */
     bool quiet;                /* after healing: liveness counts */

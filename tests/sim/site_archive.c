@@ -17,14 +17,21 @@ void site_archive_fetch_histories(struct sim *sim, int i)
     lsn_t begin = own->n > 0 ? own->entries[own->n - 1].switch_at : 1;
     sim->node[i].copy_forks_at = rng_chance(&sim->rng, 500) ? begin : pg->flush + 1;
     sim->node[i].copy_seen_of_us = pg->since_us;
+    if (sim->node[i].view.memory.promotion.given_up != 0)
+        sim->node[i].copy_forks_at = LSN_NONE;
+}
+
+bool site_archive_offers_copy(const struct sim *sim, int i)
+{
+    const struct node *node = &sim->node[i];
+    return node->copy_forks_at != LSN_NONE && node->copy_seen_of_us == sim->pg[i].since_us;
 }
 
 void site_archive_fill_view(struct sim *sim, int i, struct pg_view *view)
 {
     const struct node *node = &sim->node[i];
     struct timeline *later = &view->down.later_history;
-    bool has_copy = view->state == PG_DOWN && node->copy_forks_at != LSN_NONE &&
-                    node->copy_seen_of_us == sim->pg[i].since_us &&
+    bool has_copy = view->state == PG_DOWN && site_archive_offers_copy(sim, i) &&
                     node->view.policy.remote_archive;
     later->tli = later->n = 0;
     if (has_copy && view->timeline.tli != 0 && view->timeline.n < LIMIT_TIMELINES) {

@@ -9,3 +9,5 @@ void site_archive_fetch_histories(struct sim *sim, int i);
 void site_archive_fill_view(struct sim *sim, int i, struct pg_view *view);
 /* An operator restarts each standby leader once, because few faults do while the cluster has that role. */
 void site_archive_after_cycle(struct sim *sim, int i);
+/* The stopped server has that history in pg_wal. */
+bool site_archive_offers_copy(const struct sim *sim, int node);

@@ -5,7 +5,7 @@
 #include "postgres/last_run.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/pg_internal.h"
 #include "tests/sim/site_archive.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */
@@ -394,6 +394,7 @@ static enum outcome fetch_wal(struct sim *sim, int i, const struct step *step)
         return REFUSED;
     bool partial = from->flush > pg->flush + RECORD && rng_chance(&sim->rng, 300);
     pg->flush = partial ? pg->flush + RECORD : from->flush;
+    replay_check_limits(sim, i);
     return partial ? AWAY : DONE;
 }
 
@@ -518,6 +519,7 @@ static enum outcome reload(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
     sim->node[i].pending_reload = sim->node[i].archive_due = false;
+    sim->pg[i].reads_repository = sim->node[i].archive.access.from_repository;
     sim->pg[i].without_archive &= sim->node[i].archive.access.bypassed;
     if (sim->pg[i].state == PG_UP || sim->pg[i].state == PG_STARTING)
         pg_reload(sim, i);
