@@ -3,8 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/election/no_primary.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/replay_stall.h"
@@ -124,6 +126,7 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
         state_record_check_etcd_identity(&machine->record, view, event->observed.dcs);
     update_memory(machine);
     update_requests(machine, effects);
+    takeover_update_memory(view);
     effects->cycle_now |= promotion_update_memory(view);
     gate_note_wait(view, &machine->run);
     machine->decision = decide(view);
@@ -144,7 +147,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         (view->dcs.recording && state_record_write_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
-        replay_blocks_promotion(view) || view_archive_blocks_promotion(view) ||
+        replay_blocks_promotion(view) || archive_need_blocks_promotion(view) ||
         history_has_diverged(view, HISTORY_OF_ETCD))
         tags_forbid_failover(&member->tags);
     if (repair_asks_to_leave_sync(view))

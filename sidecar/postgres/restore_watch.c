@@ -32,7 +32,8 @@ static void on_restore_command_checked(void *arg, const struct tool_result *resu
     struct mono now = loop_now(watch->server->loop);
     long pid = strtol(result->output + strcspn(result->output, "0123456789"), NULL, 10);
     watch->tool = tool_call_free(watch->tool);
-    if (pid == 0 || watch->pid == 0 || (pid != watch->pid && !watch->use.promoting))
+    if (pid == 0 || watch->pid == 0 ||
+        (pid != watch->pid && watch->use.phase != TAKEOVER_PROMOTING))
         watch->since = now;
     watch->pid = pid;
     watch->stalled_ms = mono_diff(now, watch->since);
@@ -72,7 +73,7 @@ static struct archive_effects decide_and_apply(struct restore_watch *watch, unsi
 void restore_watch_update(struct restore_watch *watch, unsigned exits, struct view *view)
 {
     const struct archive_effects effects = decide_and_apply(watch, exits, view);
-    int64_t interval_ms = watch->use.promoting ? PROMOTING_MS : IDLE_MS;
+    int64_t interval_ms = watch->use.phase == TAKEOVER_PROMOTING ? PROMOTING_MS : IDLE_MS;
     if (effects.restart_timing) {
         watch->tool = tool_call_free(watch->tool);
         watch->pid = watch->stalled_ms = 0;

@@ -9,6 +9,7 @@
 #include "cluster/tls_json.h"
 #include "settings/parameters.h"
 #include "sidecar/api/state.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
@@ -111,7 +112,7 @@ static void add_timeline_fork_point(const struct view *view, json_t *extras)
 /* An asynchronous standby's published lag decides whether the primary hands over to it. */
 static bool may_pace_positions(const struct view *view)
 {
-    return view_is_primary(view) || view_is_taking_over(view) ||
+    return view_is_primary(view) || takeover_phase(view) == TAKEOVER_PROMOTING ||
            (view->pg.standby.streaming && view_other_leads(view) && !view_failover_due(view) &&
             names_has(&view->dcs.sync.standbys, view->self));
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "tests/sim/operations.h"
 #include "tests/sim/sim.h"
@@ -137,7 +138,7 @@ static void follow_archive(struct sim *sim, int i)
                                          .reads_archive = !node->archive.access.bypassed };
     sim->counters.situation[SITUATION_ARCHIVE_FATAL] +=
         archive_use_update(&node->archive, &facts, &node->view).fatal;
-    if (view_needs_archive(&node->view) && pg->standby.restore_stalled_ms > 0)
+    if (archive_need_exists(&node->view) && pg->standby.restore_stalled_ms > 0)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
 }
 

@@ -3,7 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sidecar/core/decision.h"
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/last_leader.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
@@ -13,7 +16,6 @@
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 static const char archive_is_withheld[] =
@@ -47,29 +49,6 @@ static bool reject_with_reason(char why[LIMIT_REASON], const char *text)
     return false;
 }
 
-/* A /failover request is due and names this member. It comes from an administrator or from a leader
- * that is handing over. */
-static bool is_requested_candidate(const struct view *view)
-{
-    return view_failover_due(view) && strcmp(view->dcs.failover.candidate, view->self) == 0;
-}
-
-/* A request that is younger than ttl asks for a failover to this member, not for a switchover. As
- * in Patroni, that overrides maximum_lag_on_failover. */
-static bool is_failover_candidate(const struct view *view)
-{
-    const struct failover_request *request = &view->dcs.failover;
-    return is_requested_candidate(view) && request->leader[0] == '\0' &&
-           request->age_ms < view->policy.ttl_ms;
-}
-
-/* Has an administrator accepted a loss of commits? That takes a /failover request that was written
- * after the leader was lost and is younger than ttl (the one exception to S1). */
-static bool loss_accepted(const struct view *view)
-{
-    return is_failover_candidate(view) && view->dcs.failover.after_leader_loss;
-}
-
 static bool is_missing_from_sync_key(const struct view *view)
 {
     return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
@@ -90,8 +69,7 @@ static const char *explain_missing_commits(const struct view *view)
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool requested = dcs->failover.exists && strcmp(dcs->failover.candidate, view->self) == 0;
-    if (view->tags.nofailover && !requested)
+    if (view->tags.nofailover && !takeover_is_named(view))
         return reject_with_reason(ret_why, "this member is tagged nofailover");
     if (view->guard.watchdog_failed)
         return reject_with_reason(ret_why, "the required watchdog does not work");
@@ -113,14 +91,14 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
     const char *lack = explain_missing_commits(view);
-    if (lack != NULL && !loss_accepted(view))
+    if (lack != NULL && !takeover_accepts_loss(view))
         return reject_with_reason(ret_why,
                                   admission_withholds_archive(view) ? archive_is_withheld : lack);
-    if (view_archive_blocks_promotion(view))
+    if (archive_need_blocks_promotion(view))
         return reject_with_reason(
             ret_why,
             "restore_command makes the server exit, and the archive may have commits that this member lacks; repair it, or accept the loss with \"pgvigilctl failover\"");
-    if (replay_blocks_promotion(view) && !loss_accepted(view))
+    if (replay_blocks_promotion(view) && !takeover_accepts_loss(view))
         return reject_with_reason(
             ret_why, "replay on this member is stalled (see its alarm); start another member, "
                      "or accept the loss with \"pgvigilctl failover\"");
@@ -131,8 +109,8 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
 static const struct peer *requested_other_candidate(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
-    if (!view_failover_due(view) || request->candidate[0] == '\0' ||
-        strcmp(request->candidate, view->self) == 0 || request->age_ms > view->policy.ttl_ms)
+    if (!view_failover_due(view) || request->candidate[0] == '\0' || takeover_is_named(view) ||
+        request->age_ms > view->policy.ttl_ms)
         return NULL;
     const struct peer *peer = view_peer(view, request->candidate);
     if (peer == NULL || !peer->has_key || !view_peer_is_running(peer))
@@ -250,23 +228,6 @@ static bool is_on_former_timeline(const struct view *view)
            cluster_kind(view)->leader_is_primary && !history_is_latest(view);
 }
 
-/* May the last leader still be running unfenced because of a pause? No other member then acquires
- * the leader key, except on a /failover request written after the leader was lost (L8). */
-static bool blocked_by_fencing_suspension(const struct view *view)
-{
-    const struct failover_request *request = &view->dcs.failover;
-    if (!view->dcs.holder.fencing_suspended || view->dcs.holder.released)
-        return false;
-    return !is_requested_candidate(view) || request->leader[0] != '\0' ||
-           !request->after_leader_loss;
-}
-
-bool candidate_is_awaited(const struct view *view)
-{
-    return is_requested_candidate(view) && !view->dcs.leader_exists &&
-           !blocked_by_fencing_suspension(view);
-}
-
 /* Returns why this member cannot try to acquire the leader key yet, whatever the other candidates
  * are, or NULL if it can. The result may point to the buffer `text`. */
 static const char *reason_to_delay_acquiring_key(const struct view *view, char text[LIMIT_REASON])
@@ -289,7 +250,7 @@ static bool is_restored_and_not_in_failsafe(const struct view *view)
 {
     return view->policy.clone_without_leader && view->memory.clone_unproven &&
            view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
-           !is_requested_candidate(view);
+           !takeover_is_requested(view);
 }
 
 /* Returns a reason not to acquire the leader key that waiting alone cannot remove, or NULL. */
@@ -299,25 +260,25 @@ static const char *reason_not_to_acquire_key(const struct view *view)
         return "the cluster is not initialized in etcd; start the member that was primary "
                "last or, if it is permanently lost, run \"pgvigilctl accept MEMBER\" for this "
                "member";
-    if (blocked_by_fencing_suspension(view))
+    if (takeover_is_blocked(view))
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
-    if (pause_last_leader_runs_unmanaged(view) && !is_requested_candidate(view))
+    if (pause_last_leader_runs_unmanaged(view) && !takeover_is_requested(view))
         return "the previous leader's server is running without its sidecar; start that sidecar, "
                "or stop the server";
     if (is_restored_and_not_in_failsafe(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
-    if (is_on_former_timeline(view) && !is_failover_candidate(view))
+    if (is_on_former_timeline(view) && !takeover_is_forced(view))
         return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     if (admission_withholds_archive(view) && !sync_mode_is_active(&view->dcs.sync) &&
-        !is_failover_candidate(view))
+        !takeover_is_forced(view))
         return archive_is_withheld;
-    if (too_far_behind(view) && !is_failover_candidate(view))
+    if (too_far_behind(view) && !takeover_is_forced(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
-    if (history_has_diverged(view, HISTORY_OF_ETCD) && !is_failover_candidate(view))
+    if (history_has_diverged(view, HISTORY_OF_ETCD) && !takeover_is_forced(view))
         return "this member has WAL that a failover has discarded, and none of the commits since; start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     return NULL;
 }
@@ -341,7 +302,8 @@ static const struct peer *find_voter_with_more_wal(const struct view *view)
 static bool failover_may_skip_votes(const struct view *view)
 {
     int64_t age_ms = view->dcs.failover.age_ms;
-    if (!loss_accepted(view) || (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
+    if (!takeover_accepts_loss(view) ||
+        (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
         return false;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (!view->dcs.peers[i].asked)
@@ -377,15 +339,13 @@ static bool decide_wait_for_votes(const struct view *view, struct decision *deci
 bool candidate_decide_leader_race(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    bool reclaims = view->memory.pause.reclaims;
-    if (view->policy.pause && !reclaims &&
-        !is_requested_candidate(view)) /* in pause, only a requested candidate races (L8) */
+    if (takeover_mandate(view) < MANDATE_LEAD)
         return set_decision(
             decision, ACT_WAIT,
             "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
             "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
     /* This comes first, because the other refusals would advise a loss. */
-    bool named = is_requested_candidate(view);
+    bool named = takeover_is_requested(view);
     if (!named && last_leader_decide_wait(view, decision))
         return true;
     if (!candidate_is_eligible(view, why)) {
@@ -405,7 +365,9 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
         return set_decision(decision, ACT_WAIT,
                             "no leader: waiting for %s, the requested candidate",
                             other->member.name);
-    if (!named && !reclaims && decide_wait_for_rivals(view, decision))
+    /* In a pause no rival races, so a restarted last leader would wait for a better one forever. */
+    if (!named && takeover_mandate(view) == MANDATE_AUTOMATIC &&
+        decide_wait_for_rivals(view, decision))
         return true;
     bool lacks_votes = vote_count_missing(view) > 0;
     if (lacks_votes && !failover_may_skip_votes(view))
@@ -430,9 +392,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
 bool candidate_decide_resumption(const struct view *view, struct decision *decision)
 {
     char text[LIMIT_REASON];
-    bool wanted =
-        !view->policy.pause || view->memory.pause.reclaims || is_requested_candidate(view);
-    if (!wanted || requested_other_candidate(view) != NULL ||
+    if (takeover_mandate(view) < MANDATE_LEAD || requested_other_candidate(view) != NULL ||
         reason_not_to_acquire_key(view) != NULL)
         return false;
     if (!candidate_is_eligible(view, text)) {
@@ -463,9 +423,9 @@ void candidate_disconnect_to_vote(const struct view *view, struct decision *deci
     if (decision->action != ACT_WAIT || !vote_is_quorum_voter(view) ||
         view->pg.standby.upstream[0] == '\0')
         return;
-    if ((view->policy.pause && !view_failover_due(view)) ||
-        reason_to_delay_acquiring_key(view, text) != NULL || blocked_by_fencing_suspension(view) ||
-        pause_last_leader_runs_unmanaged(view))
+    if (takeover_mandate(view) < MANDATE_VOTE ||
+        reason_to_delay_acquiring_key(view, text) != NULL ||
+        takeover_phase(view) == TAKEOVER_BLOCKED || pause_last_leader_runs_unmanaged(view))
         return;
     decision->race_blocked = false;
     (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",

@@ -9,9 +9,6 @@
  * `ret_why` has the reason. */
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
 
-/* Was this member asked to take the vacant leader key, and does no suspended fencing bar it (L8)? */
-bool candidate_is_awaited(const struct view *view);
-
 /* Called in every cycle before the decision. */
 void candidate_update_memory(struct view *view);
 

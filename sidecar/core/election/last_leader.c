@@ -1,9 +1,9 @@
 #include "sidecar/core/election/last_leader.h"
 
 #include "base/text.h"
+#include "sidecar/core/decision.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 /* A standby reports the timeline that it replays. One in /sync receives the leader's (S10). */
@@ -100,20 +100,34 @@ static bool returns_as_standby(const struct view *view)
            view_restarts_as_standby(view) && cluster_kind(view)->leader_is_primary;
 }
 
-static const struct peer *find_member_past_verified_wal(const struct view *view)
+/* The furthest position past the verified WAL that this member is known to have had. */
+struct known_end {
+    const char *source; /* a member, or "/status"; NULL: there is none */
+    lsn_t position;
+};
+
+/* Only the archive may have what this member has published and no standby has received. That counts
+ * only while the pause lasts, because a failed check must not start an asynchronous failover. */
+static struct known_end find_end_past_verified_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t end = pg->position + (pg->down.clean_stop ? SHUTDOWN_RECORD_MAX : 0);
+    end = pg->down.wal_verified_to > end ? pg->down.wal_verified_to : end;
     if (!files_may_have_changed(view))
-        return NULL;
-    return find_member_ahead(view, pg->down.wal_verified_to > end ? pg->down.wal_verified_to : end);
+        return (struct known_end){ NULL, LSN_NONE };
+    const struct peer *ahead = find_member_ahead(view, end);
+    lsn_t published = view->dcs.optime;
+    if (view->policy.pause && lsn_ends_record(published) && published > end &&
+        (ahead == NULL || published > ahead->position))
+        return (struct known_end){ "/status", published };
+    return ahead != NULL ? (struct known_end){ ahead->member.name, ahead->position }
+                         : (struct known_end){ NULL, LSN_NONE };
 }
 
 lsn_t last_leader_required_lsn(const struct view *view)
 {
-    const struct peer *ahead = find_member_past_verified_wal(view);
-    lsn_t confirmed = view->dcs.confirmed_lsn;
-    return ahead != NULL && ahead->position > confirmed ? ahead->position : confirmed;
+    lsn_t known = find_end_past_verified_wal(view).position;
+    return known > view->dcs.confirmed_lsn ? known : view->dcs.confirmed_lsn;
 }
 
 bool last_leader_decide_check(const struct view *view, struct decision *decision)
@@ -124,15 +138,14 @@ bool last_leader_decide_check(const struct view *view, struct decision *decision
         return false;
     if (decide_ask_members(view, decision, ""))
         return true;
-    const struct peer *ahead = find_member_past_verified_wal(view);
-    if (ahead == NULL)
+    const char *source = find_end_past_verified_wal(view).source;
+    if (source == NULL)
         return false;
     /* After a successful check, that member may report a later position. */
     if (view->pg.down.wal_read && view->pg.down.wal_verified_to == LSN_NONE)
-        return set_decision(decision, ACT_RELEASE, "%s may have WAL that this member has lost",
-                            ahead->member.name);
+        return set_decision(decision, ACT_RELEASE, "%s shows WAL that this member may have lost",
+                            source);
     return set_decision(
         decision, read_wal_to(WAL_VERIFY_CONFIRMED, decision),
-        "checking that the local WAL reaches the position of %s before a restart in place",
-        ahead->member.name);
+        "checking that the local WAL reaches the position of %s before a restart in place", source);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/view/superseded.h"
 
 enum { RUNS = 1, LOGINS_FAIL = 2, FIRST_PEER = 4 };
@@ -30,7 +31,8 @@ int64_t damage_last_copy_revision(const struct view *view)
 
 bool damage_answers_copies(const struct view *view)
 {
-    return view_has_taken_over(view) || (view->pg.state == PG_UP && view_is_primary(view));
+    return (view->lease.owns_key && takeover_phase(view) != TAKEOVER_PROMOTING) ||
+           (view->pg.state == PG_UP && view_is_primary(view));
 }
 
 bool damage_is_within(const char *part, const char *whole)

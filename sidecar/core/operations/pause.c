@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
@@ -42,8 +43,7 @@ static bool restarts_after_switchover(const struct view *view)
  * receive the leader's last WAL, so it does not count while another member leads. */
 static bool starts_as_failover_candidate(const struct view *view)
 {
-    return view_failover_due(view) && is_self(view, view->dcs.failover.candidate) &&
-           !(unmanaged_server_seen(view) && view_other_leads(view));
+    return takeover_is_requested(view) && !(unmanaged_server_seen(view) && view_other_leads(view));
 }
 
 bool pause_start_is_requested(const struct view *view)
@@ -232,7 +232,7 @@ static bool withhold_switchover(const struct view *view, struct decision *decisi
 bool pause_decide_failover_request(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
-    if (!view_failover_due(view) || is_self(view, request->candidate))
+    if (!view_failover_due(view) || takeover_is_named(view))
         return false;
     if (request->mod_revision < view->dcs.leader_create_revision ||
         (request->leader[0] != '\0' && !is_self(view, request->leader)))

@@ -2,11 +2,12 @@
 
 #include <string.h>
 
+#include "sidecar/core/decision.h"
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
-#include "sidecar/core/rules/rules.h"
 
 enum {
     BLOCKED_MS = 20000, /* the time without progress after which the alarm is raised */
@@ -14,8 +15,6 @@ enum {
      * has been unchanged for this long. */
     POSITION_STABLE_MS = 3000,
 };
-
-/* --- a standby cluster --- */
 
 static bool remote_has_answered(const struct view *view)
 {
@@ -198,37 +197,6 @@ bool promotion_is_pending(const struct view *view)
            (view->policy.promoting || !view->policy.standby_cluster);
 }
 
-/* --- an ordinary cluster --- */
-
-/* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
- * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
- * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. */
-static bool sync_guarantees_commits(const struct view *view)
-{
-    const struct dcs_view *dcs = &view->dcs;
-    bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
-                     strcmp(dcs->failover.candidate, view->self) == 0;
-    bool self_appointed =
-        strcmp(dcs->sync.leader, view->self) == 0 && !view_is_intact_last_primary(view);
-    bool has_lost_wal = view->memory.promotion.last_primary && !view_is_intact_last_primary(view);
-    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
-           !has_lost_wal && (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
-}
-
-bool promotion_decide_enable_archive(const struct view *view, struct decision *decision)
-{
-    const struct pg_view *pg = &view->pg;
-    if (!view_standby_is_running(view) || !pg->standby.archive_skipped ||
-        !view_needs_archive(view) || (pg->standby.archive_fatal && !pg->pending_reload))
-        return false;
-    return set_decision(
-        decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
-        "enabling restore_command, because the archive may have commits that this member "
-        "lacks");
-}
-
-/* --- both kinds of cluster --- */
-
 /* PostgreSQL would name the timeline that it aims at as the new one's parent. One restart without that
  * history resets the target; more could block the promotion permanently. A request works in a pause too. */
 static bool restarts_first(struct view *view)
@@ -253,22 +221,6 @@ bool promotion_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);
-    memory->loss_accepted &= !view->lease.owns_key || promotion_is_pending(view);
-    if (view->policy.promoting && mono_diff(view->now, memory->raced_at) >= CONSENT_MS)
-        memory->loss_accepted = false;
-    memory->last_primary = strcmp(view->dcs.holder.name, view->self) == 0 &&
-                           !view_other_leads(view) &&
-                           (memory->last_primary || view_is_primary(view) ||
-                            (view->pg.down.was_primary && history_is_latest(view)));
-    if (!view->dcs.leader_exists && !view->lease.owns_key) {
-        /* Save these facts now: the promotion rewrites /sync and the holder record. */
-        const struct lease_holder *holder = &view->dcs.holder;
-        memory->outside_sync = !sync_guarantees_commits(view);
-        memory->loss_accepted = view_failover_accepts_loss(view);
-        memory->raced_at = view->now;
-        memory->no_handover =
-            !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
-    }
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
@@ -318,7 +270,7 @@ static void raise_alarm_for_member(struct alarms *alarms, const struct view *vie
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
 {
     static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
-    if (view->lease.owns_key && view_needs_archive(view) &&
+    if (view->lease.owns_key && archive_need_exists(view) &&
         view->pg.standby.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "restore_command does not return, and the archive may have commits that this "

@@ -33,10 +33,6 @@ bool promotion_has_remote_wal(const struct view *view);
 /* Makes the standby leader's decision while its promotion waits for WAL. Always returns true. */
 bool promotion_decide_wait(const struct view *view, struct decision *decision);
 
-/* Delays the leader race and the promotion while the server runs without a restore_command that it
- * needs. Returns false if there is nothing to wait for. */
-bool promotion_decide_enable_archive(const struct view *view, struct decision *decision);
-
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view);
 
 /* Begins a record when standby_cluster has been removed, by whichever tool. */

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -186,7 +187,7 @@ static enum await check_server_is_primary(const struct view *view)
 {
     /* The rules can repair a primary that refuses the sidecar, but only after this plan. */
     bool refuses = view->pg.no_session == NO_SESSION_FAILING && !view->pg.in_recovery;
-    if (!view->guard.tree_alive || view_restore_stalled(view) || refuses ||
+    if (!view->guard.tree_alive || archive_need_allows_bypass(view) || refuses ||
         view->pg.standby.needs_higher_limits)
         return AWAIT_FAILED;
     return done_if(view->pg.state == PG_UP && !view->pg.in_recovery);

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/decision.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/operations/other_timelines.h"
@@ -10,7 +12,6 @@
 #include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
-#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/superseded.h"
 
 enum { SCAN_MS = 5000 };
@@ -39,7 +40,7 @@ struct gate gate_for_leading(const struct view *view)
                    : open_gate;
     bool yields = sync_mode_is_active(&view->dcs.sync) && view_ready_successor(view) != NULL &&
                   vote_enough_voters_running(view);
-    if (view_failover_accepts_loss(view) || (was_last_primary(view) && !yields))
+    if (takeover_accepts_loss(view) || (was_last_primary(view) && !yields))
         return open_gate;
     return closed("this member's data is damaged; start a member with a sound copy or, if all "
                   "are lost, accept the damage with \"pgvigilctl failover\"");

@@ -1,5 +1,7 @@
 #include "sidecar/core/rejoin/archive_use.h"
 
+#include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -45,9 +47,10 @@ static void end_bypass_if_due(struct archive_use *use, struct view *view, bool s
     bool fatal = use->exits >= FATAL_EXITS;
     if (fatal && may_still_replay(view))
         use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
-    bool needed = !fatal && (view->pg.standby.wal_missing || view_needs_archive(view));
+    bool needed = !fatal && (view->pg.standby.wal_missing || archive_need_exists(view));
     /* A promotion that may skip a fatal command must not meet it again. */
-    bool due = !mono_before(view->now, use->bypass_ends_at) && !(fatal && use->promoting);
+    bool due = !mono_before(view->now, use->bypass_ends_at) &&
+               !(fatal && use->phase == TAKEOVER_PROMOTING);
     if (!settled && !needed && !due) {
         view->pg.standby.wal_missing = false; /* the archive may have it (I2) */
         return;
@@ -69,9 +72,8 @@ static void update_repository_use(struct archive_use *use, const struct archive_
     /* A backup that was restored without a leader has no other way to become consistent. */
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
                     view->pg.state != PG_UP && facts->backup_label;
-    bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key ||
-                       view->memory.pause.reclaims;
-    bool behind = may_promote && view_needs_archive(view) &&
+    bool may_promote = takeover_mandate(view) >= MANDATE_VOTE;
+    bool behind = may_promote && archive_need_exists(view) &&
                   view_own_position_in_history(view) < view->dcs.optime;
     bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored;
     /* The standby that a candidate streams from may be behind too. */
@@ -128,8 +130,8 @@ static void update_divergence(struct archive_use *use, struct view *view, bool h
                               struct archive_effects *effects)
 {
     struct pg_view *pg = &view->pg;
-    bool promotes =
-        view_is_taking_over(view) || view_failover_accepts_loss(view) || view->policy.promoting;
+    bool promotes = takeover_phase(view) == TAKEOVER_PROMOTING || takeover_accepts_loss(view) ||
+                    view->policy.promoting;
     bool unseen = pg->state != PG_UP || (!healthy && view->policy.remote_streams);
     /* A hold protects the server already, and a base backup must follow any timeline. */
     bool exposed = view->guard.tree_alive && pg->in_recovery && !pg->held && !pg->in_backup;
@@ -160,7 +162,7 @@ struct archive_effects archive_use_update(struct archive_use *use,
     if (effects.restart_timing && !healthy)
         use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
     use->replayed = facts->replayed;
-    use->promoting = view->lease.owns_key && cluster_kind(view)->leader_is_primary;
+    use->phase = takeover_phase(view);
     use->needed &= !settled;
     use->returning &= facts->writing_conf || pg->pending_reload;
     update_newest_timeline(use, facts->ledger, &effects);
@@ -174,7 +176,7 @@ struct archive_effects archive_use_update(struct archive_use *use,
         use->exits >= FATAL_EXITS &&
         (pg->standby.archive_skipped || mono_diff(view->now, use->enabled_at) < TRIAL_MS);
     bool only_source = remote_is_wal_source(view) && !view->policy.remote_streams;
-    effects.keep_timing = (!use->needed || use->promoting) && !only_source;
+    effects.keep_timing = (!use->needed || use->phase == TAKEOVER_PROMOTING) && !only_source;
     pg->standby.restore_stalled_ms =
         effects.keep_timing && !effects.restart_timing ? facts->stalled_ms : 0;
     return effects;

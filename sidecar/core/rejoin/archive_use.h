@@ -4,6 +4,7 @@
  * remedy for both is to run without it for a limited time. Meanwhile the archive may have WAL that
  * the upstream lacks, so missing WAL is no evidence for a new clone (I2). */
 #include "cluster/archive.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/view/view.h"
 
 /* What recovery is configured with. */
@@ -17,7 +18,7 @@ struct archive_access {
 
 struct archive_use {
     struct archive_access access;
-    bool promoting;
+    enum takeover_phase phase;
     lsn_t replayed;
     struct mono bypass_ends_at; /* when to end the bypass if it has not helped */
     bool returning; /* restore_command is enabled again, but the server is not reloaded yet */

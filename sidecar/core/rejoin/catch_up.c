@@ -1,8 +1,9 @@
 #include "sidecar/core/rejoin/catch_up.h"
 
 #include "base/text.h"
+#include "sidecar/core/decision.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 /* More cannot be received and replayed in time, and a promotion waits for a stream that is faster
@@ -12,9 +13,9 @@ enum { CATCH_UP_BYTES = 48 << 20 };
 /* A WAL receiver connects only once replay has reached the end of the local WAL. */
 static bool may_catch_up(const struct view *view)
 {
-    bool named = view_failover_due(view) && text_equal(view->dcs.failover.candidate, view->self);
     bool replays = view->pg.state == PG_UP && !view_replay_is_held_up(view);
-    bool automatic = view_needs_promotion(view) && !view->policy.pause && !named;
+    bool automatic = view_needs_promotion(view) && takeover_mandate(view) == MANDATE_AUTOMATIC &&
+                     !takeover_is_requested(view);
     /* No standby is ahead of the last leader, and one on a later timeline is no source. */
     bool may_be_behind = history_is_latest(view) && !text_equal(view->dcs.holder.name, view->self);
     return replays && automatic && may_be_behind;

@@ -5,23 +5,10 @@
  */
 #include <stdbool.h>
 
-#include "sidecar/core/decide.h"
+#include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"
 
 typedef bool rule_fn(const struct view *view, struct decision *decision);
-
-/*
- * Sets the action and the reason of a decision. Returns true, so that a rule can return the call.
- */
-bool set_decision(struct decision *decision, enum action action, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-/* Returns ACT_READ_WAL for set_decision, and puts its purpose into the decision. */
-static inline enum action read_wal_to(enum wal_purpose purpose, struct decision *decision)
-{
-    decision->purpose = purpose;
-    return ACT_READ_WAL;
-}
 
 /* Safety: fencing and ownership of the leader key (rules_safety.c). */
 rule_fn rule_guard_dead;

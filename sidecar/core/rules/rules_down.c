@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "sidecar/core/election/last_leader.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
@@ -476,7 +477,7 @@ static bool awaits_comparison(const struct view *view, const struct peer *succes
     bool able = successor->answered ? successor->position >= dcs->confirmed_lsn
                                     : may_respond(view, successor);
     return able && !view->pg.down.clean_stop && sync_mode_is_active(&dcs->sync) &&
-           voters_suffice(view) && strcmp(dcs->failover.candidate, view->self) != 0 &&
+           voters_suffice(view) && !takeover_is_named(view) &&
            !failsafe_excludes_member(view, successor->member.name) &&
            takeover_ms(view) < 2 * view->policy.ttl_ms;
 }

@@ -1,6 +1,7 @@
 /* Rules for a running primary that holds the leader key. */
 #include <string.h>
 
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/plan/checkpoint.h"
@@ -44,7 +45,7 @@ bool rule_failover_request_done(const struct view *view, struct decision *decisi
     if (request->mod_revision < view->dcs.leader_create_revision)
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "the failover request predates the current leader");
-    if (strcmp(request->candidate, view->self) == 0)
+    if (takeover_is_named(view))
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "the failover request names the leader as candidate");
     if (request->leader[0] != '\0' && strcmp(request->leader, view->self) != 0)

@@ -1,7 +1,9 @@
 /* Rules for a running standby. */
 #include <string.h>
 
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
@@ -64,8 +66,11 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
 /* In a paused cluster, only a member whose promotion was requested is restarted. */
 static bool restarts_for_higher_limits(const struct view *view)
 {
+    enum takeover_phase phase = takeover_phase(view);
+    bool leads_next = takeover_mandate(view) == MANDATE_LEAD && phase >= TAKEOVER_VACANT &&
+                      phase <= TAKEOVER_PROMOTING;
     return standby_up(view) && view->pg.standby.needs_higher_limits &&
-           (!view->policy.pause || candidate_is_awaited(view) || promotion_is_pending(view));
+           (takeover_mandate(view) == MANDATE_AUTOMATIC || leads_next);
 }
 
 /* Competes for the vacant leader key, or votes. A restart for higher limits comes first. */
@@ -200,8 +205,8 @@ bool rule_reload_recovery(const struct view *view, struct decision *decision)
  * its WAL is checked against the confirmed position before a promotion (S7). */
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
-    if (!view_restore_stalled(view))
-        return promotion_decide_enable_archive(view, decision);
+    if (!archive_need_allows_bypass(view))
+        return archive_need_decide_enable(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,
                         "restore_command has blocked recovery for %d ms",
                         (int)view->pg.standby.restore_stalled_ms);

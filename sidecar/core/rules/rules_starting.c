@@ -1,6 +1,7 @@
 /* Rules for a server that runs and gives the sidecar no session (enum no_session). */
 #include <string.h>
 
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
@@ -118,8 +119,7 @@ static const char *reason_to_restart(const struct view *view)
     bool closed = view_standby_is_closed(view);
     if (view->requests.restart && (closed || view->pg.no_session == NO_SESSION_FAILING))
         return "a restart of PostgreSQL was requested";
-    bool may_lead = !view->policy.pause || view_failover_due(view) || view->lease.owns_key ||
-                    view->memory.pause.reclaims;
+    bool may_lead = takeover_mandate(view) >= MANDATE_VOTE;
     if (closed && may_lead && sync_first_commits_must_wait(view) && !view->pg.standby.commits_wait)
         return "the standby accepts no sessions, and must apply synchronous_standby_names before a promotion";
     return NULL;

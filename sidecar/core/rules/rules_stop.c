@@ -1,5 +1,6 @@
 /* Rules for a stop that the guard reported, or SIGTERM to a sidecar with its own guards (G2), and
  * for "pgvigilctl stop". */
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rules/rules.h"
 
 enum { EXIT_DELAY_MS = 2000 }; /* how long a stopped former primary delays its exit */

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "sidecar/core/view/cluster_kind.h"
 
-enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
+enum { JUST_PROMOTED_MS = 500 };
 
 void memory_forget_leader(struct memory *memory)
 {
@@ -65,16 +65,6 @@ bool view_failover_due(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
     return request->exists && request->due && !(request->scheduled && view->policy.pause);
-}
-
-bool view_is_taking_over(const struct view *view)
-{
-    return view->lease.owns_key && view_needs_promotion(view);
-}
-
-bool view_has_taken_over(const struct view *view)
-{
-    return view->lease.owns_key && !view_needs_promotion(view);
 }
 
 bool view_self_leads(const struct view *view)
@@ -313,71 +303,6 @@ const struct peer *view_ready_successor(const struct view *view)
 bool view_restarts_as_standby(const struct view *view)
 {
     return (!view->pg.down.was_primary && !view->pg.down.restoring) || view->pg.in_recovery;
-}
-
-bool view_is_intact_last_primary(const struct view *view)
-{
-    return view->memory.promotion.last_primary && view->pg.position >= view->dcs.optime;
-}
-
-/* Is this member known to have every commit? It is in four cases: as a standby leader it has
- * waited for all WAL (core/operations/promotion.h), /sync named it (S1, S7), it was the last primary and has what it published, or the leader handed over to it
- * in a switchover. A request that the leader never carried out proves nothing. */
-static bool has_all_commits(const struct view *view)
-{
-    const struct promotion_memory *memory = &view->memory.promotion;
-    const struct failover_request *request = &view->dcs.failover;
-    if (memory->cleared_for != 0)
-        return memory->complete;
-    if (sync_mode_is_active(&view->dcs.sync))
-        return !memory->outside_sync;
-    if (view_is_intact_last_primary(view))
-        return true;
-    return request->exists && !request->scheduled && !memory->no_handover &&
-           request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;
-}
-
-bool view_failover_accepts_loss(const struct view *view)
-{
-    const struct failover_request *request = &view->dcs.failover;
-    /* A standby leader clears the request while its promotion still waits for WAL. */
-    if (view->lease.owns_key && view->memory.promotion.cleared_for != 0)
-        return view->memory.promotion.loss_accepted;
-    if (!view_failover_due(view) || request->leader[0] != '\0' ||
-        strcmp(request->candidate, view->self) != 0)
-        return false;
-    if (view->lease.owns_key)
-        return view->memory.promotion.loss_accepted;
-    return request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
-}
-
-/* A manual failover waits for an archive that is slow, and gives up one that cannot be read. */
-static bool archive_is_given_up(const struct view *view)
-{
-    return view->requests.accept_loss ||
-           (view->pg.standby.archive_fatal && view_failover_accepts_loss(view));
-}
-
-bool view_needs_archive(const struct view *view)
-{
-    bool races = view->dcs.loaded && !view->dcs.leader_exists && view_standby_is_running(view);
-    return (view->lease.owns_key || races) && view_needs_promotion(view) &&
-           !archive_is_given_up(view) && !has_all_commits(view);
-}
-
-bool view_archive_blocks_promotion(const struct view *view)
-{
-    return view->pg.standby.archive_fatal && view_needs_archive(view);
-}
-
-bool view_restore_stalled(const struct view *view)
-{
-    if (view_needs_archive(view)) /* the archive may have commits that must not be skipped (I2) */
-        return false;
-    if (view->lease.owns_key && cluster_kind(view)->leader_is_primary)
-        return view->pg.standby.restore_stalled_ms > view->policy.ttl_ms / 3;
-    return view->pg.standby.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
-           !view->tags.nostream;
 }
 
 void copy_member_name(char to[LIMIT_NAME], const char *from)

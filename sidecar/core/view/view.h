@@ -313,9 +313,6 @@ bool view_standby_is_closed(const struct view *view);
 bool view_standby_is_running(const struct view *view);
 /* The server is a standby, and this cluster's leader must be a primary. */
 bool view_needs_promotion(const struct view *view);
-/* This process owns the leader key, and its server still needs that promotion or does not. */
-bool view_is_taking_over(const struct view *view);
-bool view_has_taken_over(const struct view *view);
 /* The leader key exists in etcd, and this process owns it. */
 bool view_self_leads(const struct view *view);
 /* The leader key exists and names another member. */
@@ -328,9 +325,6 @@ bool view_cannot_commit(const struct view *view);
  * while the cluster is paused.
  */
 bool view_failover_due(const struct view *view);
-/* A failover to this member was requested after the leader's loss, and was younger than ttl in the
- * leader race. An earlier request only chose a successor. */
-bool view_failover_accepts_loss(const struct view *view);
 /*
  * This primary's leader key is gone, but no other member may acquire it. Either every member of
  * /failsafe has acknowledged this primary (L6), or fencing is suspended and the holder record
@@ -382,16 +376,8 @@ bool view_peer_is_running(const struct peer *peer);
 /* Is the peer a running, eligible standby that is in /sync or, without /sync, has little lag? */
 bool view_peer_can_take_over(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
-/* This member may be promoted next, and the archive may have commits that it lacks (I2). */
-bool view_needs_archive(const struct view *view);
 /* A restart in place would start this stopped leader's data as a standby. */
 bool view_restarts_as_standby(const struct view *view);
-/* This member was the last primary, and has the WAL that it published. */
-bool view_is_intact_last_primary(const struct view *view);
-/* This member needs the archive, and restore_command makes its server exit. */
-bool view_archive_blocks_promotion(const struct view *view);
-/* restore_command has blocked recovery for so long that a restart without it is due. */
-bool view_restore_stalled(const struct view *view);
 /* Replay waits for a delay, an administrator or a query. */
 bool view_replay_is_held_up(const struct view *view);
 /* Makes a position on timeline `tli` comparable with the leader's: WAL past that timeline's end in

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "postgres/session_settings.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/unsearched.h"
 #include "sidecar/postgres/access/damage_file.h"
@@ -443,7 +444,7 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     } else if (check->damage.n_lost > 0 && !mono_before(view->now, check->repair_due)) {
         begin_search(check, SCOPE_DAMAGED, view->now);
     } else if (!mono_before(view->now, check->access_due) && routine_is_free(check->server) &&
-               !view_is_taking_over(view)) {
+               takeover_phase(view) != TAKEOVER_PROMOTING) {
         check->access_due = mono_add(view->now, ACCESS_MS);
         routine_run(check->server, inputs_sql, on_inputs_read, check);
     }

@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/postgres/probe/checkup_queries.h"
 #include "sidecar/postgres/routine.h"
 #include "sidecar/postgres/upkeep.h"
@@ -77,7 +78,7 @@ static void on_answer(void *arg, const struct session_answer *answer)
 void checkup_update(struct checkup *checkup, const struct view *view)
 {
     struct upkeep *upkeep = &checkup->upkeep;
-    if (upkeep->server->state != PG_UP || view_is_taking_over(view)) {
+    if (upkeep->server->state != PG_UP || takeover_phase(view) == TAKEOVER_PROMOTING) {
         upkeep_schedule_in(upkeep, SETTLE_MS);
         for (size_t i = 0; i < CHECKUP_QUERIES && upkeep->server->state == PG_DOWN; i++)
             record_finding(checkup, i, "");

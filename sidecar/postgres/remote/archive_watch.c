@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -151,7 +152,8 @@ static void follow_settings(struct archive_watch *watch, const struct view *view
         view->policy.remote_archive ? watch->server->settings->standby.restore_command : NULL;
     bool same_command =
         command != NULL ? text_equal(command, watch->command) : watch->command == NULL;
-    if (view_is_taking_over(view) || (same_command && watch->system_id == view->dcs.initialize))
+    if (takeover_phase(view) == TAKEOVER_PROMOTING ||
+        (same_command && watch->system_id == view->dcs.initialize))
         return;
     watch->fetch = archive_fetch_free(watch->fetch);
     free(watch->command);

@@ -8,6 +8,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 
 enum { PERIOD_MS = 10000, PERIOD_MS_PER_FILE = 5, PERIOD_MAX_MS = 3600000 };
@@ -83,7 +84,7 @@ void file_access_update(struct upkeep *upkeep, const struct view *view)
 {
     bool wanted = upkeep->server->state == PG_UP ||
                   alarm_active(upkeep->server->alarms, ALARM_FILE_INACCESSIBLE);
-    if (!wanted || view_is_taking_over(view) || !upkeep_is_due(upkeep, view->now))
+    if (!wanted || takeover_phase(view) == TAKEOVER_PROMOTING || !upkeep_is_due(upkeep, view->now))
         return;
     struct search *search = mem_struct(struct search);
     search->upkeep = upkeep;

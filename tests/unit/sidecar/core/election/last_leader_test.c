@@ -1,4 +1,5 @@
 /* V4: the last leader does not lead while another member has more of its WAL. */
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/last_leader.h"
 
 #include <check.h>
@@ -100,7 +101,7 @@ START_TEST(sync_does_not_vouch_for_lost_wal)
     reclaims();
     view.dcs.optime = view.pg.position + (lsn_t)_i;
     (void)promotion_update_memory(&view);
-    ck_assert_int_eq(view_needs_archive(&view), _i);
+    ck_assert_int_eq(archive_need_exists(&view), _i);
 }
 END_TEST
 

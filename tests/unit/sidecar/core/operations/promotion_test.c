@@ -1,4 +1,5 @@
 /* A promotion gives up no WAL without evidence or an administrator's consent. */
+#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/operations/promotion.h"
 
 #include <check.h>
@@ -113,7 +114,7 @@ START_TEST(a_lost_remote_is_not_waited_for)
     view.drain.remote = REMOTE_UNREACHABLE;
     ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
-    ck_assert(view_needs_archive(&view));
+    ck_assert(archive_need_exists(&view));
 }
 END_TEST
 
@@ -386,7 +387,7 @@ START_TEST(a_standby_may_become_consistent_without_the_archive)
 {
     view_of_leaderless(&view);
     view.dcs.sync = (struct sync_state){ .exists = false };
-    ck_assert(view_needs_archive(&view));
+    ck_assert(archive_need_exists(&view));
     view.pg.state = PG_STARTING;
     view.pg.standby.restore_stalled_ms = 60000;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
@@ -414,7 +415,7 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
     view.pg.in_recovery = true;
     view.memory = memory;
     (void)promotion_update_memory(&view);
-    ck_assert(view_needs_archive(&view) == (_i == 1));
+    ck_assert(archive_need_exists(&view) == (_i == 1));
 }
 END_TEST
 
@@ -431,7 +432,7 @@ START_TEST(a_manual_failover_does_not_vouch_for_itself)
     view.memory.promotion.last_primary = _i >= 2;
     view.dcs.optime = view.pg.position + (_i == 3 ? 1 : 0);
     (void)promotion_update_memory(&view);
-    ck_assert(view_needs_archive(&view) == (_i == 0 || _i == 3));
+    ck_assert(archive_need_exists(&view) == (_i == 0 || _i == 3));
 }
 END_TEST
 
@@ -447,12 +448,12 @@ START_TEST(only_a_completed_handover_skips_the_archive)
     view.dcs.holder.released = _i == 0 || _i == 3;
     view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
     (void)promotion_update_memory(&view);
-    ck_assert(view_needs_archive(&view) == (_i != 0));
+    ck_assert(archive_need_exists(&view) == (_i != 0));
 
     view.lease.owns_key = view.dcs.leader_exists = true;
     view.dcs.holder.released = false;
     (void)promotion_update_memory(&view);
-    ck_assert(view_needs_archive(&view) == (_i != 0));
+    ck_assert(archive_need_exists(&view) == (_i != 0));
 }
 END_TEST
 
@@ -522,7 +523,7 @@ START_TEST(all_wal_of_the_remote_makes_the_archive_unnecessary)
     view.drain.remote_end = view.pg.position;
     ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
-    ck_assert(!view_needs_archive(&view));
+    ck_assert(!archive_need_exists(&view));
 }
 END_TEST
 

@@ -1,4 +1,4 @@
-#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/decision.h"
 
 #include <stdarg.h>
 #include <stdio.h>
