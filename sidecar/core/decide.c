@@ -6,6 +6,7 @@
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/rules/restart_causes.h"
 #include "sidecar/core/rules/rules.h"
 
 /* First match wins; safety rules come before liveness rules. */
@@ -118,6 +119,7 @@ struct decision decide(const struct view *view)
     }
     gate_review(view, &decision);
     review_pause(view, &decision);
+    restart_cause_explain_wait(view, &decision);
     return decision;
 }
 
@@ -125,7 +127,8 @@ void decision_defer(struct decision *decision, enum action running)
 {
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
         return;
-    decision->needs_reinit = decision->source_damaged = decision->disputes = false;
+    decision->needs_restart = decision->needs_reinit = decision->source_damaged =
+        decision->disputes = false;
     (void)set_decision(decision, decision->action, "%s is in progress",
                        running == ACT_REWIND ? "pg_rewind" : "a base backup");
 }

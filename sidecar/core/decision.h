@@ -81,6 +81,7 @@ struct decision {
     bool keeps_data;     /* reclone: move the old data aside instead of removing it */
     bool resumes;        /* this stopped member is about to start as primary again (V2) */
     bool disputes;       /* this member has WAL that the standby leader's history may lack */
+    bool needs_restart;  /* in a pause, replay resumes only after "pgvigilctl restart" */
     bool needs_reinit;   /* this member cannot rejoin without an administrator */
     bool source_damaged; /* the gate keeps this member from copying the leader (H2) */
     bool needs_source;   /* a new cluster would stand in for data that was expected */

@@ -26,6 +26,7 @@
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/rules/restart_causes.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -82,6 +83,7 @@ static void update_memory(struct machine *machine)
     repair_update_memory(view);
     cascade_update_memory(view);
     sync_note_failures(view);
+    restart_cause_update_memory(view, run_current_action(&machine->run));
     pause_update_memory(view);
     candidate_update_memory(view);
     no_primary_update_memory(view);
@@ -231,7 +233,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     }
     if (end->plan == OUTCOME_FAILED)
         schedule_plan_retry(&machine->retry, end->action, view->now);
-    restart_note_plan_end(view, end);
+    restart_cause_note_plan_end(view, end);
     repair_note_plan_end(view, end);
     record_resumption_result(view, end);
     upgrade_note_plan_end(view, end);
@@ -310,6 +312,8 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         run_advance(run, machine->view, effects);
     else if (run->plan.n > 0)
         run_begin(run, machine->view, effects);
+    if (effects->plan_began)
+        restart_cause_note_plan_begin(machine->view, run->plan.action);
     bool has_all_wal =
         effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED;
     if (has_all_wal)

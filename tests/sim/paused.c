@@ -1,5 +1,6 @@
 #include "tests/sim/paused.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "sidecar/core/operations/promotion.h"
@@ -60,11 +61,17 @@ static bool some_reason_has(const struct sim *sim, const char *words)
     return false;
 }
 
-/* The member of /sync with the most WAL, and the last leader only if no other has as much. */
+/* The member that a voter names. Else the one of /sync with the most WAL, and the last leader only if no other has as much. */
 static int choose_candidate(const struct sim *sim)
 {
     const struct kv *kv = dcs_now(sim);
     int best = kv->holder.owner;
+    for (int i = 0; i < sim->n; i++) {
+        char advice[LIMIT_REASON];
+        (void)snprintf(advice, sizeof(advice), "no leader: %s has more WAL", node_name(i));
+        if (some_reason_has(sim, advice))
+            return i;
+    }
     for (int i = 0; i < sim->n; i++) {
         const struct pg *pg = &sim->pg[i], *rival = &sim->pg[best];
         bool listed = !kv->sync.exists || (kv->sync.standbys >> i & 1) || kv->sync.leader == i;
@@ -116,7 +123,8 @@ static void ask_for_promotion(struct sim *sim)
         return;
     if (!kv->leader.exists)
         fail_over(sim, choose_candidate(sim));
-    else if (promotion_has_alarm(sim, kv->leader.owner) && some_reason_has(sim, " has more WAL"))
+    else if (promotion_has_alarm(sim, kv->leader.owner) &&
+             (some_reason_has(sim, " has more WAL") || some_reason_has(sim, " reported its WAL")))
         node_send(sim, kv->leader.owner, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
 }
 
@@ -170,7 +178,7 @@ static void on_healed(struct sim *sim, const struct event *event)
     (void)event;
     sim->healed_us = sim->now_us;
     for (int i = 0; i < sim->n; i++)
-        sim->pg[i].hung = false;
+        pg_end_hang(sim, i);
     say_line(sim, -1, "everything is healed, except for the pause");
     later(sim, MS(sim->ttl_ms) + SECONDS(6), on_administrator, 0);
 }

@@ -151,6 +151,8 @@ int branch_new(struct sim *sim, int parent, lsn_t fork, uint64_t system_id);
 
 void pg_start(struct sim *sim, int node, bool as_primary);
 void pg_stop_fast(struct sim *sim, int node);
+/* A stop that the hang has held up goes on. */
+void pg_end_hang(struct sim *sim, int node);
 void pg_kill_tree(struct sim *sim, int node); /* by the guard: takes a moment */
 void pg_dead(struct sim *sim, int node);      /* nothing is left, at once */
 void pg_postmaster_crash(struct sim *sim, int node);

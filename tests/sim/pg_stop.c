@@ -200,3 +200,11 @@ void pg_stop_fast(struct sim *sim, int node)
     if (!pg->hung)
         pg_event(sim, node, rng_range(&sim->rng, MS(2), MS(60)), on_backends_gone, 0);
 }
+
+void pg_end_hang(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    if (pg->hung && pg->stop_told && pg->postmaster && pg->backends)
+        pg_event(sim, node, MS(2), on_backends_gone, 0);
+    pg->hung = false;
+}

@@ -40,7 +40,8 @@ void site_promotion_fill_view(struct sim *sim, int i)
     view->drain.remote = sim->paused.remote;
     view->drain.remote_timeline = 1;
     view->drain.remote_end = RECORD;
-    view->drain.archive = view->pg.standby.wal_exhausted ? ARCHIVE_ENDS : ARCHIVE_HAS_MORE;
+    bool has_read_all = view->pg.standby.wal_exhausted || view_standby_is_closed(view);
+    view->drain.archive = has_read_all ? ARCHIVE_ENDS : ARCHIVE_HAS_MORE;
 }
 
 void site_promotion_after_cycle(struct sim *sim, int i)

@@ -336,18 +336,39 @@ static bool decide_wait_for_votes(const struct view *view, struct decision *deci
         view->dcs.sync.leader);
 }
 
+#define PAUSED "no leader: the cluster is paused; "
+
+/* A failover accepts any loss, so only a member that has every commit advises one without saying so. */
+static bool decide_wait_in_pause(const struct view *view, struct decision *decision)
+{
+    char why[LIMIT_REASON];
+    const char *last = view->dcs.holder.name;
+    bool may_lag = cluster_kind(view)->leader_is_primary && !sync_mode_is_active(&view->dcs.sync) &&
+                   last[0] != '\0' && strcmp(last, view->self) != 0;
+    if (!candidate_is_eligible(view, why))
+        return set_decision(decision, ACT_WAIT, PAUSED "%s", why);
+    if (may_lag)
+        return set_decision(
+            decision, ACT_WAIT,
+            PAUSED
+            "run \"pgvigilctl restart %s\". If it is lost, accept the loss of its last commits with \"pgvigilctl failover --candidate %s\"",
+            last, view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        PAUSED
+        "run \"pgvigilctl failover --candidate %s\", or \"pgvigilctl resume\" to enable automatic failover",
+        view->self);
+}
+
 bool candidate_decide_leader_race(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (takeover_mandate(view) < MANDATE_LEAD)
-        return set_decision(
-            decision, ACT_WAIT,
-            "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
-            "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
     /* This comes first, because the other refusals would advise a loss. */
     bool named = takeover_is_requested(view);
     if (!named && last_leader_decide_wait(view, decision))
         return true;
+    if (takeover_mandate(view) < MANDATE_LEAD)
+        return decide_wait_in_pause(view, decision);
     if (!candidate_is_eligible(view, why)) {
         decision->race_blocked = !view->dcs.recording;
         return set_decision(decision, ACT_WAIT, "no leader: %s", why);

@@ -10,8 +10,6 @@
 static bool has_this_history(const struct view *view, const struct peer *peer)
 {
     uint32_t tli = peer->timeline.tli, own = view->pg.timeline.tli;
-    if (!peer->answered || peer->member.upgrade.superseded)
-        return false;
     if (tli < own)
         return names_has(&view->dcs.sync.standbys, peer->member.name) &&
                !vote_has_discarded_wal(view, peer);
@@ -24,16 +22,33 @@ static bool has_only_part_of_record(const struct peer *peer, lsn_t end)
     return peer->replayed == end && !lsn_ends_record(peer->position) && !peer->member.replay_waits;
 }
 
+static lsn_t position_of(const struct peer *peer)
+{
+    return peer->answered ? peer->position : peer->member.receive_lsn;
+}
+
+/* One lost response must not hide a running standby, so its member key counts instead. */
+static bool is_ahead(const struct view *view, const struct peer *peer, lsn_t end)
+{
+    const struct member *member = &peer->member;
+    if (member->upgrade.superseded)
+        return false;
+    if (!peer->answered)
+        return peer->has_key && view_peer_is_running(peer) &&
+               member->timeline == view->pg.timeline.tli && member->receive_lsn > end &&
+               lsn_ends_record(member->receive_lsn);
+    return has_this_history(view, peer) &&
+           (peer->timeline.tli > view->pg.timeline.tli ||
+            (peer->position > end && !has_only_part_of_record(peer, end)));
+}
+
 /* Returns the member with the most WAL after `end`, or NULL. */
 static const struct peer *find_member_ahead(const struct view *view, lsn_t end)
 {
     const struct peer *best = NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        bool ahead = peer->timeline.tli > view->pg.timeline.tli ||
-                     (peer->position > end && !has_only_part_of_record(peer, end));
-        if (has_this_history(view, peer) && ahead &&
-            (best == NULL || peer->position > best->position))
+        if (is_ahead(view, peer, end) && (best == NULL || position_of(peer) > position_of(best)))
             best = peer;
     }
     return best;
@@ -93,11 +108,13 @@ static bool files_may_have_changed(const struct view *view)
            cluster_kind(view)->leader_is_primary;
 }
 
-/* Such data would be promoted with the leader key, and so without a leader race. */
+/* Such data would be promoted with the leader key, and so without a leader race. A standby that this
+ * process restarts has won that race. */
 static bool returns_as_standby(const struct view *view)
 {
     return view->memory.pause.exposed && view->memory.promotion.last_primary &&
-           view_restarts_as_standby(view) && cluster_kind(view)->leader_is_primary;
+           !view->memory.owes_start && view_restarts_as_standby(view) &&
+           cluster_kind(view)->leader_is_primary;
 }
 
 /* The furthest position past the verified WAL that this member is known to have had. */
@@ -118,9 +135,9 @@ static struct known_end find_end_past_verified_wal(const struct view *view)
     const struct peer *ahead = find_member_ahead(view, end);
     lsn_t published = view->dcs.optime;
     if (view->policy.pause && lsn_ends_record(published) && published > end &&
-        (ahead == NULL || published > ahead->position))
+        (ahead == NULL || published > position_of(ahead)))
         return (struct known_end){ "/status", published };
-    return ahead != NULL ? (struct known_end){ ahead->member.name, ahead->position }
+    return ahead != NULL ? (struct known_end){ ahead->member.name, position_of(ahead) }
                          : (struct known_end){ NULL, LSN_NONE };
 }
 

@@ -320,7 +320,9 @@ void replay_raise_alarm(struct alarms *alarms, const struct view *view,
     const struct pg_view *pg = &view->pg;
     if (decision->needs_reinit || !pg->in_recovery)
         return;
-    if (view->guard.tree_alive && admission_of(view) == ADMISSION_DELAYED)
+    if (decision->needs_restart)
+        alarm_raise(alarms, ALARM_REPLAY_STALLED, "%s", decision->reason);
+    else if (view->guard.tree_alive && admission_of(view) == ADMISSION_DELAYED)
         alarm_raise(
             alarms, ALARM_REPLAY_STALLED,
             "this delayed standby has WAL that a failover has discarded. It receives nothing "

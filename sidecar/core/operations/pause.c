@@ -4,6 +4,8 @@
 
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
+#include "sidecar/core/rejoin/admission.h"
+#include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -46,10 +48,20 @@ static bool starts_as_failover_candidate(const struct view *view)
     return takeover_is_requested(view) && !(unmanaged_server_seen(view) && view_other_leads(view));
 }
 
+/* A restart that has begun is finished, whatever its cause, unless that would take a repair. */
+static bool finishes_restart(const struct view *view)
+{
+    if (!view->memory.owes_start || !view_other_leads(view))
+        return view->memory.owes_start;
+    return !admission_holds(view) && !view->pg.down.was_primary &&
+           divergence_to_repair(view) != HISTORY_DIVERGED;
+}
+
 bool pause_start_is_requested(const struct view *view)
 {
     return view->requests.restart || view->requests.reinit || view->pg.fallback_due ||
-           starts_as_failover_candidate(view) || restarts_after_switchover(view);
+           finishes_restart(view) || starts_as_failover_candidate(view) ||
+           restarts_after_switchover(view);
 }
 
 /* Returns true if a later rule would release the leader key or revoke its lease (G1). */

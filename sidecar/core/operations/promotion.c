@@ -197,16 +197,16 @@ bool promotion_is_pending(const struct view *view)
            (view->policy.promoting || !view->policy.standby_cluster);
 }
 
-/* PostgreSQL would name the timeline that it aims at as the new one's parent. One restart without that
- * history resets the target; more could block the promotion permanently. A request works in a pause too. */
-static bool restarts_first(struct view *view)
+/* Gives up the timeline that recovery aims at, if any. That takes a restart (core/rules/restart_causes.c). */
+static bool awaits_restart(struct view *view)
 {
-    struct promotion_memory *memory = &view->memory.promotion;
-    if (memory->given_up == 0 && view->archive.aim != 0) {
-        memory->given_up = view->archive.aim;
-        view->requests.restart = true;
+    struct memory *memory = &view->memory;
+    if (memory->promotion.given_up == 0 && view->archive.aim != 0) {
+        memory->promotion.given_up = view->archive.aim;
+        memory->restarted_for = 0;
     }
-    return memory->given_up != 0 && view->requests.restart;
+    return memory->promotion.given_up != 0 &&
+           (memory->restarted_for != memory->promotion.given_up || memory->owes_start);
 }
 
 /* Unless its loss is accepted, a timeline that the archive delivers after all must be replayed. */
@@ -234,7 +234,7 @@ bool promotion_update_memory(struct view *view)
         return false;
     if (!view->requests.accept_loss && !has_all_wal(view))
         return false;
-    if (restarts_first(view))
+    if (awaits_restart(view))
         return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);

@@ -40,8 +40,6 @@ const char *reinit_objection(const struct view *view, bool from_remote, bool bas
 void reinit_request(struct view *view, bool from_leader)
 {
     struct admin_requests *requests = &view->requests;
-    requests->reinit_was_up =
-        view->guard.tree_alive || (requests->reinit && requests->reinit_was_up);
     requests->reinit_keeps_data = conflict_of(view).kind != CONFLICT_NONE ||
                                   (requests->reinit && requests->reinit_keeps_data);
     requests->reinit = true;
@@ -87,13 +85,10 @@ static bool cannot_keep_data(const struct view *view)
            !another_member_has(view, view->pg.standby.replayed);
 }
 
-/* In a pause, nothing else would start the server that the request has stopped. */
 static void cancel(struct view *view, const char *why, struct effects *effects)
 {
     struct admin_requests *requests = &view->requests;
     requests->reinit = false;
-    requests->restart |= view->policy.pause && requests->reinit_was_up && !view->guard.tree_alive &&
-                         !requests->reinit_emptied && !view->policy.stopped;
     (void)text_copy(requests->reinit_canceled, sizeof(requests->reinit_canceled), why);
     effects->reinit_canceled = true;
 }

@@ -260,12 +260,3 @@ void restart_advance(const struct operation_cycle *cycle, struct journal_entry *
     else
         await_restart(cycle, entry);
 }
-
-/* Starting a server that is down also fulfills a restart request. */
-void restart_note_plan_end(struct view *view, const struct ended *end)
-{
-    if (end->plan != OUTCOME_INTERRUPTED &&
-        (end->action == ACT_RESTART || end->action == ACT_START_PRIMARY ||
-         end->action == ACT_START_STANDBY || end->kind == STEP_START_PRIMARY))
-        view->requests.restart = false;
-}

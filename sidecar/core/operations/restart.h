@@ -17,4 +17,3 @@ const struct journal_entry *restart_cancel_schedule(struct journal *journal);
 struct mono restart_check_since(const struct journal *journal);
 
 void restart_advance(const struct operation_cycle *cycle, struct journal_entry *entry);
-void restart_note_plan_end(struct view *view, const struct ended *end);

@@ -1,6 +1,5 @@
 #include "sidecar/core/rejoin/rejoin.h"
 
-#include "sidecar/core/rejoin/history.h"
 #include <string.h>
 
 #include "sidecar/core/rejoin/history.h"
@@ -58,20 +57,10 @@ bool rejoin_may_aim_at_skipped_timeline(const struct view *view)
            history_compare(view, HISTORY_OF_LEADER) == HISTORY_SAME;
 }
 
-static void restart_for_skipped_timeline(struct view *view)
-{
-    if (view->policy.pause || !rejoin_may_aim_at_skipped_timeline(view))
-        return;
-    uint32_t tli = history_of_leader(view)->tli;
-    view->requests.restart |= view->memory.restarted_for != tli;
-    view->memory.restarted_for = tli;
-}
-
 void rejoin_update_memory(struct view *view)
 {
     const struct lease_holder *former = &view->dcs.holder;
     char *rewinder = view->memory.rewinder;
-    restart_for_skipped_timeline(view);
     if (!view->dcs.loaded || !view->dcs.reachable)
         view->memory.dcs_away_at = view->now;
     if (view_other_leads(view) || has_rejoined(view, rewinder)) {

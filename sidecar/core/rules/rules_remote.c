@@ -113,7 +113,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
     if (!applies && !view->guard.tree_alive && admission_of(view) == ADMISSION_UNCHECKED &&
-        (!view->policy.pause || view->requests.restart))
+        (!view->policy.pause || view->requests.restart || view->memory.owes_start))
         applies = set_decision(decision, read_wal_to(WAL_SEARCH_FORK, decision),
                                "checking whether this member has WAL that the remote lacks");
     if (!applies && no_member_has_data(view))

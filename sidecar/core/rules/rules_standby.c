@@ -3,18 +3,13 @@
 
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
-#include "sidecar/core/election/takeover.h"
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/rules/restart_causes.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
-
-static const char limits_too_low[] =
-    "recovery is paused because parameter settings are lower than on the primary";
 
 static bool standby_up(const struct view *view)
 {
@@ -29,10 +24,8 @@ bool rule_promote(const struct view *view, struct decision *decision)
     if (!view_standby_is_running(view) || !view_needs_promotion(view) || !view_self_leads(view) ||
         !candidate_is_eligible(view, why))
         return false;
-    /* The promotion of a lagging or paused standby can be what replays the higher settings. */
-    if (view->pg.standby.needs_higher_limits)
-        return set_decision(decision, ACT_RESTART, "%s", limits_too_low);
-    return set_decision(decision, ACT_PROMOTE,
+    return restart_cause_decide(view, restart_cause_before_leading(view), decision) ||
+           set_decision(decision, ACT_PROMOTE,
                         "this member holds the leader key and is still a standby");
 }
 
@@ -63,20 +56,10 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         pg->standby.upstream);
 }
 
-/* In a paused cluster, only a member whose promotion was requested is restarted. */
-static bool restarts_for_higher_limits(const struct view *view)
-{
-    enum takeover_phase phase = takeover_phase(view);
-    bool leads_next = takeover_mandate(view) == MANDATE_LEAD && phase >= TAKEOVER_VACANT &&
-                      phase <= TAKEOVER_PROMOTING;
-    return standby_up(view) && view->pg.standby.needs_higher_limits &&
-           (takeover_mandate(view) == MANDATE_AUTOMATIC || leads_next);
-}
-
-/* Competes for the vacant leader key, or votes. A restart for higher limits comes first. */
+/* Competes for the vacant leader key, or votes. Some restarts come first. */
 bool rule_leader_race(const struct view *view, struct decision *decision)
 {
-    if (!view_standby_is_running(view) || restarts_for_higher_limits(view) ||
+    if (!view_standby_is_running(view) || restart_cause_before_leading(view) != NULL ||
         view->dcs.leader_exists || view->lease.owns_key)
         return false;
     (void)candidate_decide_leader_race(view, decision);
@@ -153,29 +136,9 @@ bool rule_follow(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
-static const char *reason_to_restart(const struct view *view)
-{
-    bool automatic = !view->policy.pause;
-    if (automatic && view->pg.standby.slot_files_due && view_other_leads(view))
-        return "PostgreSQL reads copied replication slots only at start";
-    if (automatic && view->archive.misled)
-        return "recovery may be aiming at a timeline that is dismissed";
-    if (view->requests.restart && view->memory.promotion.given_up != 0)
-        return "recovery may be aiming at a timeline that the promotion gives up";
-    if (view->requests.restart && rejoin_may_aim_at_skipped_timeline(view))
-        return "recovery may be aiming at a timeline that the leader has skipped";
-    if (view->requests.restart)
-        return "a restart of PostgreSQL was requested";
-    return restarts_for_higher_limits(view) ? limits_too_low : NULL;
-}
-
 bool rule_restart(const struct view *view, struct decision *decision)
 {
-    const char *reason = reason_to_restart(view);
-    if (reason == NULL || view->pg.state != PG_UP)
-        return false;
-    copy_member_name(decision->peer, cascade_own_upstream(view));
-    return set_decision(decision, ACT_RESTART, "%s", reason);
+    return restart_cause_decide(view, restart_cause(view), decision);
 }
 
 bool rule_reload(const struct view *view, struct decision *decision)

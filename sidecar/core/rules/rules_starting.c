@@ -1,12 +1,12 @@
 /* Rules for a server that runs and gives the sidecar no session (enum no_session). */
 #include <string.h>
 
-#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/rules/restart_causes.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/sync.h"
 
@@ -113,18 +113,6 @@ static bool decide_replace_starting_primary(const struct view *view, struct deci
                         (int)(for_ms / 1000), successor->member.name);
 }
 
-/* Without a session, only a start shows that commits will wait after a promotion (S2). */
-static const char *reason_to_restart(const struct view *view)
-{
-    bool closed = view_standby_is_closed(view);
-    if (view->requests.restart && (closed || view->pg.no_session == NO_SESSION_FAILING))
-        return "a restart of PostgreSQL was requested";
-    bool may_lead = takeover_mandate(view) >= MANDATE_VOTE;
-    if (closed && may_lead && sync_first_commits_must_wait(view) && !view->pg.standby.commits_wait)
-        return "the standby accepts no sessions, and must apply synchronous_standby_names before a promotion";
-    return NULL;
-}
-
 /* A closed standby is left to the rules for a running one. */
 bool rule_starting(const struct view *view, struct decision *decision)
 {
@@ -142,12 +130,8 @@ bool rule_starting(const struct view *view, struct decision *decision)
     if (should_reload_without_session(view))
         return set_decision(decision, ACT_RELOAD,
                             "the configuration changed while PostgreSQL cannot be queried");
-    const char *restart = reason_to_restart(view);
-    if (restart != NULL) {
-        copy_member_name(decision->peer, cascade_own_upstream(view));
-        return set_decision(decision, ACT_RESTART, "%s", restart);
-    }
-    if (handle_start_that_cannot_finish(view, decision))
+    if (restart_cause_decide(view, restart_cause(view), decision) ||
+        handle_start_that_cannot_finish(view, decision))
         return true;
     if (view_standby_is_closed(view))
         return false;

@@ -133,7 +133,6 @@ struct poolers_view {
     FIELD(bool, reinit_trusted)    /* etcd was trusted when the reinit was requested (S6) */       \
     /* the leader key's revision, if the reinit was requested during search_stuck (H2); else 0 */  \
     FIELD(int64_t, reinit_unsearched)                                                              \
-    FIELD(bool, reinit_was_up)  /* the server was running then */                                  \
     FIELD(bool, reinit_emptied) /* the data that it was meant to replace is gone */                \
     TEXT(reinit_canceled, 128)  /* why the last reinit was dropped; "": it was not */              \
     FIELD(bool, accept_loss)    /* promote this member without waiting for further WAL */          \
@@ -248,8 +247,9 @@ struct catch_up_memory {
     /* V2, until the next start. True: the archive has no later WAL. False: it has, or the */      \
     /* start as primary has failed. */                                                             \
     FIELD(enum fact, may_resume)                                                                   \
-    FIELD(uint32_t, restarted_for) /* the leader's timeline that recovery refused; 0: none */      \
-    FIELD(bool, archive_asked)     /* for its later histories, since the server last ran */        \
+    FIELD(uint32_t, restarted_for) /* the timeline whose one restart has begun; 0: none */         \
+    FIELD(bool, owes_start) /* this process has stopped the standby in order to start it again */  \
+    FIELD(bool, archive_asked) /* for its later histories, since the server last ran */            \
     /* since when a peer has been starting while this standby races; 0: none is */                 \
     FIELD(struct mono, rival_starts_since)                                                         \
     FIELD(struct mono, dcs_away_at) /* etcd was last unreachable; 0: never */                      \

@@ -47,8 +47,7 @@ struct drain_view {
     FIELD(int64_t, cleared_for)                                                                    \
     FIELD(struct mono, waits_since) /* a promotion waits, and all members have reported */         \
     FIELD(bool, complete)           /* the wait ended with proof that no archive has more WAL */   \
-    FIELD(uint32_t,                                                                                \
-          given_up) /* the aim of recovery for which it has requested a restart; 0: none */        \
+    FIELD(uint32_t, given_up)       /* the aim of recovery that a restart is to reset; 0: none */  \
     /* The latest timeline that this standby leader lacks, and the members seen on another. */     \
     FIELD(uint32_t, later_timeline)                                                                \
     FIELD(struct names, later_members)                                                             \

@@ -1,4 +1,6 @@
 #include "view_stub.h"
+#include "sidecar/core/election/takeover.h"
+#include "sidecar/core/operations/promotion.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -301,4 +303,10 @@ void view_plans(const char *file, int line, const struct view *view, enum action
     if (plan.action != action || strcmp(text, words) != 0)
         ck_abort_msg("%s:%d: %s:\nexpected %s\n     got %s", file, line, action_name(action), words,
                      text);
+}
+
+bool view_update_takeover(struct view *view)
+{
+    takeover_update_memory(view);
+    return promotion_update_memory(view);
 }

@@ -100,7 +100,7 @@ START_TEST(sync_does_not_vouch_for_lost_wal)
 {
     reclaims();
     view.dcs.optime = view.pg.position + (lsn_t)_i;
-    (void)promotion_update_memory(&view);
+    (void)view_update_takeover(&view);
     ck_assert_int_eq(archive_need_exists(&view), _i);
 }
 END_TEST

@@ -77,12 +77,12 @@ START_TEST(the_leader_key_does_not_make_an_early_request_accept_damage)
     view_of_leaderless(&view);
     view_ask_failover(&view, "", "a");
     request->after_leader_loss = _i == 1;
-    (void)promotion_update_memory(&view);
+    (void)view_update_takeover(&view);
     view.lease.owns_key = true;
     view.lease.create_revision = request->mod_revision + 1;
     request->after_leader_loss = false;
     request->age_ms = VIEW_TTL_MS;
-    (void)promotion_update_memory(&view);
+    (void)view_update_takeover(&view);
     damage();
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
     request->mod_revision += 2;
@@ -95,14 +95,14 @@ START_TEST(a_standby_leader_keeps_the_consent_only_for_a_pending_promotion)
     view_of_leaderless(&view);
     view_ask_failover(&view, "", "a");
     view.dcs.failover.after_leader_loss = true;
-    (void)promotion_update_memory(&view);
+    (void)view_update_takeover(&view);
     view.lease.owns_key = view.policy.standby_cluster = true;
     view.lease.create_revision = view.dcs.failover.mod_revision + 1;
     view.policy.promoting = _i >= 1;
     if (_i == 2)
         view.memory.promotion.raced_at = mono_add(view.now, -CONSENT_MS);
     view.dcs.failover = (struct failover_request){ .exists = false };
-    (void)promotion_update_memory(&view);
+    (void)view_update_takeover(&view);
     view.policy.standby_cluster = view.policy.promoting = false;
     view.memory.promotion.cleared_for = view.lease.create_revision;
     damage();

@@ -523,17 +523,17 @@ START_TEST(last_primary_is_remembered_until_another_member_leads)
     struct view view;
     view_of_stopped_leader(&view);
     view.dcs.timeline = view.pg.timeline.tli + 1;
-    promotion_update_memory(&view);
+    view_update_takeover(&view);
     ck_assert(!view.memory.promotion.last_primary);
     view.dcs.timeline--;
-    promotion_update_memory(&view);
+    view_update_takeover(&view);
     ck_assert(view.memory.promotion.last_primary);
     view.pg.down.was_primary = false; /* started as a standby */
-    promotion_update_memory(&view);
+    view_update_takeover(&view);
     ck_assert(view.memory.promotion.last_primary);
     view.dcs.leader_exists = true;
     copy_member_name(view.dcs.leader, "b");
-    promotion_update_memory(&view);
+    view_update_takeover(&view);
     ck_assert(!view.memory.promotion.last_primary);
 }
 END_TEST
