@@ -12,7 +12,7 @@
 #include "sidecar/act/failsafe_key.h"
 #include "sidecar/core/health/alarms.h"
 #include "sidecar/core/operations/restart.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/upkeep/upkeep.h"
 #include "sidecar/observe/stops_key.h"
 #include "sidecar/report/limit_alarm.h"

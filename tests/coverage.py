@@ -24,7 +24,7 @@ COUNTED_WITH = {"lib/postgres": "sidecar/postgres", "lib/pki": "controller/pki",
                 "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/core/{part}": "sidecar/core" for part in
                    ("view", "rules", "plan", "lease", "election", "sync", "rejoin", "health", "upkeep", "operations",
-                    "upgrade")},
+                    "upgrade", "remote")},
                 **{f"controller/{part}": "controller" for part in ("config", "members", "secrets", "status")},
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"

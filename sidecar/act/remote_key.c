@@ -16,9 +16,9 @@
 #include "settings/standby_cluster.h"
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/act/txn_wire.h"
-#include "sidecar/core/operations/other_timelines.h"
-#include "sidecar/core/operations/promotion.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/other_timelines.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "json/json.h"
 
 enum { ATTEMPT_MS = 2000, RETRY_MS = 500 };

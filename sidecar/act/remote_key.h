@@ -2,7 +2,7 @@
 /* The keys that a standby cluster writes beside its plans.
  *
  * pgvigil/remote copies the standby_cluster section of /config, and outlasts its removal until the
- * cluster has a primary (core/operations/promotion.h). Every data member maintains it. The members that
+ * cluster has a primary (core/remote/promotion.h). Every data member maintains it. The members that
  * a promotion has dismissed are stored there too, and so end with it.
  *
  * Each member also registers with a data ID, and the leader adds its findings to pgvigil/branches. */

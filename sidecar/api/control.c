@@ -9,10 +9,10 @@
 #include "cluster/rest.h"
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/operations/restart.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "json/json.h"
 
 #define API_REQUEST_NAME(name, text) [API_##name] = (text),

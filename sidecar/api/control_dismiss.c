@@ -7,7 +7,7 @@
 #include "cluster/branches_json.h"
 #include "cluster/keys.h"
 #include "control_dcs_internal.h"
-#include "sidecar/core/rejoin/conflict.h"
+#include "sidecar/core/remote/conflict.h"
 #include "json/json.h"
 
 static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)

@@ -3,6 +3,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "sidecar/core/lease/watchdog.h"
+#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/repair.h"

@@ -61,7 +61,7 @@ enum wal_purpose {
     WAL_STOP_FOR_SEARCH,  /* that needs the server at rest */
     WAL_VERIFY_CONFIRMED, /* a crashed primary's WAL must reach the confirmed position (S7) */
     WAL_CHECK_ARCHIVE,    /* the archive must have nothing from after the shutdown (V2) */
-    WAL_FETCH_HISTORIES,  /* these two prepare a standby cluster's start (rejoin/archive_start.h) */
+    WAL_FETCH_HISTORIES,  /* these two prepare a standby cluster's start (remote/archive_start.h) */
     WAL_REJECT_HISTORY,
 };
 

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/routine.h"

@@ -1,7 +1,7 @@
 #include "sidecar/relocation/progress.h"
 
 #include "base/clean.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/relocation/detach.h"
 #include "json/json.h"
 

@@ -157,7 +157,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(bool, released)                                                                          \
     FIELD(bool, lease_gone)                                                                        \
-    FIELD(bool, fencing_suspended, "lifted")                                                       \
+    FIELD(bool, fencing_suspended)                                                                 \
     TEXT(name, LIMIT_NAME)                                                                         \
     FIELD(int64_t, mod_revision)
 #define SYNC_STATE_FIELDS(FIELD, TEXT, LIST)                                                       \
@@ -227,10 +227,10 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, held_once)                                                                         \
     FIELD(struct mono, held_until)                                                                 \
     FIELD(int64_t, held_ms)                                                                        \
-    FIELD(struct mono, failsafe_until, "promised_until")                                           \
+    FIELD(struct mono, failsafe_until)                                                             \
     FIELD(bool, keyless)                                                                           \
-    FIELD(bool, fencing_suspended, "lifted")                                                       \
-    FIELD(int64_t, acquire_attempt_id, "tried")                                                    \
+    FIELD(bool, fencing_suspended)                                                                 \
+    FIELD(int64_t, acquire_attempt_id)                                                             \
     FIELD(bool, inherited)
 
 /* --- every struct, after those that it contains --- */

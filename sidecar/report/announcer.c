@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/health/alarms.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 enum { REFUSED_MS = 2000 };
 

@@ -10,7 +10,7 @@
 #include "settings/parameters.h"
 #include "sidecar/api/state.h"
 #include "sidecar/core/election/takeover.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "json/json.h"
 
 /* That of docs/internals/formats.md. The key's "version" is Patroni's, so it names no release. */

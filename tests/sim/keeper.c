@@ -1,5 +1,5 @@
 /* Runs the product's keeper (core/lease/keeper.h) against the models, as act/lease_keeper.c does against etcd. */
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/sim.h"
 
 static void on_timer(struct sim *sim, const struct event *event)

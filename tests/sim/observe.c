@@ -388,12 +388,15 @@ static void on_peer_asked(struct sim *sim, const struct event *event)
         (pg->state != PG_UP && !view_standby_is_closed(&sim->node[self].view)))
         return; /* an answer without a position is none */
     struct vote vote = vote_own_final_position(&sim->node[self].view);
-    bool votes = vote.position != LSN_NONE && !sim_cannot_vote(sim, self);
+    if (sim_cannot_vote(sim, self)) /* as observe/peer_answer.c */
+        vote = (struct vote){ VOTE_OF_PATRONI,
+                              pg->in_recovery && !pg->connected ? pg_position(pg) : LSN_NONE };
+    bool votes = vote.position != LSN_NONE;
     struct event answer = { .fn = on_peer_answer,
                             .host = asker,
                             .proc = PROC_SIDECAR,
                             .arg = { self, event->arg[1],
-                                     pg->in_recovery | (votes ? vote.revision << 1 : 0),
+                                     pg->in_recovery | (votes ? vote.revision * 2 : 0),
                                      (int64_t)(votes ? vote.position : pg_position(pg)) } };
     int64_t late_us = source_delay_us(sim, asker, SOURCE_PEERS);
     if (late_us == 0)

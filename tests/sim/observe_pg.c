@@ -1,7 +1,7 @@
 /* The local PostgreSQL in the view, from readings that may be late or missing (sources.h). */
 #include "base/text.h"
 #include "sidecar/core/election/wal_end.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/senders.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_archive.h"

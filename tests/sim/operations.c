@@ -1,6 +1,6 @@
 #include "tests/sim/operations.h"
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/sim.h"
 
 static int64_t postmaster_of(const struct node *node)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/remote/promotion.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/operations.h"
 #include "tests/sim/pg_internal.h"

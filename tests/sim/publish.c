@@ -1,7 +1,7 @@
 /* members/<name>: what the others read of this node. */
 #include <string.h>
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/sim.h"
 
 static void fill_state(const struct node *node, const struct pg *pg, struct kv_member *member)

@@ -130,7 +130,7 @@ static inline int sim_sync_count(const struct sim *sim)
         return 3;
     return sim->seed % 3 != 0 ? 1 : 2 + (int)(sim->seed / 3 % 2);
 }
-/* In some runs one member is of a release that does not vote (S9). */
+/* In some runs one member reports its position as Patroni does, and does not vote (S9). */
 static inline bool sim_cannot_vote(const struct sim *sim, int node)
 {
     return sim->seed % 13 == 0 && node == 1;

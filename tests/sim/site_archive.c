@@ -1,5 +1,5 @@
 #include "tests/sim/site_archive.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/operations.h"
 
 bool site_archive_is_modelled(const struct sim *sim)

@@ -1,7 +1,7 @@
 #include "tests/sim/site_promotion.h"
 
-#include "sidecar/core/operations/promotion.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/site_archive.h"
 
 enum { ANSWER_MS = 1500 };

@@ -4,7 +4,7 @@
 
 #include "postgres/last_run.h"
 #include "sidecar/core/plan/gate.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/sim/pg_internal.h"
 #include "tests/sim/site_archive.h"
 

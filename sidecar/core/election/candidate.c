@@ -5,16 +5,16 @@
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/lease/failsafe.h"
-#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -264,7 +264,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
-    if (pause_last_leader_runs_unmanaged(view) && !takeover_is_requested(view))
+    if (unmanaged_last_leader_runs(view) && !takeover_is_requested(view))
         return "the previous leader's server is running without its sidecar; start that sidecar, "
                "or stop the server";
     if (is_restored_and_not_in_failsafe(view))
@@ -446,7 +446,7 @@ void candidate_disconnect_to_vote(const struct view *view, struct decision *deci
         return;
     if (takeover_mandate(view) < MANDATE_VOTE ||
         reason_to_delay_acquiring_key(view, text) != NULL ||
-        takeover_phase(view) == TAKEOVER_BLOCKED || pause_last_leader_runs_unmanaged(view))
+        takeover_phase(view) == TAKEOVER_BLOCKED || unmanaged_last_leader_runs(view))
         return;
     decision->race_blocked = false;
     (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",

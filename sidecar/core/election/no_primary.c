@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/upgrade/upgrade.h"
 
 /* Without etcd, the leader's keys prove nothing, but a stream or a failsafe request does. */

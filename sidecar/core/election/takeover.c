@@ -1,8 +1,8 @@
 #include "sidecar/core/election/takeover.h"
 
 #include "base/text.h"
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/remote/promotion.h"
 
 /* --- the request --- */
 

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum {

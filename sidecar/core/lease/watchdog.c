@@ -1,7 +1,5 @@
 #include "sidecar/core/lease/watchdog.h"
 
-#include "sidecar/core/rules/rules.h"
-
 enum { TIMEOUT_MIN_S = 2, RESET_MS = 50 };
 
 int watchdog_timeout_s(const struct policy *policy, int64_t safety_margin_s)

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/operations/switchover.h"
+#include "sidecar/core/remote/promotion.h"
 
 enum { CHECK_POLL_MS = 50, STORED_MS = 5000 };
 

@@ -2,8 +2,8 @@
 
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
-#include "sidecar/core/rejoin/conflict.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/conflict.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/superseded.h"
 
 static const char *objection_to_copying_remote(const struct view *view, bool basebackup)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/election/archive_need.h"
-#include "sidecar/core/rejoin/catch_up.h"
+#include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
 

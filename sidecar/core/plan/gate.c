@@ -7,11 +7,11 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
-#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/other_timelines.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/superseded.h"
 
 enum { SCAN_MS = 5000 };

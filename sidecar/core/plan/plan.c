@@ -2,16 +2,16 @@
 
 #include <string.h>
 
+#include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/plan/await.h"
 #include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/catch_up.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"

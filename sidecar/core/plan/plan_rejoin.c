@@ -2,10 +2,10 @@
 #include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/plan/plan_build.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/archive_start.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/core/view/superseded.h"
 

@@ -3,7 +3,7 @@
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/divergence.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum {

@@ -1,7 +1,7 @@
 #include "sidecar/core/rejoin/history.h"
 
 #include "base/text.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum { WAL_PAGE_MIN = 1024 }; /* the WAL page size is a multiple of this */

@@ -1,7 +1,7 @@
 #include "sidecar/core/rejoin/pin_tracker.h"
 
 #include "sidecar/core/health/replay_stall.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 enum { CUT_OFF_MS = 1000 }; /* far more than the delay of a standby that works */
 

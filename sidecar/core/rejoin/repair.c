@@ -5,7 +5,7 @@
 #include "sidecar/core/decision.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 /* Rewinds are limited because pg_rewind does nothing if two different timelines have the same

@@ -37,6 +37,6 @@ bool repair_clones_are_futile(const struct view *view);
 /* Returns a clause for a decision's reason if a lack of space prevents auto_reclone, or "". */
 const char *repair_no_space_text(const struct view *view);
 
-/* Is this a diverged standby that /sync names? A leader of an earlier release can have chosen it, and
- * in strict mode keeps it until it publishes nosync. */
+/* Is this a diverged standby that /sync names? Patroni does not check a standby's timeline (S10), so it
+ * can have chosen this one. Strict mode keeps it until it publishes nosync. */
 bool repair_asks_to_leave_sync(const struct view *view);

@@ -45,10 +45,6 @@ rule_fn decide_missing_wal; /* a helper for rules that wait, not a rule itself *
 /* The last leader was shut down cleanly (rules_resume.c). */
 rule_fn rule_resume_as_primary;
 
-/* Manual operations in pause (pause.c). */
-rule_fn rule_stop_unmanaged;
-rule_fn rule_pause;
-
 /* PostgreSQL is down, and this member holds the leader key (rules_down.c). */
 rule_fn decide_failover_without_primary; /* a helper that rule_starting shares */
 rule_fn rule_release_to_successor;
@@ -71,9 +67,6 @@ rule_fn rule_start_standby;
 
 /* PostgreSQL makes no progress (rules_stall.c). */
 rule_fn rule_stalled;
-
-/* A required watchdog does not work (watchdog.c). */
-rule_fn rule_watchdog_failed;
 
 /* A running standby (rules_standby.c). */
 rule_fn rule_reload_recovery;

@@ -6,12 +6,11 @@
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
-#include "sidecar/core/operations/pause.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/divergence.h"
-#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -49,12 +48,65 @@ static bool prefers_restart_in_place(const struct view *view)
            mono_diff(view->now, view->pg.state_since) < RESTART_MS;
 }
 
-/* Carries out a /failover request while the leader's server is down or starting. A request that
- * cannot be met without the server, such as an asynchronous switchover, is left for later. */
+static bool can_take_over(const struct view *view, const struct peer *peer)
+{
+    if (peer == NULL || !view_peer_is_running(peer) || peer->member.tags.nofailover)
+        return false;
+    return !sync_mode_is_active(&view->dcs.sync) ||
+           names_has(&view->dcs.sync.standbys, peer->member.name);
+}
+
+/* May the candidate lack commits? In asynchronous mode, only a clean shutdown sends it all WAL. */
+static bool switchover_may_lose_commits(const struct view *view)
+{
+    return view->dcs.failover.leader[0] != '\0' && !sync_mode_is_active(&view->dcs.sync) &&
+           cluster_kind(view)->leader_is_primary &&
+           !(view->pg.dir == DATA_DIR_VALID && view->pg.down.clean_stop);
+}
+
+static bool withhold_switchover(const struct view *view, struct decision *decision)
+{
+    if (view->guard.connected && (view->guard.tree_alive || view->pg.dir == DATA_DIR_UNKNOWN))
+        return set_decision(decision, ACT_WAIT,
+                            "checking for a clean shutdown before the switchover");
+    return set_decision(
+        decision, ACT_CLEAR_FAILOVER,
+        "switchover is not possible: PostgreSQL is not known to have shut down cleanly, so the "
+        "candidate may lack commits; to accept that, run \"pgvigilctl failover\"");
+}
+
+/* Carries out or refuses a /failover request while the leader's server is down or starting. */
+static bool decide_failover_request(const struct view *view, struct decision *decision)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    if (!view_failover_due(view) || takeover_is_named(view))
+        return false;
+    if (request->mod_revision < view->dcs.leader_create_revision ||
+        (request->leader[0] != '\0' && strcmp(request->leader, view->self) != 0))
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the failover request concerns another leader");
+    if (!can_take_over(view, view_peer(view, request->candidate)))
+        return set_decision(
+            decision, ACT_CLEAR_FAILOVER,
+            "failover is not possible: the candidate is not running, is tagged nofailover "
+            "or is not a synchronous standby");
+    if (!vote_enough_voters_running(view))
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "failover is not possible: too few voters in /sync are running");
+    if (switchover_may_lose_commits(view))
+        return withhold_switchover(view, decision);
+    copy_member_name(decision->peer, request->candidate);
+    return set_decision(decision, ACT_RELEASE,
+                        "PostgreSQL is %s and a failover to %s was requested",
+                        view->pg.state == PG_STARTING ? "starting" : "down", request->candidate);
+}
+
+/* A request that cannot be met without the server, such as an asynchronous switchover, is left for
+ * later. */
 bool decide_failover_without_primary(const struct view *view, struct decision *decision)
 {
     struct decision answer = *decision;
-    if (!pause_decide_failover_request(view, &answer) || answer.action != ACT_RELEASE)
+    if (!decide_failover_request(view, &answer) || answer.action != ACT_RELEASE)
         return false;
     *decision = answer;
     return true;
@@ -67,7 +119,7 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
     if (!ended || !view->lease.owns_key)
         return false;
     if (view->policy.pause)
-        return pause_decide_failover_request(view, decision);
+        return decide_failover_request(view, decision);
     if (view->dcs.failover.leader[0] == '\0' && decide_failover_without_primary(view, decision))
         return true;
     if (prefers_restart_in_place(view) ||

@@ -3,9 +3,9 @@
 
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/health/stall.h"
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/stranger.h"

@@ -1,12 +1,12 @@
 /* Rules for a standby cluster: its demotion, and the member that follows the remote. */
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/archive_start.h"
-#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/divergence.h"
-#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/rejoin/repair.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/conflict.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/rules/rules.h"
 
 enum { STARTING_MS = 1000 }; /* a younger postmaster may not handle a reload yet */

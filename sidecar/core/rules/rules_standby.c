@@ -3,6 +3,7 @@
 
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
@@ -64,6 +65,10 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
         return false;
     (void)candidate_decide_leader_race(view, decision);
     candidate_disconnect_to_vote(view, decision);
+    /* A requested restart does not wait for a race that only an administrator can end. */
+    bool lasts = decision->race_blocked || takeover_mandate(view) == MANDATE_NONE;
+    if (decision->action == ACT_WAIT && lasts && view->requests.restart)
+        (void)restart_cause_decide(view, restart_cause(view), decision);
     if (decision->action == ACT_WAIT)
         (void)decide_upstream_reload(view, decision);
     return true;

@@ -1,9 +1,9 @@
 /* Rules that mostly wait. Their reasons are shown in the REST API and the log. */
 #include <string.h>
 
-#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/rejoin/cascade.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/sync.h"
 
@@ -95,7 +95,7 @@ bool rule_suspend_fencing(const struct view *view, struct decision *decision)
 static bool suspended_primary_stopped_here(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
-    if (!pause_may_clear_suspension(view) || view_other_leads(view))
+    if (!unmanaged_may_clear_suspension(view) || view_other_leads(view))
         return false;
     bool same_process =
         holder->lease_id != 0 &&

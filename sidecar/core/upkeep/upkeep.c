@@ -1,6 +1,6 @@
 #include "sidecar/core/upkeep/upkeep.h"
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 static bool leads_as_primary(const struct view *view)
 {

@@ -1,8 +1,8 @@
 #pragma once
 /* The differences between a primary cluster and a standby cluster (docs/internals/design.md,
  * "Standby clusters"). A rule or plan that serves both asks for the property that it depends on,
- * and does not read policy.standby_cluster. What only a standby cluster does is in remote.h,
- * rules_remote.c and promotion.h. */
+ * and does not read policy.standby_cluster. What only a standby cluster does is in core/remote/
+ * and rules_remote.c. */
 #include <stdbool.h>
 
 #include "sidecar/core/view/view.h"

@@ -31,7 +31,7 @@
     FIELD(bool, has_deadline)                                                                      \
     FIELD(struct mono, deadline)                                                                   \
     /* the deadline is suspended until the sidecar sets a new one (L8) */                          \
-    FIELD(bool, fencing_suspended, "lifted")                                                       \
+    FIELD(bool, fencing_suspended)                                                                 \
     /* with create_revision, identifies the leader key that the guard runs under (L7); 0: none */  \
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(int64_t, create_revision)                                                                \
@@ -45,41 +45,41 @@ struct guard_view {
 };
 
 /* The settings that decisions depend on. */
-#define POLICY_FIELDS(FIELD, TEXT, LIST)                                                                   \
-    FIELD(int64_t, ttl_ms)                                                                                 \
-    FIELD(bool, cpu_limited)                                                                               \
-    FIELD(bool, sync_on)     /* synchronous_mode: on or quorum */                                          \
-    FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                                \
-    FIELD(bool, sync_strict)                                                                               \
-    FIELD(int, sync_count) /* synchronous_node_count */                                                    \
-    FIELD(int64_t, max_lag_on_failover)                                                                    \
-    FIELD(bool, check_timeline)                                                                            \
-    FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                    \
-    FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */             \
-    FIELD(bool, pause)                                                                                     \
-    FIELD(bool, any_stopped)                                                                               \
-    FIELD(bool, stopped) /* stopped_members names this member */                                           \
-    FIELD(bool, failsafe)                                                                                  \
-    FIELD(bool, use_rewind)                                                                                \
-    FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */                     \
-    FIELD(bool, clone_on_rewind_failure)                                                                   \
-    FIELD(bool, auto_reclone) /* otherwise, move unusable data aside and clone */                          \
-    FIELD(int64_t, primary_start_timeout_ms)                                                               \
-    FIELD(int64_t, primary_stop_timeout_ms) /* 0: not set */                                               \
-    /* primary_stall_timeout; 0: a stalled leader is not replaced */                                       \
-    FIELD(int64_t, stall_timeout_ms)                                                                       \
-    FIELD(bool, pre_promote)        /* the script is configured */                                         \
-    FIELD(bool, before_stop)        /* the script is configured */                                         \
-    FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                                \
-    FIELD(bool, standby_cluster)    /* set in /config; rules use core/view/cluster_kind.h */               \
-    FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                        \
-    FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                            \
-    FIELD(bool, remote_restores)    /* standby_cluster has a replica method with no_leader */              \
-    /* This member's file defines none of standby_cluster's replica methods. */                            \
-    FIELD(bool, remote_methods_unknown)                                                                    \
-    /* standby_cluster was removed, and applies only until the promotion (core/operations/promotion.h). */ \
-    FIELD(bool, promoting)                                                                                 \
-    FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */          \
+#define POLICY_FIELDS(FIELD, TEXT, LIST)                                                               \
+    FIELD(int64_t, ttl_ms)                                                                             \
+    FIELD(bool, cpu_limited)                                                                           \
+    FIELD(bool, sync_on)     /* synchronous_mode: on or quorum */                                      \
+    FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                            \
+    FIELD(bool, sync_strict)                                                                           \
+    FIELD(int, sync_count) /* synchronous_node_count */                                                \
+    FIELD(int64_t, max_lag_on_failover)                                                                \
+    FIELD(bool, check_timeline)                                                                        \
+    FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                \
+    FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */         \
+    FIELD(bool, pause)                                                                                 \
+    FIELD(bool, any_stopped)                                                                           \
+    FIELD(bool, stopped) /* stopped_members names this member */                                       \
+    FIELD(bool, failsafe)                                                                              \
+    FIELD(bool, use_rewind)                                                                            \
+    FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */                 \
+    FIELD(bool, clone_on_rewind_failure)                                                               \
+    FIELD(bool, auto_reclone) /* otherwise, move unusable data aside and clone */                      \
+    FIELD(int64_t, primary_start_timeout_ms)                                                           \
+    FIELD(int64_t, primary_stop_timeout_ms) /* 0: not set */                                           \
+    /* primary_stall_timeout; 0: a stalled leader is not replaced */                                   \
+    FIELD(int64_t, stall_timeout_ms)                                                                   \
+    FIELD(bool, pre_promote)        /* the script is configured */                                     \
+    FIELD(bool, before_stop)        /* the script is configured */                                     \
+    FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                            \
+    FIELD(bool, standby_cluster)    /* set in /config; rules use core/view/cluster_kind.h */           \
+    FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                    \
+    FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                        \
+    FIELD(bool, remote_restores)    /* standby_cluster has a replica method with no_leader */          \
+    /* This member's file defines none of standby_cluster's replica methods. */                        \
+    FIELD(bool, remote_methods_unknown)                                                                \
+    /* standby_cluster was removed, and applies only until the promotion (core/remote/promotion.h). */ \
+    FIELD(bool, promoting)                                                                             \
+    FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */      \
     FIELD(bool, clone_without_leader) /* a replica method has no_leader */
 struct policy {
     VIEW_MEMBERS(POLICY_FIELDS)
@@ -96,7 +96,7 @@ struct remote_view {
     VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
 };
 
-/* What a standby cluster's archive has shown (core/rejoin/archive_survey.h). */
+/* What a standby cluster's archive has shown (core/remote/archive_survey.h). */
 #define ARCHIVE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
     /* the newest history that is later than this member's and not dismissed; tli 0: none */       \
     FIELD(struct timeline, timeline)                                                               \
@@ -205,7 +205,7 @@ struct replay_memory {
     VIEW_MEMBERS(REPLAY_MEMORY_FIELDS)
 };
 
-/* When a successor asks for the other standbys' positions (core/rejoin/catch_up.h). */
+/* When a successor asks for the other standbys' positions (core/election/catch_up.h). */
 #define CATCH_UP_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                  \
     FIELD(int64_t, renewal) /* the revision of the leader's last renewal */                        \
     FIELD(struct mono, renewed_at)                                                                 \
@@ -242,8 +242,8 @@ struct catch_up_memory {
     FIELD(bool, handed_over)           /* the guard was told that the requested stop may go on */  \
     FIELD(struct mono, started_at)     /* start time of this process */                            \
     /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \
-    FIELD(struct mono, failsafe_ack_until, "promised_until")                                       \
-    TEXT(failsafe_ack_to, LIMIT_NAME, "promised_to")                                               \
+    FIELD(struct mono, failsafe_ack_until)                                                         \
+    TEXT(failsafe_ack_to, LIMIT_NAME)                                                              \
     /* V2, until the next start. True: the archive has no later WAL. False: it has, or the */      \
     /* start as primary has failed. */                                                             \
     FIELD(enum fact, may_resume)                                                                   \
@@ -266,8 +266,8 @@ struct catch_up_memory {
     FIELD(struct mono, wal_searched_at)  /* the end of the last ACT_READ_WAL; 0: none */           \
     FIELD(struct mono, pre_promote_failed_at) /* 0: never */                                       \
     /* when adding a synchronous standby last failed */                                            \
-    FIELD(struct mono, sync_add_failed_at, "grow_failed_at")                                       \
-    LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs, "late")                         \
+    FIELD(struct mono, sync_add_failed_at)                                                         \
+    LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs)                                 \
     /* standbys that failed in /sync, and replace no other until retry_at */                       \
     LIST(struct sync_backoff, failed, LIMIT_MEMBERS, n_failed)
 struct memory {
@@ -279,7 +279,7 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
 
 #define VIEW_FIELDS(FIELD, TEXT, LIST)                                                             \
     FIELD(struct mono, now)                                                                        \
-    FIELD(bool, no_time_jump, "clear_head") /* the event loop ran on time and no clock jumped */   \
+    FIELD(bool, no_time_jump) /* the event loop ran on time and no clock jumped */                 \
     TEXT(self, LIMIT_NAME)                                                                         \
     FIELD(struct tags, tags)                                                                       \
     FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
@@ -288,14 +288,14 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
     FIELD(struct pg_view, pg)                                                                      \
     FIELD(struct guard_view, guard)                                                                \
     FIELD(struct lease, lease)                                                                     \
-    FIELD(struct dcs_view, dcs, "store")                                                           \
+    FIELD(struct dcs_view, dcs)                                                                    \
     FIELD(struct poolers_view, poolers)                                                            \
     FIELD(struct remote_view, remote)                                                              \
     FIELD(struct archive_view, archive)                                                            \
     FIELD(struct drain_view, drain)                                                                \
     FIELD(struct upgrade_view, upgrade)                                                            \
     FIELD(struct policy, policy)                                                                   \
-    FIELD(struct admin_requests, requests, "orders")                                               \
+    FIELD(struct admin_requests, requests)                                                         \
     FIELD(struct memory, memory)
 struct view {
     VIEW_MEMBERS(VIEW_FIELDS)

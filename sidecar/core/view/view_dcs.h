@@ -123,7 +123,7 @@ struct failover_request {
     /* With managed etcd, from the reports of the configured members' sidecars: a member that */   \
     /* has a data directory, and a member that has not reported. "" if there is none. */           \
     TEXT(with_data, LIMIT_NAME)                                                                    \
-    TEXT(unreported, LIMIT_NAME, "unsaid")                                                         \
+    TEXT(unreported, LIMIT_NAME)                                                                   \
     LIST(struct peer, peers, LIMIT_MEMBERS, n_peers) /* all members except this one */
 struct dcs_view {
     VIEW_MEMBERS(DCS_VIEW_FIELDS)

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Part of the view (core/view/view.h): the WAL that a standby leader may still lack before its promotion
- * (core/operations/promotion.h). The zero values mean "not observed".
+ * (core/remote/promotion.h). The zero values mean "not observed".
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -105,14 +105,14 @@ struct walsender {
     FIELD(bool, rewinding)                                                                         \
     /* recovery of a new cluster's restored backup is unfinished */                                \
     FIELD(bool, restoring)                                                                         \
-    /* a server is running that is not the guard's child (core/operations/pause.h). */             \
+    /* a server is running that is not the guard's child (core/operations/unmanaged.h). */         \
     FIELD(enum fact, unmanaged)                                                                    \
     FIELD(enum fact, unmanaged_primary) /* that server is a primary; unknown unless it answers */  \
     FIELD(bool, wal_read) /* local WAL was read to check the confirmed position (S7) */            \
     /* local WAL is complete up to here; LSN_NONE: unknown */                                      \
-    FIELD(lsn_t, wal_verified_to, "wal_whole")                                                     \
+    FIELD(lsn_t, wal_verified_to)                                                                  \
     /* local WAL was searched for records past the leader's fork */                                \
-    FIELD(bool, fork_checked, "end_sought")                                                        \
+    FIELD(bool, fork_checked)                                                                      \
     /* WAL has no record from this LSN on; LSN_NONE: it has one, or that is unknown. */            \
     FIELD(lsn_t, ends_by)                                                                          \
     /* With ends_by, for a held server: the source has every change that these files have (W3). */ \
@@ -140,7 +140,7 @@ struct pg_down_view {
     FIELD(lsn_t, final_position)                                                                   \
     /* recovery is paused because parameters such as max_connections are lower than on */          \
     /* the primary. Replay and promotion need a restart with the higher values. */                 \
-    FIELD(bool, needs_higher_limits, "replay_held")                                                \
+    FIELD(bool, needs_higher_limits)                                                               \
     /* the upstream refuses to stream this timeline, or repeated attempts have failed. */          \
     /* The timelines may have diverged. */                                                         \
     FIELD(bool, follow_stuck)                                                                      \
@@ -178,10 +178,10 @@ struct pg_standby_view {
 /* Valid for a server that runs as primary, or is shutting down as one. */
 #define PG_PRIMARY_VIEW_FIELDS(FIELD, TEXT, LIST)                                                  \
     /* the synchronous_standby_names that backends currently use */                                \
-    FIELD(enum sync_names_kind, sync_names, "ssn")                                                 \
-    FIELD(struct names, sync_names_list, "ssn_names") /* with SYNC_NAMES_LIST */                   \
-    FIELD(int, sync_names_any, "ssn_any") /* the k of "ANY k"; 0: commits wait for all names */    \
-    FIELD(unsigned, waiters)              /* backends that wait for SyncRep */                     \
+    FIELD(enum sync_names_kind, sync_names)                                                        \
+    FIELD(struct names, sync_names_list) /* with SYNC_NAMES_LIST */                                \
+    FIELD(int, sync_names_any)           /* the k of "ANY k"; 0: commits wait for all names */     \
+    FIELD(unsigned, waiters)             /* backends that wait for SyncRep */                      \
     /* time for which every probe has found waiters and the same position */                       \
     FIELD(int64_t, stalled_ms)                                                                     \
     /* Upper bound of the oldest waiting commit's LSN; LSN_NONE: none was seen waiting twice. */   \
@@ -220,12 +220,12 @@ struct pg_primary_view {
     /* PG_STARTING: the probe keeps failing; clients may have committed since its last result. */  \
     FIELD(bool, unobserved)                                                                        \
     /* a recent check found no space for a clone beside the old data */                            \
-    FIELD(bool, no_space, "no_room")                                                               \
+    FIELD(bool, no_space)                                                                          \
     /* synchronous_standby_names in the file, which applies at the next start */                   \
-    FIELD(enum sync_names_kind, sync_names_disk, "ssn_disk")                                       \
-    FIELD(struct names, sync_names_disk_list, "ssn_disk_names")                                    \
+    FIELD(enum sync_names_kind, sync_names_disk)                                                   \
+    FIELD(struct names, sync_names_disk_list)                                                      \
     /* the k of "ANY k" in the file; 0: commits wait for all names */                              \
-    FIELD(int, sync_names_disk_any, "ssn_disk_any")                                                \
+    FIELD(int, sync_names_disk_any)                                                                \
     LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
     FIELD(struct stall_facts, stall)                                                               \
     TEXT(damage, LIMIT_REASON) /* what is wrong with a database's files (H2); "": nothing known */ \

@@ -7,12 +7,11 @@
  *   TEXT(name, size)                   char name[size];
  *   LIST(type, name, capacity, count)  size_t count; type name[capacity];
  *
- * The JSON key is the field's name, or a string given as a further argument. Keys are public, so a
- * field that is renamed keeps its old name there.
+ * The JSON key is the field's name.
  */
 #include <stddef.h>
 
-/* Use this as a struct field's JSON key to put its fields directly into the parent's object. */
+/* A further argument of a struct's FIELD, which puts its fields directly into the parent's object. */
 #define VIEW_FLAT ""
 
 #define VIEW_FIELD(type, name, ...) type name;

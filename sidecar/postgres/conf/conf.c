@@ -11,7 +11,7 @@
 #include "cluster/member.h"
 #include "postgres/session_settings.h"
 #include "settings/password.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/client_tls.h"
 #include "json/json.h"
 

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/rejoin/rejoin.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/conf/upstream_address.h"

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_write.h"

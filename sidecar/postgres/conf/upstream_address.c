@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "http/http.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 enum {
     RESOLVE_MS = 1000,

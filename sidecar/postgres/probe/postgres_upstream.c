@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/probe/wal_check.h"
 #include "sidecar/postgres/storage/wal_files.h"

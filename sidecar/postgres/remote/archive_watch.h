@@ -1,7 +1,7 @@
 #pragma once
-/* Runs the survey of a standby cluster's archive (core/rejoin/archive_survey.h), and keeps dismissed
+/* Runs the survey of a standby cluster's archive (core/remote/archive_survey.h), and keeps dismissed
  * timelines from PostgreSQL. */
-#include "sidecar/core/rejoin/archive_survey.h"
+#include "sidecar/core/remote/archive_survey.h"
 #include "sidecar/postgres/conf/pg_conf.h"
 
 struct archive_watch;

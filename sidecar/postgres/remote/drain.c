@@ -8,9 +8,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/operations/archive_end.h"
-#include "sidecar/core/operations/promotion.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/archive_end.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/remote/remote_query.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
@@ -228,8 +228,8 @@ static void on_fetched(void *arg, const struct fetch *fetch)
         drain->timeouts++;
     archive_survey_note(drain->survey, fetch);
     enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, fetch);
-    if (verdict == ARCHIVE_HAS_MORE && drain->search.stage == STAGE_RIVALS)
-        archive_survey_note_rival(drain->survey, rivals_unexplained(&drain->search.rivals));
+    if (verdict == ARCHIVE_HAS_MORE && drain->search.stage == STAGE_BRANCHES)
+        archive_survey_note_branch(drain->survey, branches_unexplained(&drain->search.branches));
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching) {
@@ -250,8 +250,8 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
             .remote_confirmed =
                 drain->seen.remote == REMOTE_IS_STANDBY || drain->seen.remote == REMOTE_IS_PRIMARY,
             .streams = view->pg.standby.streaming,
-            .branches = view->dcs.branches,
-            .surveyed = drain->survey->has_rivals ? &drain->survey->rivals : NULL,
+            .marks = view->dcs.branches,
+            .surveyed = drain->survey->has_branches ? &drain->survey->branches : NULL,
         };
     drain->searching = true;
     drain->fetch_deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts);

@@ -1,8 +1,8 @@
 #pragma once
-/* Checks that a standby leader has all WAL before its promotion (core/operations/promotion.h). It asks the
+/* Checks that a standby leader has all WAL before its promotion (core/remote/promotion.h). It asks the
  * remote for its WAL position, and then searches for the end of the archive
- * (core/operations/archive_end.h). */
-#include "sidecar/core/rejoin/archive_survey.h"
+ * (core/remote/archive_end.h). */
+#include "sidecar/core/remote/archive_survey.h"
 #include "sidecar/postgres/datadir/scan.h"
 
 struct drain;

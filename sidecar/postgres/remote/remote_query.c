@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 void remote_conninfo(const struct pg_server *server, const char *host, bool primary,
                      struct text *ret_conninfo)

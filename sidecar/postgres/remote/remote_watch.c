@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/postgres/remote/archive_watch.h"
 #include "sidecar/postgres/remote/drain.h"

@@ -1,12 +1,12 @@
 /* STEP_FETCH_HISTORIES and STEP_REJECT_HISTORY decide which timeline histories a member of a standby
- * cluster has in pg_wal when it starts (core/rejoin/archive_start.h). */
+ * cluster has in pg_wal when it starts (core/remote/archive_start.h). */
 #include <stdlib.h>
 
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/rejoin/archive_start.h"
-#include "sidecar/core/rejoin/archive_survey.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/archive_survey.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/archive_fetch.h"
 #include "sidecar/postgres/storage/wal_files.h"

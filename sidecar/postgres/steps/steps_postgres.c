@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/step_list.h"

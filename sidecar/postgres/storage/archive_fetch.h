@@ -1,6 +1,6 @@
 #pragma once
 /* Runs restore_command for one file where PostgreSQL runs, and examines what it delivers. */
-#include "sidecar/core/operations/fetch.h"
+#include "sidecar/core/remote/fetch.h"
 #include "sidecar/postgres/server.h"
 
 struct archive_fetch;

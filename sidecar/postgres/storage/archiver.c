@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/parameters.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/upkeep/archive_progress.h"
 #include "sidecar/postgres/storage/archive_conflict.h"
 #include "sidecar/postgres/storage/archive_push.h"

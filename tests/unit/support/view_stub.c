@@ -1,6 +1,7 @@
 #include "view_stub.h"
+
 #include "sidecar/core/election/takeover.h"
-#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/remote/promotion.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -240,12 +240,12 @@ START_TEST(nonsense)
         "{\"pg\":{\"position\":12}}",
         "{\"pg\":[]}",
         "{\"now\":\"soon\"}",
-        "{\"clear_head\":1}",
-        "{\"store\":{\"peers\":[1]}}",
-        "{\"store\":{\"sync\":{\"standbys\":[1]}}}",
+        "{\"no_time_jump\":1}",
+        "{\"dcs\":{\"peers\":[1]}}",
+        "{\"dcs\":{\"sync\":{\"standbys\":[1]}}}",
         too_long,
-        "{\"store\":{\"initialize\":\"x\"}}",
-        "{\"store\":{\"peers\":[{},{},{},{},{},{},{},{},{},{},{},{},{},{},{},{},{}]}}",
+        "{\"dcs\":{\"initialize\":\"x\"}}",
+        "{\"dcs\":{\"peers\":[{},{},{},{},{},{},{},{},{},{},{},{},{},{},{},{},{}]}}",
     };
     struct view *view = mem_struct(struct view);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {

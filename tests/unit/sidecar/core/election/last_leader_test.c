@@ -1,10 +1,9 @@
 /* V4: the last leader does not lead while another member has more of its WAL. */
-#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/last_leader.h"
 
 #include <check.h>
 
-#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/election/archive_need.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -73,6 +72,49 @@ START_TEST(other_wal_holds_nothing_up)
         view.dcs.sync.standbys.n = 0;
     }
     DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(a_lost_response_hides_no_running_standby)
+{
+    reclaims();
+    struct peer *peer = answers(LSN_NONE);
+    peer->answered = false;
+    peer->member.state = MEMBER_RUNNING;
+    peer->member.timeline = view.pg.timeline.tli;
+    peer->member.receive_lsn = VIEW_LSN + 56;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "failover --candidate b");
+    peer->member.receive_lsn = VIEW_LSN + PAGE; /* it may be a part of a record */
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    peer->member.receive_lsn = VIEW_LSN + 56;
+    peer->has_key = false;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(a_paused_leader_checks_the_position_that_it_has_published)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.pause = view.memory.pause.exposed = view.memory.pause.checked = true;
+    view.requests.restart = true;
+    answers(VIEW_LSN);
+    view.dcs.optime = VIEW_LSN + 56;
+    DECIDES(&view, "read-wal", ACT_READ_WAL);
+    ck_assert_uint_eq(last_leader_required_lsn(&view), VIEW_LSN + 56);
+    view.pg.down.wal_read = true;
+    DECIDES(&view, "read-wal", ACT_RELEASE);
+    view.policy.pause = false;
+    ck_assert_uint_eq(last_leader_required_lsn(&view), view.dcs.confirmed_lsn);
+}
+END_TEST
+
+START_TEST(a_restart_before_its_promotion_keeps_the_key)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.pause = view.memory.pause.exposed = view.memory.pause.checked = true;
+    view.pg.in_recovery = view.memory.promotion.last_primary = view.memory.owes_start = true;
+    DECIDES(&view, "restart-in-place", ACT_START_STANDBY);
 }
 END_TEST
 
@@ -157,6 +199,9 @@ int main(void)
     TCase *tests = tcase_create("lost WAL");
     tcase_add_loop_test(tests, it_asks_and_yields_to_more_wal, 0, 2);
     tcase_add_loop_test(tests, other_wal_holds_nothing_up, 0, 4);
+    tcase_add_test(tests, a_lost_response_hides_no_running_standby);
+    tcase_add_test(tests, a_paused_leader_checks_the_position_that_it_has_published);
+    tcase_add_test(tests, a_restart_before_its_promotion_keeps_the_key);
     tcase_add_test(tests, delayed_replay_hides_no_commit);
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
     tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);

@@ -1,250 +1,185 @@
-/* What keeps a takeover short under load: when the key may go (G1), and when checkpoints run. */
-#include <check.h>
+/* What a member decides for every phase, mandate and cause of a restart. */
+#include "sidecar/core/election/takeover.h"
 
-#include "sidecar/core/machine.h"
-#include "sidecar/core/plan/await.h"
-#include "sidecar/core/plan/checkpoint.h"
-#include "sidecar/core/preempt.h"
-#include "sidecar/core/sync/sync.h"
+#include <check.h>
+#include <string.h>
+
+#include "base/clean.h"
+#include "base/text.h"
+#include "sidecar/core/view/cluster_kind.h"
+#include "tests/unit/support/golden.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
+enum mode { ASYNCHRONOUS, SYNCHRONOUS, QUORUM, STANDBY_CLUSTER, N_MODES };
+enum cause { NO_CAUSE, SLOTS, DISMISSED, GIVEN_UP, SKIPPED, REQUEST, STRICT, LIMITS, N_CAUSES };
+
+static const char *const modes[] = { "asynchronous", "synchronous", "quorum", "standby cluster" };
+static const char *const phases[] = { "following", "blocked",   "vacant",
+                                      "draining",  "promoting", "leading" };
+static const char *const mandates[] = { "none", "vote", "lead", "automatic" };
+static const char *const causes[] = { "",        "slots",   "dismissed", "given up",
+                                      "skipped", "request", "strict",    "limits" };
+
 static struct view view;
 
-static struct plan planned(void)
+static void enter_phase(enum takeover_phase phase, enum mode mode)
 {
-    const struct decision decision = decide(&view);
-    return plan_for_decision(&view, &decision);
+    if (phase == TAKEOVER_FOLLOWING) {
+        view_of_standby(&view);
+    } else if (phase <= TAKEOVER_VACANT) {
+        view_of_leaderless(&view);
+        view.dcs.holder.fencing_suspended = phase == TAKEOVER_BLOCKED;
+        view.dcs.holder.released = phase == TAKEOVER_VACANT;
+        copy_member_name(view.dcs.holder.name, "b");
+        view_edit_peer(&view, "b")->asked = true;
+    } else {
+        view_of_leader(&view);
+        view.pg.in_recovery = phase != TAKEOVER_LEADING || mode == STANDBY_CLUSTER;
+        view.policy.promoting = phase == TAKEOVER_DRAINING && mode == STANDBY_CLUSTER;
+        if (mode == STANDBY_CLUSTER)
+            copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
+    }
 }
 
-static void expect(const struct step *step, enum step_kind kind, enum await verdict)
+static void set_mode(enum mode mode)
 {
-    ck_assert_int_eq(step->kind, kind);
-    ck_assert_int_eq(step_check_condition(&view, step, NULL), verdict);
+    view.policy.standby_cluster = view.policy.remote_streams = mode == STANDBY_CLUSTER;
+    view.policy.sync_on = mode == SYNCHRONOUS || mode == QUORUM;
+    view.policy.sync_quorum = mode == QUORUM;
+    if (mode == QUORUM && !view.lease.owns_key) {
+        view_add_peer(&view, "c")->asked = true;
+        view.dcs.sync.standbys = view_names("a", "c");
+        view.dcs.sync.quorum = 1;
+    }
+    if (!view.policy.sync_on) {
+        view.dcs.sync = (struct sync_state){ .exists = false };
+        view.dcs.confirmed_exists = false;
+        view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    }
 }
 
-static void stopping(void)
+static void give_mandate(enum mandate mandate)
 {
-    view.pg.state = PG_STOPPING;
-    view.pg.state_since = view.now;
+    view.policy.pause = mandate != MANDATE_AUTOMATIC;
+    if (!view.lease.owns_key && (mandate == MANDATE_VOTE || mandate == MANDATE_LEAD))
+        view_ask_failover(&view, "", mandate == MANDATE_LEAD ? "a" : "c");
+    view.dcs.failover.after_leader_loss = false;
 }
 
-static void released(void)
+static void skip_timeline(void)
 {
-    view.lease.owns_key = view.dcs.leader_exists = false;
-    view.dcs.holder.released = true;
+    struct peer *leader = view_edit_peer(&view, "b");
+    leader->timeline = (struct timeline){ .tli = 3, .n = 1, .entries = { { 1, VIEW_LSN + 8 } } };
+    leader->member.timeline = 3;
+    view.pg.standby.streaming = false;
+    view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
 }
 
-START_TEST(the_key_goes_when_every_process_is_exiting)
+/* Returns false if this server cannot have that cause. */
+static bool add_cause(enum cause cause)
 {
-    view_of_leader(&view);
-    stopping();
-    DECIDES(&view, "stopping", ACT_WAIT);
-    view.guard.exiting = true;
-    DECIDES(&view, "release-to-successor", ACT_RELEASE);
-    const struct plan plan = planned();
-    expect(&plan.steps[0], STEP_KILL_TREE, AWAIT_YES);
-    view.guard.exiting = false;
-    expect(&plan.steps[0], STEP_KILL_TREE, AWAIT_NOT_YET);
+    view.pg.standby.slot_files_due = cause == SLOTS;
+    view.archive.misled = cause == DISMISSED;
+    view.memory.promotion.given_up = cause == GIVEN_UP ? 2 : 0;
+    view.requests.restart = cause == REQUEST;
+    view.pg.standby.needs_higher_limits = cause == LIMITS;
+    if (cause == SKIPPED)
+        skip_timeline();
+    if (cause == STRICT) {
+        view.policy.sync_strict = true;
+        view.pg.state = PG_STARTING;
+        view.pg.no_session = NO_SESSION_CLOSED;
+    }
+    if (cause == DISMISSED || cause == GIVEN_UP)
+        return cause == GIVEN_UP ? view.policy.promoting : view.policy.standby_cluster;
+    if (cause == SKIPPED || cause == SLOTS)
+        return view_other_leads(&view);
+    return view.pg.in_recovery || cause == NO_CAUSE || cause == REQUEST;
 }
-END_TEST
 
-START_TEST(nothing_else_happens_before_the_processes_are_gone)
+static void add_rows(struct text *table, enum mode mode, enum takeover_phase phase,
+                     enum mandate mandate)
 {
-    const struct step kill = { .kind = STEP_KILL_TREE };
-    view_of_leader(&view);
-    stopping();
-    view.guard.exiting = true;
-    expect(&kill, STEP_KILL_TREE, AWAIT_NOT_YET);
-    view_edit_peer(&view, "b")->has_key = false;
-    DECIDES(&view, "stopping", ACT_WAIT); /* no restart in place */
-    released();
-    DECIDES(&view, "stopping", ACT_WAIT);
+    for (enum cause cause = NO_CAUSE; cause < N_CAUSES; cause++) {
+        enter_phase(phase, mode);
+        set_mode(mode);
+        give_mandate(mandate);
+        if (!add_cause(cause) || takeover_phase(&view) != phase ||
+            takeover_mandate(&view) != mandate)
+            continue;
+        struct decision decision = decide(&view);
+        if (cause == NO_CAUSE)
+            text_addf(table, "\n%s, %s, %s:", modes[mode], phases[phase], mandates[mandate]);
+        text_addf(table, "%s%s %s/%s%s", cause != NO_CAUSE ? "; " : "", causes[cause],
+                  decision.rule, action_name(decision.action), decision.needs_restart ? "!" : "");
+        if (mandate == MANDATE_LEAD && phase == TAKEOVER_VACANT && decision.action == ACT_WAIT)
+            SAYS(decision, "voters in /sync");
+        if (decision.needs_restart)
+            SAYS(decision, "\"pgvigilctl restart a\"");
+    }
 }
-END_TEST
 
-START_TEST(suspended_fencing_needs_the_processes_gone)
+START_TEST(every_combination_is_recorded)
 {
-    view_of_leader(&view);
-    view.guard.fencing_suspended = true;
-    view_ask_failover(&view, "a", "b");
-    ck_assert(!planned().steps[1].until_no_commits);
-    view.guard.exiting = true;
-    ck_assert(!view_cannot_commit(&view) && view_is_primary(&view));
-}
-END_TEST
-
-START_TEST(a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint)
-{
-    view_of_leader(&view);
-    view_ask_failover(&view, "a", "b");
-    const struct plan plan = planned();
-    struct peer *b = view_edit_peer(&view, "b");
-    stopping();
-    b->answered = true;
-    b->position = VIEW_LSN + 100;
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
-    expect(&plan.steps[2], STEP_KILL_TREE, AWAIT_NOT_YET);
-    view.guard.exiting = true; /* killed before its checkpoint */
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
-    view.guard.exiting = false;
-    view.pg.primary.shutdown_at = b->position;
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
-    expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_NOT_YET);
-    b->asked = true;
-    b->answered = false;
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
-    expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_NOT_YET);
-    b->answered = true;
-    b->position += 120;
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
-    expect(&plan.steps[2], STEP_KILL_TREE, AWAIT_YES);
-    expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_YES);
-    expect(&plan.steps[5], STEP_STOP_FAST, AWAIT_NOT_YET);
-    expect(&plan.steps[6], STEP_KILL_TREE, AWAIT_NOT_YET);
-    view.dcs.n_peers = 0; /* the successor has left the cluster */
-    expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
-    view.guard.tree_alive = false;
-    ck_assert(!view_cannot_commit(&view));
-}
-END_TEST
-
-START_TEST(a_server_that_is_shut_down_is_left_to_exit)
-{
-    view_of_leader(&view);
-    stopping();
-    view.pg.primary.shutdown_at = VIEW_LSN;
-    view.dcs.leader_exists = false; /* the watch is ahead of the release's reply */
-    ck_assert(!action_interrupts(ACT_HANDOVER, decide(&view).action));
-    released();
-    DECIDES(&view, "stopping", ACT_WAIT);
-    view.pg.primary.shutdown_at = LSN_NONE;
-    DECIDES(&view, "primary-without-key", ACT_FENCE);
-}
-END_TEST
-
-START_TEST(the_control_file_of_a_starting_server_is_not_believed)
-{
-    view_of_leader(&view);
-    view.pg.state = PG_STARTING;
-    view.guard.stop_requested = true;
-    const struct plan plan = planned();
-    ck_assert_int_eq(plan.steps[0].kind, STEP_STOP_FAST);
-    ck_assert(!plan.steps[0].until_no_commits && !plan.steps[1].until_no_commits);
+    auto_text struct text table = text_new(LIMIT_FILE);
+    text_add(&table,
+             "mode, phase, mandate: rule/action; then the same for each cause of a restart. "
+             "!: the reason names a restart.");
+    for (enum mode mode = ASYNCHRONOUS; mode < N_MODES; mode++)
+        for (enum takeover_phase phase = TAKEOVER_FOLLOWING; phase <= TAKEOVER_LEADING; phase++)
+            for (enum mandate mandate = MANDATE_NONE; mandate <= MANDATE_AUTOMATIC; mandate++)
+                add_rows(&table, mode, phase, mandate);
+    text_add(&table, "\n");
+    golden_compare("takeover.txt", text_str(&table));
 }
 END_TEST
 
-START_TEST(an_asynchronous_handover_waits_for_the_exit)
+START_TEST(a_restarted_last_leader_has_the_mandate_of_a_named_member)
 {
-    view_of_leader(&view);
-    view.policy.sync_on = false;
-    view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
-    view_ask_failover(&view, "a", "b");
-    const struct plan plan = planned();
-    ck_assert(plan.steps[1].urgent && !plan.steps[1].until_no_commits);
+    view_of_leaderless(&view);
+    view.policy.pause = view.pg.standby.needs_higher_limits = true;
+    DECIDES(&view, "race", ACT_WAIT);
+    view.memory.pause.reclaims = true;
+    DECIDES(&view, "restart", ACT_RESTART);
+    view.pg.standby.needs_higher_limits = false;
+    view.dcs.sync.quorum = 1;
+    view.dcs.sync.standbys = view_names("a", "c");
+    view_add_peer(&view, "c");
+    DECIDES(&view, "race", ACT_FOLLOW);
 }
 END_TEST
 
-/* G2: the plan ends before the data directory has been inspected. */
-START_TEST(a_former_primary_stays_for_the_takeover)
+START_TEST(consent_lasts_through_the_promotion_that_it_was_given_for)
 {
-    view_of_lost_postmaster(&view);
-    released();
-    view.guard.stop_requested = true;
-    view.pg = (struct pg_view){ .state = PG_DOWN, .state_since = view.now };
-    DECIDES(&view, "stopped", ACT_WAIT);
-    view.pg.dir = DATA_DIR_VALID; /* it was a standby */
-    DECIDES(&view, "stopped", ACT_STOPPED);
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "a");
+    view.dcs.failover.after_leader_loss = true;
+    takeover_update_memory(&view);
+    view.dcs.failover.age_ms = VIEW_TTL_MS;
+    ck_assert(!takeover_accepts_loss(&view));
+    view.lease.owns_key = true;
+    takeover_update_memory(&view);
+    ck_assert(takeover_accepts_loss(&view));
+    view.dcs.failover.exists = false;
+    ck_assert(!takeover_accepts_loss(&view));
 }
 END_TEST
 
-START_TEST(a_successor_first_catches_up_with_replay)
+START_TEST(a_paused_standby_names_the_loss_that_its_failover_risks)
 {
-    view_of_leader(&view);
-    view_ask_failover(&view, "a", "b");
-    struct walsender *sender = view_edit_walsender(&view, "b");
-    sender->replay = sender->flush - (9 << 20);
-    const struct plan plan = planned();
-    ck_assert(plan.steps[0].optional && plan.steps[1].urgent);
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_NOT_YET);
-    ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
-    view.guard.stop_requested = true;
-    ck_assert_int_eq(planned().steps[0].deadline_ms, 1000);
-    sender->replay = sender->flush - (7 << 20);
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_YES);
-    sender->replay = LSN_NONE;
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_YES);
-}
-END_TEST
-
-START_TEST(a_stopping_primary_wakes_its_standby_but_keeps_it)
-{
-    view_of_leader(&view);
-    view.guard.stop_requested = true;
-    view_edit_walsender(&view, "b")->replay = view.pg.position;
-    view.pg.primary.stalled_ms = SYNC_WAKEUP_MS;
-    DECIDES(&view, "stop-primary", ACT_SYNC_WAKE);
-    view.pg.primary.stalled_ms = 0;
-    view_edit_peer(&view, "b")->member.tags.nosync = true;
-    DECIDES(&view, "stop-primary", ACT_HANDOVER);
-}
-END_TEST
-
-START_TEST(checkpoints_repeat_while_they_shrink)
-{
-    ck_assert(!checkpoint_should_repeat(1, 0, CHECKPOINT_SHORT_MS));
-    ck_assert(checkpoint_should_repeat(1, 0, 4000));
-    ck_assert(checkpoint_should_repeat(2, 4000, 1900));
-    ck_assert(!checkpoint_should_repeat(2, 4000, 2000));
-    ck_assert(!checkpoint_should_repeat(CHECKPOINT_ROUNDS_MAX, 4000, 400));
-}
-END_TEST
-
-static void promoted(int64_t ago_ms)
-{
-    view_of_leader(&view);
-    view.dcs.sync.standbys.n = 0;
-    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
-    view.pg.n_walsenders = 0;
-    view.pg.primary.checkpointed = false;
-    view.memory.promoted_at = mono_add(view.now, -ago_ms);
-    view_edit_peer(&view, "b")->data_id_revision = VIEW_KEY_REVISION - 1;
-}
-
-START_TEST(the_first_checkpoint_waits_for_a_standby)
-{
-    promoted(CHECKPOINT_POSTPONED_MS - 1);
-    DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.slots_differ = true;
-    PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?");
-    promoted(CHECKPOINT_POSTPONED_MS);
-    PLANS(&view, ACT_POST_PROMOTION, "write history?, checkpoint");
-    promoted(1000);
-    view_edit_peer(&view, "b")->data_id_revision = VIEW_KEY_REVISION + 1; /* it has to rewind */
-    ck_assert(checkpoint_is_due(&view));
-    promoted(1000);
-    view.dcs.sync.standbys = view_names("b", NULL);
-    ck_assert(checkpoint_is_due(&view));
-    promoted(1000);
-    view.policy.sync_on = false;
-    ck_assert(checkpoint_is_due(&view));
-}
-END_TEST
-
-START_TEST(a_fresh_primary_wakes_for_its_slots_and_its_standby)
-{
-    static struct machine machine;
-    machine_init(&machine, &view, (struct mono){ 1 }, 0);
-    promoted(300);
-    view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
-    ck_assert_int_eq(machine_next_cycle_timing(&machine).in_ms, 200);
-    view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
-    ck_assert(machine_next_cycle_timing(&machine).busy);
-    view.policy.sync_on = false;
-    ck_assert(!machine_next_cycle_timing(&machine).busy);
-    promoted(SYNC_EXPECTED_MS);
-    ck_assert(!machine_next_cycle_timing(&machine).busy);
+    enter_phase(TAKEOVER_VACANT, SYNCHRONOUS);
+    view.policy.pause = true;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "\"pgvigilctl failover --candidate a\"");
+    ck_assert_ptr_null(strstr(decision.reason, "loss"));
+    view.dcs.sync.standbys = view_names("c", NULL);
+    decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "accept the loss");
+    set_mode(ASYNCHRONOUS);
+    decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "\"pgvigilctl restart b\". If it is lost, accept the loss");
 }
 END_TEST
 
@@ -252,19 +187,10 @@ int main(void)
 {
     Suite *suite = suite_create("core/takeover");
     TCase *tests = tcase_create("takeover");
-    tcase_add_test(tests, the_key_goes_when_every_process_is_exiting);
-    tcase_add_test(tests, nothing_else_happens_before_the_processes_are_gone);
-    tcase_add_test(tests, suspended_fencing_needs_the_processes_gone);
-    tcase_add_test(tests, a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint);
-    tcase_add_test(tests, a_server_that_is_shut_down_is_left_to_exit);
-    tcase_add_test(tests, the_control_file_of_a_starting_server_is_not_believed);
-    tcase_add_test(tests, an_asynchronous_handover_waits_for_the_exit);
-    tcase_add_test(tests, a_former_primary_stays_for_the_takeover);
-    tcase_add_test(tests, a_successor_first_catches_up_with_replay);
-    tcase_add_test(tests, a_stopping_primary_wakes_its_standby_but_keeps_it);
-    tcase_add_test(tests, checkpoints_repeat_while_they_shrink);
-    tcase_add_test(tests, the_first_checkpoint_waits_for_a_standby);
-    tcase_add_test(tests, a_fresh_primary_wakes_for_its_slots_and_its_standby);
+    tcase_add_test(tests, every_combination_is_recorded);
+    tcase_add_test(tests, a_restarted_last_leader_has_the_mandate_of_a_named_member);
+    tcase_add_test(tests, consent_lasts_through_the_promotion_that_it_was_given_for);
+    tcase_add_test(tests, a_paused_standby_names_the_loss_that_its_failover_risks);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

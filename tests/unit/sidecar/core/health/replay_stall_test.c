@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/election/candidate.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 

@@ -3,7 +3,9 @@
 
 #include <check.h>
 
+#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -188,21 +190,21 @@ START_TEST(no_asynchronous_switchover_after_a_crash)
     view_ask_failover(&view, "a", "b");
     pass_check(&view);
     struct decision decision = { .action = ACT_WAIT };
-    ck_assert(pause_decide_failover_request(&view, &decision));
+    ck_assert(rule_release_to_successor(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_CLEAR_FAILOVER);
     SAYS(decision, "pgvigilctl failover");
     struct view unread = view;
     unread.pg.dir = DATA_DIR_UNKNOWN;
     unread.pg.down.was_primary = false;
-    ck_assert(pause_decide_failover_request(&unread, &decision) && decision.action == ACT_WAIT);
+    ck_assert(rule_release_to_successor(&unread, &decision) && decision.action == ACT_WAIT);
     unread.guard.connected = false;
     unread.guard.gone = true;
     DECIDES(&unread, "release-without-guard", ACT_CLEAR_FAILOVER);
     view.pg.down.clean_stop = true;
-    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_RELEASE);
     view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "b");
-    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_RELEASE);
 }
 END_TEST
 
@@ -311,7 +313,7 @@ START_TEST(mark_is_cleared_only_after_a_check)
     pass_check(&view);
     DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
     view.pg.down.unmanaged = FACT_UNKNOWN;
-    ck_assert(!pause_may_clear_suspension(&view));
+    ck_assert(!unmanaged_may_clear_suspension(&view));
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -365,7 +367,7 @@ static void streams_from_a_leader_without_sidecar(struct view *view)
     copy_member_name(view->dcs.holder.name, "b");
     view->pg.standby.streaming = true;
     view_edit_peer(view, "b")->has_key = false;
-    ck_assert(pause_last_leader_runs_unmanaged(view));
+    ck_assert(unmanaged_last_leader_runs(view));
 }
 
 START_TEST(a_requested_candidate_races_although_the_last_leader_streams)
@@ -382,10 +384,10 @@ START_TEST(only_a_named_primary_counts_as_an_unmanaged_last_leader)
     struct view view;
     streams_from_a_leader_without_sidecar(&view);
     view.policy.standby_cluster = true;
-    ck_assert(!pause_last_leader_runs_unmanaged(&view));
+    ck_assert(!unmanaged_last_leader_runs(&view));
     streams_from_a_leader_without_sidecar(&view);
     view.dcs.holder.name[0] = view.pg.standby.upstream[0] = '\0';
-    ck_assert(!pause_last_leader_runs_unmanaged(&view));
+    ck_assert(!unmanaged_last_leader_runs(&view));
 }
 END_TEST
 
@@ -440,12 +442,12 @@ START_TEST(only_a_primary_must_shut_down_cleanly_before_a_switchover)
     paused(&view, view_of_lost_postmaster);
     view.dcs.sync = (struct sync_state){ .exists = false };
     view_ask_failover(&view, "a", "b");
-    view.guard.tree_alive = true;
-    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_WAIT);
+    view.guard.tree_alive = view.guard.exiting = true;
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_WAIT);
     SAYS(decision, "checking for a clean shutdown");
     view.guard.tree_alive = false;
     view.policy.standby_cluster = true;
-    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_RELEASE);
 }
 END_TEST
 
@@ -484,7 +486,7 @@ START_TEST(a_crashed_standby_leader_may_switch_over)
     view.policy.standby_cluster = view.pg.in_recovery = true;
     view.dcs.sync = (struct sync_state){ .exists = false };
     view_ask_failover(&view, "a", "b");
-    ck_assert(pause_decide_failover_request(&view, &decision));
+    ck_assert(rule_release_to_successor(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_RELEASE);
     ck_assert_str_eq(decision.peer, "b");
 }

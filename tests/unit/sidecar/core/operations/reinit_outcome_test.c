@@ -26,18 +26,13 @@ START_TEST(only_a_sound_and_trusted_source_is_copied)
 }
 END_TEST
 
-START_TEST(a_canceled_request_restarts_only_what_it_stopped_in_a_pause)
+START_TEST(a_request_is_canceled_when_etcd_is_replaced)
 {
     struct effects effects = { .cycle_now = false };
-    view.policy.pause = true;
-    view.guard.tree_alive = _i != 1;
-    reinit_request(&view, false);
-    view.guard.tree_alive = _i == 2;
     reinit_request(&view, false);
     view.dcs.same_cluster = false;
     reinit_update(&view, ACT_WAIT, &effects);
     ck_assert_int_eq(after(0), OPERATION_CANCELED);
-    ck_assert_int_eq(view.requests.restart, _i == 0);
 }
 END_TEST
 
@@ -119,7 +114,7 @@ int main(void)
     TCase *tests = tcase_create("reinit_outcome");
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, only_a_sound_and_trusted_source_is_copied);
-    tcase_add_loop_test(tests, a_canceled_request_restarts_only_what_it_stopped_in_a_pause, 0, 3);
+    tcase_add_test(tests, a_request_is_canceled_when_etcd_is_replaced);
     tcase_add_test(tests, a_request_made_after_etcd_was_replaced_stands);
     tcase_add_test(tests, a_running_copy_has_a_source_and_shows_its_progress);
     tcase_add_test(tests, an_earlier_copy_does_not_fulfill_a_new_request);

@@ -7,9 +7,9 @@
 #include "base/text.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/stall.h"
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/run.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -306,8 +306,7 @@ START_TEST(a_reinit_ends_when_its_data_or_source_changes)
     view.dcs.same_cluster = _i != 2;
     other()->damaged = _i == 3;
     reinit_update(&view, ACT_WAIT, &effects);
-    ck_assert(!view.requests.reinit && effects.reinit_canceled &&
-              view.requests.restart == (_i >= 2));
+    ck_assert(!view.requests.reinit && effects.reinit_canceled);
 }
 END_TEST
 

@@ -4,7 +4,7 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/sync_wait.h"
 #include "tests/unit/support/suite.h"

@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "tests/unit/support/suite.h"

@@ -7,8 +7,8 @@
  * be fetched; and the next segment is still missing after that.
  *
  * It also looks for commits that no failover explains on the timelines that the standby has left or passed
- * over (core/rejoin/rivals.h), before and after that earlier segment. If it finds any, it ends in
- * STAGE_RIVALS with ARCHIVE_HAS_MORE. */
+ * over (core/remote/branches.h), before and after that earlier segment. If it finds any, it ends in
+ * STAGE_BRANCHES with ARCHIVE_HAS_MORE. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -16,8 +16,8 @@
 #include "cluster/branches.h"
 #include "cluster/lsn.h"
 #include "cluster/timeline.h"
-#include "sidecar/core/operations/fetch.h"
-#include "sidecar/core/rejoin/rivals.h"
+#include "sidecar/core/remote/branches.h"
+#include "sidecar/core/remote/fetch.h"
 #include "sidecar/core/view/view_drain.h"
 
 enum archive_stage {
@@ -26,7 +26,7 @@ enum archive_stage {
     STAGE_AFTER_NEXT,
     STAGE_HISTORY,
     STAGE_CHILD_TIMELINE,
-    STAGE_RIVALS,
+    STAGE_BRANCHES,
     STAGE_EARLIER_SEGMENT,
     STAGE_RECHECK,
 };
@@ -41,17 +41,17 @@ struct archive_end {
     /* This standby streams, so the unused end of its current segment may differ from the archived
      * file. */
     bool streams;
-    struct branch_marks branches;
-    const struct rivals *surveyed; /* what was read before the promotion, or NULL */
+    struct branch_marks marks;
+    const struct side_branches *surveyed; /* what was read before the promotion, or NULL */
 
     enum archive_stage stage;
-    uint64_t missing;     /* the first segment that the archive lacks */
-    int status;           /* the exit status of restore_command for that segment */
-    unsigned absent;      /* the number of history files that the archive lacks */
-    unsigned tried;       /* the number of files tried in this stage */
-    bool after_skipped;   /* the last history file was empty, so a later timeline exists */
-    bool delivers;        /* an earlier segment has been fetched */
-    struct rivals rivals; /* from STAGE_RIVALS on */
+    uint64_t missing;              /* the first segment that the archive lacks */
+    int status;                    /* the exit status of restore_command for that segment */
+    unsigned absent;               /* the number of history files that the archive lacks */
+    unsigned tried;                /* the number of files tried in this stage */
+    bool after_skipped;            /* the last history file was empty, so a later timeline exists */
+    bool delivers;                 /* an earlier segment has been fetched */
+    struct side_branches branches; /* from STAGE_BRANCHES on */
 };
 
 /* Returns the file to fetch next. To begin a search, set the first seven fields of

@@ -1,5 +1,5 @@
 /* W5: when a successor streams from a standby that is ahead. */
-#include "sidecar/core/rejoin/catch_up.h"
+#include "sidecar/core/election/catch_up.h"
 
 #include <check.h>
 

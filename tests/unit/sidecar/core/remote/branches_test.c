@@ -1,4 +1,4 @@
-#include "sidecar/core/rejoin/rivals.h"
+#include "sidecar/core/remote/branches.h"
 
 #include "tests/unit/support/suite.h"
 
@@ -7,7 +7,7 @@ enum { EARLIER = 900, PROMOTED = 1000, LATER = 1100 };
 
 static struct timeline own;
 static struct branch_marks marks;
-static struct rivals rivals;
+static struct side_branches branches;
 static struct mono now;
 static struct wall since;
 static lsn_t position;
@@ -36,7 +36,7 @@ static void setup(void)
     since.ms = 0;
     position = FORK;
     oldest = FIRST;
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    branches_init(&branches, &own, &marks, SEGMENT, since);
 }
 
 static struct fetch fetch(struct fetch_request request)
@@ -59,17 +59,17 @@ static struct fetch fetch(struct fetch_request request)
 static void pass(bool thorough)
 {
     now.ms += 10000;
-    for (rivals_begin_pass(&rivals, thorough, position); !rivals_pass_is_over(&rivals);) {
-        const struct fetch result = fetch(rivals_next_file(&rivals));
-        rivals_handle_fetch(&rivals, &result, now);
+    for (branches_begin_pass(&branches, thorough, position); !branches_pass_is_over(&branches);) {
+        const struct fetch result = fetch(branches_next_file(&branches));
+        branches_handle_fetch(&branches, &result, now);
     }
 }
 
 static uint32_t unexplained(void)
 {
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    branches_init(&branches, &own, &marks, SEGMENT, since);
     pass(true);
-    return rivals_unexplained(&rivals).tli;
+    return branches_unexplained(&branches).tli;
 }
 
 static void archive_commits(uint32_t tli, uint64_t segments, int64_t commit_ms)
@@ -93,10 +93,10 @@ END_TEST
 START_TEST(one_commit_after_the_promotion_is_unexplained)
 {
     archive_commits(1, 1, LATER);
-    ck_assert(unexplained() == 1 && rivals_unexplained(&rivals).from == FORK);
-    branch_marks_put(&marks, rivals_unexplained(&rivals));
-    ck_assert(!rivals_are_current(&rivals, &own, &marks));
-    ck_assert(unexplained() == 0 && rivals_are_current(&rivals, &own, &marks));
+    ck_assert(unexplained() == 1 && branches_unexplained(&branches).from == FORK);
+    branch_marks_put(&marks, branches_unexplained(&branches));
+    ck_assert(!branches_are_current(&branches, &own, &marks));
+    ck_assert(unexplained() == 0 && branches_are_current(&branches, &own, &marks));
 }
 END_TEST
 
@@ -104,10 +104,10 @@ enum recall { OF_FAILOVER, OF_EARLIER_FAILOVER, OF_COPY, OF_OTHER_TIMELINE, RECA
 
 START_TEST(a_successor_is_recalled_after_a_cleanup)
 {
-    static struct rivals earlier;
+    static struct side_branches earlier;
     archive_commits(1, 3, _i == OF_COPY ? LATER : EARLIER);
     pass(false);
-    earlier = rivals;
+    earlier = branches;
     earlier.own.tli += _i == OF_OTHER_TIMELINE;
     if (_i == OF_EARLIER_FAILOVER)
         own = (struct timeline){ 4, 2, { { 1, FORK }, { 3, FORK + SEGMENT } } };
@@ -115,10 +115,10 @@ START_TEST(a_successor_is_recalled_after_a_cleanup)
     oldest = FIRST + 1;
     position = FORK + SEGMENT;
     ck_assert_uint_eq(unexplained(), 1);
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
-    rivals_recall_successors(&rivals, &earlier);
+    branches_init(&branches, &own, &marks, SEGMENT, since);
+    branches_recall_successors(&branches, &earlier);
     pass(true);
-    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, _i <= OF_EARLIER_FAILOVER ? 0 : 1);
+    ck_assert_uint_eq(branches_unexplained(&branches).tli, _i <= OF_EARLIER_FAILOVER ? 0 : 1);
 }
 END_TEST
 
@@ -139,7 +139,7 @@ START_TEST(a_missing_successor_explains_nothing_until_it_arrives)
     ck_assert_uint_eq(unexplained(), 1);
     archive[3].segments = 1;
     pass(true);
-    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, 0);
+    ck_assert_uint_eq(branches_unexplained(&branches).tli, 0);
 }
 END_TEST
 
@@ -171,10 +171,10 @@ START_TEST(every_sibling_and_earlier_ancestor_is_searched)
     ck_assert_uint_eq(unexplained(), 1);
     archive_commits(40, 1, LATER);
     ck_assert_uint_eq(unexplained(), 40);
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
-    for (int i = 0; i < 2 * RIVALS_MAX; i++)
+    branches_init(&branches, &own, &marks, SEGMENT, since);
+    for (int i = 0; i < 2 * SIDE_BRANCHES_MAX; i++)
         pass(false);
-    ck_assert_uint_eq(rivals_unexplained(&rivals).tli, 40);
+    ck_assert_uint_eq(branches_unexplained(&branches).tli, 40);
     fetches = 0;
     pass(false);
     ck_assert_uint_eq(fetches, 4);
@@ -186,11 +186,11 @@ START_TEST(a_slow_backlog_is_no_growth)
     for (int i = 0; i < 20; i++) {
         archive_commits(1, 1, i % 2 == 0 ? EARLIER : 0);
         pass(false);
-        ck_assert_uint_eq(rivals_alive(&rivals).tli, 0);
+        ck_assert_uint_eq(branches_alive(&branches).tli, 0);
     }
     archive_commits(1, 1, LATER);
     pass(false);
-    const struct branch_mark mark = rivals_alive(&rivals);
+    const struct branch_mark mark = branches_alive(&branches);
     ck_assert(mark.tli == 1 && mark.commit_ms == LATER && mark.promoted_ms == PROMOTED);
 }
 END_TEST
@@ -199,13 +199,13 @@ START_TEST(without_the_successor_only_growth_with_new_commits_counts)
 {
     archive[3].segments = 0;
     since.ms = PROMOTED;
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    branches_init(&branches, &own, &marks, SEGMENT, since);
     for (int i = 0; i < 12; i++) {
-        ck_assert_uint_eq(rivals_alive(&rivals).tli, 0);
+        ck_assert_uint_eq(branches_alive(&branches).tli, 0);
         archive_commits(1, 1, i < 9 ? EARLIER : PROMOTED + 60000);
         pass(false);
     }
-    ck_assert_uint_eq(rivals_alive(&rivals).tli, 1);
+    ck_assert_uint_eq(branches_alive(&branches).tli, 1);
 }
 END_TEST
 
@@ -216,9 +216,9 @@ START_TEST(a_timeline_that_is_ahead_is_found_without_its_first_segments)
     ck_assert(unexplained() == 0 && fetches == 3);
     archive_commits(1, 6, LATER);
     ck_assert_uint_eq(unexplained(), 1);
-    rivals_init(&rivals, &own, &marks, SEGMENT, since);
+    branches_init(&branches, &own, &marks, SEGMENT, since);
     pass(false);
-    ck_assert_uint_eq(rivals_alive(&rivals).tli, 1);
+    ck_assert_uint_eq(branches_alive(&branches).tli, 1);
 }
 END_TEST
 
@@ -227,10 +227,10 @@ START_TEST(a_sibling_with_a_mark_is_left_out_until_that_changes)
     archive[2].history = (struct timeline){ 2, 1, { { 1, FORK } } };
     archive_commits(2, 1000000, LATER);
     ck_assert_uint_eq(unexplained(), 2);
-    branch_marks_put(&marks, rivals_unexplained(&rivals));
+    branch_marks_put(&marks, branches_unexplained(&branches));
     ck_assert_uint_eq(unexplained(), 0);
     marks.marks[0].dismissed = true;
-    ck_assert(!rivals_are_current(&rivals, &own, &marks));
+    ck_assert(!branches_are_current(&branches, &own, &marks));
 }
 END_TEST
 
@@ -245,8 +245,8 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("rivals");
-    TCase *tests = tcase_create("rivals");
+    Suite *suite = suite_create("branches");
+    TCase *tests = tcase_create("branches");
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, a_failover_explains_the_commits_before_it);
     tcase_add_test(tests, one_commit_after_the_promotion_is_unexplained);

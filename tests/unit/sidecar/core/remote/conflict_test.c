@@ -1,12 +1,12 @@
-#include "sidecar/core/rejoin/conflict.h"
+#include "sidecar/core/remote/conflict.h"
 
 #include <string.h>
 
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/divergence.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 

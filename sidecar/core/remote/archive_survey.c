@@ -1,12 +1,12 @@
-#include "sidecar/core/rejoin/archive_survey.h"
+#include "sidecar/core/remote/archive_survey.h"
 
 #include <stddef.h>
 #include <string.h>
 
-#include "sidecar/core/rejoin/archive_start.h"
-#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/conflict.h"
+#include "sidecar/core/remote/remote.h"
 
 enum {
     ROUND_MS = 10000,
@@ -229,12 +229,12 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     const struct branch_marks *marks = &view->dcs.branches;
     if (!view_standby_is_running(view) || facts->segment_size == 0)
         return (struct branch_mark){ .tli = 0 };
-    if (!survey->has_rivals || !rivals_are_current(&survey->rivals, own, marks)) {
-        const struct rivals earlier = survey->rivals;
-        rivals_init(&survey->rivals, own, marks, facts->segment_size, facts->now);
-        if (survey->has_rivals)
-            rivals_recall_successors(&survey->rivals, &earlier);
-        survey->has_rivals = true;
+    if (!survey->has_branches || !branches_are_current(&survey->branches, own, marks)) {
+        const struct side_branches earlier = survey->branches;
+        branches_init(&survey->branches, own, marks, facts->segment_size, facts->now);
+        if (survey->has_branches)
+            branches_recall_successors(&survey->branches, &earlier);
+        survey->has_branches = true;
         survey->in_round &= survey->next_history != 0; /* a fetch under way is of a former one */
     }
     if (own_timeline_grows(survey, facts, view)) {
@@ -244,10 +244,10 @@ static struct branch_mark find_growth(struct archive_survey *survey,
     }
     if (!view->policy.promoting || branch_marks_find(marks, &survey->found) != NULL)
         survey->found.tli = 0;
-    return survey->found.tli != 0 ? survey->found : rivals_alive(&survey->rivals);
+    return survey->found.tli != 0 ? survey->found : branches_alive(&survey->branches);
 }
 
-void archive_survey_note_rival(struct archive_survey *survey, struct branch_mark branch)
+void archive_survey_note_branch(struct archive_survey *survey, struct branch_mark branch)
 {
     survey->found = branch;
 }
@@ -323,14 +323,14 @@ static void begin_round(struct archive_survey *survey, const struct view *view)
         survey->n > 0 && !survey->lost_newest &&
         (survey->rounds % GAP_ROUNDS != 1 || survey->n == newest_number(survey) - survey->own);
     survey->next_history = from_newest ? newest_number(survey) : survey->own + 1;
-    rivals_begin_pass(&survey->rivals, false, view->pg.position);
+    branches_begin_pass(&survey->branches, false, view->pg.position);
 }
 
 bool archive_survey_next_file(struct archive_survey *survey, const struct view *view,
                               struct fetch_request *ret_request)
 {
     if (!survey->in_round &&
-        (survey->own == 0 || !survey->has_rivals || !round_is_due(survey, view)))
+        (survey->own == 0 || !survey->has_branches || !round_is_due(survey, view)))
         return false;
     if (!survey->in_round)
         begin_round(survey, view);
@@ -339,9 +339,9 @@ bool archive_survey_next_file(struct archive_survey *survey, const struct view *
         return true;
     }
     /* A stream has shown which timeline the source is on. */
-    survey->in_round = !view->pg.standby.streaming && !rivals_pass_is_over(&survey->rivals);
+    survey->in_round = !view->pg.standby.streaming && !branches_pass_is_over(&survey->branches);
     if (survey->in_round)
-        *ret_request = rivals_next_file(&survey->rivals);
+        *ret_request = branches_next_file(&survey->branches);
     return survey->in_round;
 }
 
@@ -367,6 +367,6 @@ void archive_survey_handle_fetch(struct archive_survey *survey, const struct fet
     } else if (survey->next_history != 0) {
         handle_history(survey, fetch);
     } else {
-        rivals_handle_fetch(&survey->rivals, fetch, now);
+        branches_handle_fetch(&survey->branches, fetch, now);
     }
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* Looks in a standby cluster's archive for WAL of the timelines that this member has left or has passed
- * over, its rivals. The member has followed a promoted copy if one of them is the source's.
+ * over, its branches. The member has followed a promoted copy if one of them is the source's.
  *
  * A failover leaves such WAL too, but it has a signature: the next timeline begins with the promotion of
  * a standby, and every commit that was discarded is older than that. Any other commit is unexplained:
@@ -11,11 +11,11 @@
  *
  * The caller fetches the files, in passes. */
 #include "cluster/branches.h"
-#include "sidecar/core/operations/fetch.h"
+#include "sidecar/core/remote/fetch.h"
 
-enum { RIVALS_MAX = 32 };
+enum { SIDE_BRANCHES_MAX = 32 };
 
-struct rival {
+struct side_branch {
     uint32_t tli;
     struct branch_mark branch; /* tli 0: the history of this skipped number is still missing */
     lsn_t fork;                /* where its history and this member's part */
@@ -32,7 +32,7 @@ struct rival {
     bool lives;             /* it grows, or all is known of it and it is unexplained */
 };
 
-struct rivals {
+struct side_branches {
     struct timeline own;
     struct branch_marks marks;
     uint64_t segment_size;
@@ -46,27 +46,29 @@ struct rivals {
     bool asked_successor, asked_own_history, asked_current; /* for that one */
 
     size_t n;
-    struct rival all[RIVALS_MAX]; /* newest first; none that has a mark */
+    struct side_branch all[SIDE_BRANCHES_MAX]; /* newest first; none that has a mark */
 };
 
-void rivals_init(struct rivals *rivals, const struct timeline *own,
-                 const struct branch_marks *marks, uint64_t segment_size, struct wall now);
+void branches_init(struct side_branches *branches, const struct timeline *own,
+                   const struct branch_marks *marks, uint64_t segment_size, struct wall now);
 /* Takes over how the successors began, because their first segments may have been cleaned up since. */
-void rivals_recall_successors(struct rivals *rivals, const struct rivals *earlier);
+void branches_recall_successors(struct side_branches *branches,
+                                const struct side_branches *earlier);
 /* Were they initialized with these? */
-bool rivals_are_current(const struct rivals *rivals, const struct timeline *own,
-                        const struct branch_marks *marks);
+bool branches_are_current(const struct side_branches *branches, const struct timeline *own,
+                          const struct branch_marks *marks);
 
 /* Unless it is thorough, a pass covers the newest few, and one of the others in turn. */
-void rivals_begin_pass(struct rivals *rivals, bool thorough, lsn_t position);
-static inline bool rivals_pass_is_over(const struct rivals *rivals)
+void branches_begin_pass(struct side_branches *branches, bool thorough, lsn_t position);
+static inline bool branches_pass_is_over(const struct side_branches *branches)
 {
-    return rivals->at >= rivals->n;
+    return branches->at >= branches->n;
 }
 /* Only until the pass is over. */
-struct fetch_request rivals_next_file(const struct rivals *rivals);
-void rivals_handle_fetch(struct rivals *rivals, const struct fetch *fetch, struct mono now);
+struct fetch_request branches_next_file(const struct side_branches *branches);
+void branches_handle_fetch(struct side_branches *branches, const struct fetch *fetch,
+                           struct mono now);
 
 /* Both return the newest such branch. Its tli is 0 if there is none. */
-struct branch_mark rivals_unexplained(const struct rivals *rivals);
-struct branch_mark rivals_alive(const struct rivals *rivals);
+struct branch_mark branches_unexplained(const struct side_branches *branches);
+struct branch_mark branches_alive(const struct side_branches *branches);

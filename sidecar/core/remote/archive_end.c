@@ -1,4 +1,4 @@
-#include "sidecar/core/operations/archive_end.h"
+#include "sidecar/core/remote/archive_end.h"
 
 enum {
     /* Several earlier segments are tried, because a streaming standby can be ahead of the
@@ -20,8 +20,8 @@ struct fetch_request archive_end_next_file(const struct archive_end *search)
     uint64_t current = search->position / search->segment_size;
     uint32_t later = search->timeline.tli + 1 + search->tried;
     struct wal_file file = segment_file(search, search->missing);
-    if (search->stage == STAGE_RIVALS)
-        return rivals_next_file(&search->rivals);
+    if (search->stage == STAGE_BRANCHES)
+        return branches_next_file(&search->branches);
     if (search->stage == STAGE_HISTORY)
         file = (struct wal_file){ .tli = later, .segment = WAL_HISTORY };
     else if (search->stage == STAGE_CURRENT)
@@ -69,45 +69,46 @@ static enum archive_verdict verdict_for_later_timeline(const struct archive_end 
     return search->absent > 0 ? ARCHIVE_HAS_GAP : ARCHIVE_HAS_MORE;
 }
 
-static enum archive_verdict continue_with_rivals(struct archive_end *search)
+static enum archive_verdict continue_with_branches(struct archive_end *search)
 {
-    if (!rivals_pass_is_over(&search->rivals))
-        return enter_stage(search, STAGE_RIVALS);
+    if (!branches_pass_is_over(&search->branches))
+        return enter_stage(search, STAGE_BRANCHES);
     if (!search->delivers)
         return enter_stage(search, STAGE_EARLIER_SEGMENT);
-    return rivals_unexplained(&search->rivals).tli != 0 ? ARCHIVE_HAS_MORE
-                                                        : enter_stage(search, STAGE_RECHECK);
+    return branches_unexplained(&search->branches).tli != 0 ? ARCHIVE_HAS_MORE
+                                                            : enter_stage(search, STAGE_RECHECK);
 }
 
-static enum archive_verdict begin_rivals(struct archive_end *search)
+static enum archive_verdict begin_branches(struct archive_end *search)
 {
-    rivals_begin_pass(&search->rivals, true, search->position);
-    return continue_with_rivals(search);
+    branches_begin_pass(&search->branches, true, search->position);
+    return continue_with_branches(search);
 }
 
-static enum archive_verdict handle_rival_result(struct archive_end *search,
-                                                const struct fetch *fetch)
+static enum archive_verdict handle_branch_result(struct archive_end *search,
+                                                 const struct fetch *fetch)
 {
-    bool of_segment = rivals_next_file(&search->rivals).file.segment != WAL_HISTORY;
+    bool of_segment = branches_next_file(&search->branches).file.segment != WAL_HISTORY;
     if (of_segment && fetch->outcome == FETCH_NOTHING && fetch->status != search->status)
         return ARCHIVE_FAILS;
-    rivals_handle_fetch(&search->rivals, fetch, (struct mono){ 0 });
-    return continue_with_rivals(search);
+    branches_handle_fetch(&search->branches, fetch, (struct mono){ 0 });
+    return continue_with_branches(search);
 }
 
 /* A remote that has confirmed the position is on this member's timeline. */
 static enum archive_verdict end_histories(struct archive_end *search)
 {
-    static const struct timeline without_rivals = { .n = 0 };
-    rivals_init(&search->rivals, search->remote_confirmed ? &without_rivals : &search->timeline,
-                &search->branches, search->segment_size, (struct wall){ 0 });
+    static const struct timeline without_branches = { .n = 0 };
+    branches_init(&search->branches,
+                  search->remote_confirmed ? &without_branches : &search->timeline, &search->marks,
+                  search->segment_size, (struct wall){ 0 });
     if (search->surveyed != NULL)
-        rivals_recall_successors(&search->rivals, search->surveyed);
-    return begin_rivals(search);
+        branches_recall_successors(&search->branches, search->surveyed);
+    return begin_branches(search);
 }
 
 /* Handles the fetch of a later timeline's history file. Skips a timeline that recovery does not follow:
- * one that is dismissed, or that forked before the current position (core/rejoin/conflict.h). */
+ * one that is dismissed, or that forked before the current position (core/remote/conflict.h). */
 static enum archive_verdict handle_history_result(struct archive_end *search,
                                                   const struct fetch *fetch)
 {
@@ -122,7 +123,7 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
     if (fetch->history.n == 0)
         return ARCHIVE_FAILS;
     if (!timeline_contains(&fetch->history, &search->timeline, search->position) ||
-        branch_marks_dismissal(&search->branches, &fetch->history, UINT64_MAX) != NULL)
+        branch_marks_dismissal(&search->marks, &fetch->history, UINT64_MAX) != NULL)
         return try_next_history_file(search);
     if (fetch->history.entries[fetch->history.n - 1].switch_at > search->position)
         return verdict_for_later_timeline(search);
@@ -134,7 +135,7 @@ static enum archive_verdict handle_earlier_segment_result(struct archive_end *se
 {
     search->delivers = found;
     if (found)
-        return begin_rivals(search);
+        return begin_branches(search);
     if (++search->tried < EARLIER_SEGMENTS_MAX && search->tried + 1 < search->missing &&
         !search->remote_confirmed)
         return ARCHIVE_UNCHECKED;
@@ -158,8 +159,8 @@ enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const 
         return handle_history_result(search, fetch);
     case STAGE_CHILD_TIMELINE:
         return found ? verdict_for_later_timeline(search) : try_next_history_file(search);
-    case STAGE_RIVALS:
-        return handle_rival_result(search, fetch);
+    case STAGE_BRANCHES:
+        return handle_branch_result(search, fetch);
     case STAGE_EARLIER_SEGMENT:
         return handle_earlier_segment_result(search, found);
     case STAGE_RECHECK:

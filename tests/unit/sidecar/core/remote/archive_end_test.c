@@ -1,5 +1,5 @@
 /* The search for the end of an archive, against archives that are described by their file names. */
-#include "sidecar/core/operations/archive_end.h"
+#include "sidecar/core/remote/archive_end.h"
 
 #include <check.h>
 #include <string.h>
@@ -184,7 +184,7 @@ static enum archive_verdict search_on_timeline_2(int64_t last_commit_ms, bool di
     struct archive_end search = { { 2, 1, { { 1, POSITION - 8 } } }, POSITION, SEGMENT };
     enum archive_verdict verdict = ARCHIVE_UNCHECKED;
     if (dismissed)
-        branch_marks_put(&search.branches, branch_left_by(&search.timeline, 1));
+        branch_marks_put(&search.marks, branch_left_by(&search.timeline, 1));
     while (verdict == ARCHIVE_UNCHECKED) {
         next_name(&search, name);
         bool has = lists(FILE_4 FILE_5 "000000020000000000000005", name);

@@ -1,12 +1,13 @@
-#include "sidecar/core/rejoin/archive_survey.h"
+#include "sidecar/core/remote/archive_survey.h"
 
 #include <string.h>
 
-#include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/plan/gate.h"
-#include "sidecar/core/rejoin/archive_start.h"
-#include "sidecar/core/rejoin/conflict.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/archive_start.h"
+#include "sidecar/core/remote/conflict.h"
+#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/remote/remote.h"
+#include "sidecar/core/rules/restart_causes.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -398,7 +399,10 @@ START_TEST(a_promotion_restarts_a_server_that_aims_later_once)
     run_for(1);
     ck_assert(hidden.history == 2 && archive_start_applies(&view));
     DECIDES(&view, "restart", ACT_RESTART);
-    view.requests.restart = false;
+    restart_cause_note_plan_begin(&view, ACT_RESTART);
+    ck_assert(!view_update_takeover(&view));
+    restart_cause_note_plan_end(
+        &view, &(struct ended){ .action = ACT_RESTART, .plan = OUTCOME_COMPLETED });
     run_for(1); /* a host can send the history again */
     ck_assert(view_update_takeover(&view));
     ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .flush = LSN_NONE }), 3);
@@ -464,7 +468,7 @@ START_TEST(the_finding_of_a_promotion_is_recorded_once)
     view.pg.timeline = (struct timeline){ 2, 1, { { 1, PASSED } } };
     view.policy.promoting = true;
     run_for(1);
-    archive_survey_note_rival(&survey, branch_left_by(&view.pg.timeline, 1));
+    archive_survey_note_branch(&survey, branch_left_by(&view.pg.timeline, 1));
     run_for(1);
     branch_marks_put(&view.dcs.branches, view.archive.finding);
     run_for(1);

@@ -1,4 +1,4 @@
-#include "sidecar/core/operations/other_timelines.h"
+#include "sidecar/core/remote/other_timelines.h"
 
 #include "sidecar/core/rejoin/history.h"
 

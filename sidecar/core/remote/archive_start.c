@@ -1,7 +1,7 @@
-#include "sidecar/core/rejoin/archive_start.h"
+#include "sidecar/core/remote/archive_start.h"
 
 #include "sidecar/core/rejoin/admission.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 bool archive_start_applies(const struct view *view)
 {

@@ -1,10 +1,10 @@
-#include "sidecar/core/rejoin/conflict.h"
+#include "sidecar/core/remote/conflict.h"
 
 #include <stdio.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 /* A promotion ends the repairs, and waits for no primary on a lower timeline. So only its own query
  * counts, once that has been answered. */

@@ -5,7 +5,7 @@
  *
  * Growth tells a source from a promoted copy: a failover ends the source's former timeline, and the
  * promotion of a copy does not. */
-#include "sidecar/core/rejoin/rivals.h"
+#include "sidecar/core/remote/branches.h"
 #include "sidecar/core/view/view.h"
 
 enum {
@@ -28,7 +28,7 @@ struct archive_survey {
     uint32_t next_history;    /* 0: this round has read them */
     unsigned rounds, gap;     /* `gap`: how many more missing histories this round looks past */
     bool lost_newest;         /* the last round did not get the newest history again */
-    bool has_rivals;          /* they are initialized */
+    bool has_branches;        /* they are initialized */
     struct branch_mark found; /* by a promotion's search; tli 0: none */
 
     /* The dismissed timeline that this server's recovery may aim at, and that of an earlier server. */
@@ -42,7 +42,7 @@ struct archive_survey {
     struct mono replayed_at;
 
     struct archived_history later[SURVEY_HISTORIES_MAX]; /* ascending */
-    struct rivals rivals;
+    struct side_branches branches;
 };
 
 struct survey_facts {
@@ -59,7 +59,7 @@ struct survey_facts {
 
 void archive_survey_reset(struct archive_survey *survey);
 /* A promotion's search has found commits on this branch that no failover explains. */
-void archive_survey_note_rival(struct archive_survey *survey, struct branch_mark branch);
+void archive_survey_note_branch(struct archive_survey *survey, struct branch_mark branch);
 /* Takes the result of any fetch, by whichever module. */
 void archive_survey_note(struct archive_survey *survey, const struct fetch *fetch);
 /* The files that restore_command must not deliver. */

@@ -1,14 +1,14 @@
 /* A promotion gives up no WAL without evidence or an administrator's consent. */
 #include "sidecar/core/election/archive_need.h"
-#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/remote/promotion.h"
 
 #include <check.h>
 #include <string.h>
 
-#include "sidecar/core/operations/other_timelines.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/other_timelines.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/unit/support/view_stub.h"
 
 #include "tests/unit/support/suite.h"

@@ -1,5 +1,5 @@
 /* Standby clusters. */
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 #include <check.h>
 

@@ -1,4 +1,4 @@
-#include "sidecar/core/rejoin/catch_up.h"
+#include "sidecar/core/election/catch_up.h"
 
 #include "base/text.h"
 #include "sidecar/core/decision.h"

@@ -1,13 +1,13 @@
-#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/remote/promotion.h"
 
 #include <string.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/archive_need.h"
-#include "sidecar/core/operations/other_timelines.h"
-#include "sidecar/core/rejoin/conflict.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/conflict.h"
+#include "sidecar/core/remote/other_timelines.h"
+#include "sidecar/core/remote/remote.h"
 
 enum {
     BLOCKED_MS = 20000, /* the time without progress after which the alarm is raised */

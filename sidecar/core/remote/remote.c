@@ -1,4 +1,4 @@
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 
 #include <string.h>
 

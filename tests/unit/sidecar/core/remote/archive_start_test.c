@@ -1,6 +1,6 @@
-#include "sidecar/core/rejoin/archive_start.h"
+#include "sidecar/core/remote/archive_start.h"
 
-#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/remote/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
