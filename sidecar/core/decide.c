@@ -130,8 +130,8 @@ void decision_defer(struct decision *decision, enum action running)
 {
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
         return;
-    decision->needs_restart = decision->needs_reinit = decision->source_damaged =
-        decision->disputes = false;
+    decision->needs_restart = decision->refuses_restart = false;
+    decision->needs_reinit = decision->source_damaged = decision->disputes = false;
     (void)set_decision(decision, decision->action, "%s is in progress",
                        running == ACT_REWIND ? "pg_rewind" : "a base backup");
 }

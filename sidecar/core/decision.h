@@ -75,16 +75,17 @@ struct decision {
     char peer[LIMIT_NAME];
     enum wal_purpose purpose; /* of ACT_READ_WAL */
     enum upgrade_stage stage; /* settle upgrade: the stage to bring to an end */
-    bool poll_peers;     /* the leader race needs the peers' WAL positions from their REST API */
-    bool accepts_loss;   /* an administrator requested a failover that may lose commits */
-    bool preempts;       /* interrupt the running plan, which waits for a stalled server (H1) */
-    bool keeps_data;     /* reclone: move the old data aside instead of removing it */
-    bool resumes;        /* this stopped member is about to start as primary again (V2) */
-    bool disputes;       /* this member has WAL that the standby leader's history may lack */
-    bool needs_restart;  /* in a pause, replay resumes only after "pgvigilctl restart" */
-    bool needs_reinit;   /* this member cannot rejoin without an administrator */
-    bool source_damaged; /* the gate keeps this member from copying the leader (H2) */
-    bool needs_source;   /* a new cluster would stand in for data that was expected */
+    bool poll_peers;      /* the leader race needs the peers' WAL positions from their REST API */
+    bool accepts_loss;    /* an administrator requested a failover that may lose commits */
+    bool preempts;        /* interrupt the running plan, which waits for a stalled server (H1) */
+    bool keeps_data;      /* reclone: move the old data aside instead of removing it */
+    bool resumes;         /* this stopped member is about to start as primary again (V2) */
+    bool disputes;        /* this member has WAL that the standby leader's history may lack */
+    bool needs_restart;   /* in a pause, replay resumes only after "pgvigilctl restart" */
+    bool refuses_restart; /* a requested restart would only wait; the reason has the remedy */
+    bool needs_reinit;    /* this member cannot rejoin without an administrator */
+    bool source_damaged;  /* the gate keeps this member from copying the leader (H2) */
+    bool needs_source;    /* a new cluster would stand in for data that was expected */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */
     bool race_blocked;
 };

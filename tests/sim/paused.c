@@ -90,7 +90,8 @@ static bool start_members(struct sim *sim, node_set which)
 {
     bool any = false;
     for (int i = 0; i < sim->n; i++) {
-        if (!(which >> i & 1) || pg_tree_alive(&sim->pg[i]) || !sim->node[i].alive)
+        if (!(which >> i & 1) || pg_tree_alive(&sim->pg[i]) || !sim->node[i].alive ||
+            sim->node[i].machine.decision.refuses_restart)
             continue;
         say_line(sim, i, "administrator: restart");
         operation_request_restart(sim, i);

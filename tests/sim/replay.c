@@ -59,6 +59,10 @@ void replay_record_limits(struct sim *sim, int node)
         return;
     pg->flush += RECORD;
     sim->raised[sim->n_raised++] = (struct wal_place){ pg->branch, pg->flush };
+    /* Only a standby without a backlog reconnects, and so can hold this record until its promotion. */
+    for (int i = 0; i < sim->n; i++)
+        if (i != node && rng_chance(&sim->rng, 400))
+            sim->pg[i].replay = REPLAY_IS_DELAYED;
 }
 
 void replay_check_limits(struct sim *sim, int node)

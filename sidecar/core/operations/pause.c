@@ -48,12 +48,44 @@ bool pause_start_is_requested(const struct view *view)
            restarts_after_switchover(view);
 }
 
+static bool leader_is_down(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    return view_other_leads(view) && leader != NULL && leader->has_key &&
+           (leader->member.state == MEMBER_STOPPED || leader->member.state == MEMBER_CRASHED ||
+            leader->member.state == MEMBER_START_FAILED);
+}
+
+/* These starts need something that nothing brings about in a pause, so a restart would only wait. */
+static bool decide_other_remedy(const struct view *view, struct decision *decision)
+{
+    bool is_empty = view->pg.dir == DATA_DIR_EMPTY && view_other_leads(view);
+    bool needs_leader = is_empty || view->pg.down.was_primary || admission_holds(view);
+    if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
+        view->requests.reinit)
+        return false;
+    if (needs_leader && leader_is_down(view))
+        decision->refuses_restart = set_decision(
+            decision, ACT_WAIT,
+            "the cluster is paused, and this member can start only once the leader runs; run \"pgvigilctl restart %s\" first",
+            view->dcs.leader);
+    else if (is_empty)
+        decision->refuses_restart = set_decision(
+            decision, ACT_WAIT,
+            "the cluster is paused, so the empty data directory is not filled automatically; run \"pgvigilctl resume\" or \"pgvigilctl reinit %s\"",
+            view->self);
+    return decision->refuses_restart;
+}
+
 /* Leaves a stopped server down during a pause (L8). A running server is managed as usual, because a
  * lost synchronous standby must still be removed (S5). */
 bool rule_pause(const struct view *view, struct decision *decision)
 {
-    if (!view->policy.pause || view->pg.state == PG_UP || view_standby_is_closed(view) ||
-        pause_start_is_requested(view))
+    if (!view->policy.pause || view->pg.state == PG_UP || view_standby_is_closed(view))
+        return false;
+    if (decide_other_remedy(view, decision))
+        return true;
+    if (pause_start_is_requested(view))
         return false;
     if (unmanaged_needs_suspension_flag(view))
         return set_decision(decision, ACT_SUSPEND_FENCING,

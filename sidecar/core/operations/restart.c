@@ -206,12 +206,13 @@ static void await_leader_key(const struct operation_cycle *cycle, struct journal
                     cycle->decision->reason);
 }
 
-/* The rules restart no server that needs a new clone or is to stay stopped, so the request would wait
+/* The rules restart no server that needs something else first or is to stay stopped, so the request would wait
  * until it expires. */
 static void refuse_if_rules_ignore(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     struct journal *journal = cycle->journal;
-    bool ignored = cycle->decision->needs_reinit || cycle->view->policy.stopped;
+    bool ignored = cycle->decision->needs_reinit || cycle->decision->refuses_restart ||
+                   cycle->view->policy.stopped;
     mono_track_since(&entry->since, ignored && !cycle->run->running, journal->now);
     if (!mono_true_for(entry->since, journal->now, CHECK_MS))
         return;

@@ -320,7 +320,7 @@ START_TEST(hindrances)
         view.dcs.initialize = 0;
         break;
     case 2:
-        view.policy.pause = view.requests.restart = true;
+        view.policy.pause = true;
         break; /* L8 */
     default:
         ck_abort();

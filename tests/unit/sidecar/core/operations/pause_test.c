@@ -242,6 +242,28 @@ START_TEST(failover_from_a_stopped_leader)
 }
 END_TEST
 
+START_TEST(a_restart_that_would_only_wait_names_another_remedy)
+{
+    struct view view;
+    paused(&view, view_of_stopped);
+    view.requests.restart = true;
+    pass_check(&view);
+    view_edit_peer(&view, "b")->member.state = MEMBER_CRASHED;
+    ck_assert(!DECIDES(&view, "start-standby", ACT_START_STANDBY).refuses_restart);
+    view.pg.down.was_primary = true;
+    struct decision decision = DECIDES(&view, "pause", ACT_WAIT);
+    SAYS(decision, "\"pgvigilctl restart b\" first");
+    ck_assert(decision.refuses_restart);
+    view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
+    ck_assert(!decide(&view).refuses_restart);
+    view.pg.dir = DATA_DIR_EMPTY;
+    decision = DECIDES(&view, "pause", ACT_WAIT);
+    SAYS(decision, "\"pgvigilctl reinit a\"");
+    view.requests.reinit = true;
+    DECIDES(&view, "reinit", ACT_RECLONE);
+}
+END_TEST
+
 START_TEST(only_the_last_leader_reclaims_the_key)
 {
     struct view view;
@@ -251,7 +273,8 @@ START_TEST(only_the_last_leader_reclaims_the_key)
     view.pg.down.was_primary = true;
     copy_member_name(view.dcs.holder.name, "b");
     pause_update_memory(&view);
-    DECIDES(&view, "race", ACT_WAIT);
+    DECIDES(&view, "race", ACT_RESTART);
+    ck_assert(!view.memory.pause.reclaims);
     copy_member_name(view.dcs.holder.name, "a");
     pause_update_memory(&view);
     view.requests.restart = view.pg.down.was_primary = false;
@@ -518,6 +541,7 @@ int main(void)
     tcase_add_test(tests, a_failover_starts_only_its_own_members);
     tcase_add_test(tests, failover_from_a_stopped_leader);
     tcase_add_test(tests, no_asynchronous_switchover_after_a_crash);
+    tcase_add_test(tests, a_restart_that_would_only_wait_names_another_remedy);
     tcase_add_test(tests, only_the_last_leader_reclaims_the_key);
     tcase_add_test(tests, promoted_by_hand);
     tcase_add_loop_test(tests, mark_stays_in_pause_whatever_the_check_says, 0, 3);

@@ -54,11 +54,12 @@ START_TEST(a_server_that_could_not_start_is_not_stopped)
 }
 END_TEST
 
-START_TEST(a_member_that_needs_a_clone_refuses)
+START_TEST(a_member_that_needs_something_else_first_refuses)
 {
     restart_request(&journal, &view, &at_once);
     ck_assert_int_eq(after(6000), OPERATION_PENDING);
-    decision.needs_reinit = true;
+    decision.needs_reinit = _i == 0;
+    decision.refuses_restart = !decision.needs_reinit;
     ck_assert_int_eq(after(1000), OPERATION_PENDING);
     ck_assert_int_eq(after(5000), OPERATION_FAILED);
     ck_assert(!view.requests.restart);
@@ -120,7 +121,7 @@ int main(void)
     TCase *tests = tcase_create("restart_outcome");
     tcase_add_checked_fixture(tests, setup, NULL);
     tcase_add_test(tests, conditions_are_checked);
-    tcase_add_test(tests, a_member_that_needs_a_clone_refuses);
+    tcase_add_loop_test(tests, a_member_that_needs_something_else_first_refuses, 0, 2);
     tcase_add_test(tests, a_schedule_yields_to_another_restart);
     tcase_add_test(tests, an_inherited_schedule_waits_until_the_server_is_known);
     tcase_add_loop_test(tests, a_server_that_could_not_start_is_not_stopped, 0, 2);

@@ -289,7 +289,9 @@ START_TEST(empty_waits)
     SAYS(decision, "no leader");
     view.dcs.leader_exists = true;
     view.policy.pause = view.requests.restart = true;
-    DECIDES(&view, "empty-waits", ACT_WAIT);
+    ck_assert(DECIDES(&view, "pause", ACT_WAIT).refuses_restart);
+    view.dcs.leader_exists = false;
+    ck_assert(DECIDES(&view, "empty-waits", ACT_WAIT).refuses_restart);
 }
 END_TEST
 
