@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cluster/failover.h"
+#include "sidecar/core/operations/switchover.h"
 #include "tests/unit/sidecar/core/operations/cycle_fixture.h"
 #include "tests/unit/support/suite.h"
 
@@ -55,6 +56,19 @@ START_TEST(a_schedule_and_an_immediate_request_replace_each_other)
     view.dcs.failover.mod_revision++;
     view.dcs.failover.scheduled = !_i;
     ck_assert_int_eq(after(1500), OPERATION_CANCELED);
+}
+END_TEST
+
+START_TEST(a_failover_that_suspended_fencing_bars_fails_at_once)
+{
+    view_ask_failover(&view, "", "a");
+    switchover_request(&journal, &view, &view.dcs.failover, NULL);
+    view.dcs.leader_exists = view.dcs.failover.after_leader_loss = false;
+    view.policy.pause = decision.race_blocked = true;
+    ck_assert_int_eq(after(0), OPERATION_PENDING);
+    view.dcs.holder.fencing_suspended = true;
+    ck_assert_int_eq(after(0), OPERATION_FAILED);
+    ck_assert_str_eq(entry->record.reason, decision.reason);
 }
 END_TEST
 
@@ -158,6 +172,7 @@ int main(void)
     tcase_add_loop_test(tests, a_refused_schedule_keeps_its_reason, 0, 2);
     tcase_add_test(tests, a_missed_schedule_expires);
     tcase_add_loop_test(tests, a_schedule_and_an_immediate_request_replace_each_other, 0, 2);
+    tcase_add_test(tests, a_failover_that_suspended_fencing_bars_fails_at_once);
     tcase_add_test(tests, a_running_handover_outlasts_its_request);
     tcase_add_test(tests, an_earlier_failover_cancels_a_schedule);
     tcase_add_test(tests, a_promotion_has_one_record);
