@@ -138,7 +138,8 @@ def try_etcd(site, node, port):
 
     assert request((node.ip, port), as_holder_of("admin"), "GET", "/version")[0] == 200
     for tls in (None, unverified(), as_holder_of("p/pooler")):
-        for method, path in (("GET", "/version"), ("GET", "/members"), ("POST", "/v3/kv/range"), ("POST", "/v3/kv/put")):
+        for method, path in (("GET", "/version"), ("GET", "/members"), ("POST", "/v3/kv/range"),
+                             ("POST", "/v3/kv/put")):
             body = '{"key": "eA=="}' if method == "POST" else None
             status, reply = request((node.ip, port), tls, method, path, body)
             assert status == 0 or (tls is None and status == 400), (node, port, path, status, reply)
