@@ -22,7 +22,7 @@ from .deployment import LATEST_RELEASE
 from .history import Finding
 from .kinds import KINDS
 from .returns import Tally
-from .schedule import SHORT_SCHEDULE, SHORT_SEED, draw_schedule, draw_upgrade
+from .schedule import SHORT_SCHEDULE, SHORT_SEED, draw_schedule, draw_upgrade, possible_kinds
 from .trial import Trial
 
 ROUNDS = 8
@@ -51,12 +51,14 @@ def condition(text: str) -> tuple[str, list[str]]:
     return name, values.split(",")
 
 
-def seeds_from(first: int, conditions: list[tuple[str, list[str]]]) -> Iterator[int]:
+def seeds_from(first: int, conditions: list[tuple[str, list[str]]], kinds: list[str]) -> Iterator[int]:
     """Lanes share the result, so it must not be a generator."""
     def fits(seed: int) -> bool:
-        return all(str(getattr(draw_configuration(seed), name)) in values for name, values in conditions)
+        configuration = draw_configuration(seed)
+        return all(str(getattr(configuration, name)) in values for name, values in conditions) and (
+            not kinds or any(KIND_OPTIONS[name] in possible_kinds(configuration) for name in kinds))
     if not any(map(fits, range(first, first + 10**4))):
-        raise SystemExit("no seed fits --with; --print shows the values")
+        raise SystemExit("no seed fits --with and --kind; --print shows the values")
     return filter(fits, itertools.count(first))
 
 
@@ -71,7 +73,8 @@ def parse_options() -> argparse.Namespace:
                         help="run so many seeds at once (default: LANES, or 1)")
     parser.add_argument("--short", action="store_true", help="one fixed, short seed, as in CI")
     parser.add_argument("--kind", action="append", default=[], choices=KIND_OPTIONS, metavar="KIND",
-                        help="draw only this kind of step, such as node-lost; several take turns")
+                        help="draw only this kind of step, such as mixed, and pass over seeds that do not allow it; "
+                             "several take turns")
     parser.add_argument("--with", action="append", default=[], type=condition, dest="conditions", metavar="NAME=VALUES",
                         help="pass over seeds whose configuration has none of these values, such as mode=on,strict")
     parser.add_argument("--against", type=release, help="test this release instead of the working tree")
@@ -146,7 +149,7 @@ def main() -> int:
     results: list[bool] = []
     trials: list[Trial] = []
     deadline = time.monotonic() + 60 * options.minutes if options.minutes else float("inf")
-    seeds = itertools.islice(seeds_from(options.seed, options.conditions), options.seeds)
+    seeds = itertools.islice(seeds_from(options.seed, options.conditions, options.kind), options.seeds)
     interrupted = threading.Event()
 
     def run_lane(lane: lanes.Lane) -> None:

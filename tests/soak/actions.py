@@ -13,6 +13,8 @@ from .deployment import PGDATA, ROLES, Site
 from .history import Finding
 from .kinds import ANY_MEMBER, CLUSTER, insist, kind
 
+LIMITS = (80, 100, 120, 150)  # of max_connections
+
 
 def attempt(site: Site, *argv: str, timeout: float = 60) -> str:
     """Runs pgvigilctl, which may refuse. Returns the command and its result."""
@@ -22,6 +24,15 @@ def attempt(site: Site, *argv: str, timeout: float = 60) -> str:
         lines = (error.said or str(error)).splitlines()
         return f"{' '.join(argv)} -> {next((line for line in lines if re.match('Error|.*[Ff]ailed', line)), lines[-1])}"
     return f"{' '.join(argv)} -> done"
+
+
+def attempt_promptly(site: Site, *argv: str) -> str:
+    """Without other faults at the same time. In a pause, a command must not wait for what nothing will bring about."""
+    result = attempt(site, *argv)
+    if site.paused and "not done within" in result:
+        reasons = {node: status["pgvigil"].get("reason") for node, status in site.statuses().items()}
+        raise Finding(2, f"in a pause, \"pgvigilctl {' '.join(argv)}\" neither ends nor refuses. Reasons: {reasons}")
+    return result
 
 
 def edit_config(site: Site, *argv: str) -> None:
@@ -54,15 +65,24 @@ def reinit(site: Site, node: Node, _: random.Random) -> Iterator[str]:
     yield attempt(site, "reinit", "--force", "--wait", node.name)
 
 
+def begin_pause(site: Site) -> bool:
+    """Returns whether every member has confirmed it."""
+    site.paused = True
+    try:
+        return "Warning" not in site.console("sh", "-c", "pgvigilctl pause --wait 2>&1", timeout=30)
+    except CommandFailed:
+        return False
+
+
+def end_pause(site: Site) -> None:
+    insist("resume", lambda: site.key("config").get("pause") and site.ctl("resume"))
+    site.paused = False
+
+
 @contextlib.contextmanager
 def paused(site: Site) -> Iterator[bool]:
-    """Yields whether every member has confirmed the pause."""
-    try:
-        confirmed = "Warning" not in site.console("sh", "-c", "pgvigilctl pause --wait 2>&1", timeout=30)
-    except CommandFailed:
-        confirmed = False
-    yield confirmed
-    insist("resume", lambda: site.key("config").get("pause") and site.ctl("resume"))
+    yield begin_pause(site)
+    end_pause(site)
 
 
 @kind("pause", targets=CLUSTER, lasts=True, holds="pause", disrupts=False, planned=True, tolerated=True)
@@ -93,7 +113,8 @@ def setting_changed(site: Site, _: Node, dice: random.Random) -> Iterator[str]:
 
 @kind("setting changed with restarts", targets=CLUSTER, holds="config", planned=True)
 def setting_changed_with_restarts(site: Site, _: Node, dice: random.Random) -> Iterator[str]:
-    setting = f"max_connections={dice.choice([80, 100, 120, 150])}"
+    site.max_connections = dice.choice(LIMITS)
+    setting = f"max_connections={site.max_connections}"
     edit_config(site, "-p", setting)
     roles = dice.sample(["replica", "primary"], 2)
     yield "; ".join([setting, *(attempt(site, "restart", "--force", "--role", role) for role in roles)])

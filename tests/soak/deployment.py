@@ -59,11 +59,14 @@ class Site:
         # What the operator has asked for so far.
         self.mode = configuration.mode
         self.work_mem = "4MB"
+        self.max_connections = 100
+        self.paused = False
         self.delay_s = configuration.delay_s
+        self.delays: dict[Node, int] = {}  # of other members, for part of a round
         self.passwords = dict(PASSWORDS)
         self.corrections: list[Callable[[], object]] = []  # undo the mistakes that are still in place
         self.corrected = False
-        self.remedies = 0  # commands that alarms have asked for
+        self.remedies = 0  # commands that members or doctor have asked for
 
         self.round = Round(self.began, {self.mode})
         self.held: set[str] = set()  # the resources of the steps that are under way
@@ -119,6 +122,8 @@ class Site:
         if node is self.delayed:
             config["tags"] = {"nofailover": True, "nosync": True}
             postgresql["recovery_conf"] = {"recovery_min_apply_delay": f"{self.delay_s}s"}
+        if node in self.delays:
+            postgresql["recovery_conf"] = {"recovery_min_apply_delay": f"{self.delays[node]}s"}
 
     def _edit_for_second_site(self, node: Node, config: dict[str, Any]) -> None:
         wanted, source = self.configuration, dict[str, Any]()
@@ -244,6 +249,27 @@ class Site:
 
     def key(self, name: str) -> dict[str, Any]:
         return dict(json.loads(self.etcdctl("get", "--print-value-only", f"/service/demo/{name}") or "{}"))
+
+    def synchronous_standbys(self) -> set[str]:
+        return set(filter(None, (self.key("sync").get("sync_standby") or "").split(",")))
+
+    def statuses(self) -> dict[Node, dict[str, Any]]:
+        """GET /patroni of the first site's data members that respond."""
+        found = {}
+        for node in self.data:
+            with contextlib.suppress(OSError):
+                if f"{node} power" not in self.held and isinstance(status := node.rest("/patroni")[1], dict):
+                    found[node] = status
+        return found
+
+    def findings(self) -> tuple[str, list[dict[str, Any]]]:
+        """The status and the findings of "pgvigilctl doctor". Each also has the ID of its check."""
+        try:
+            report = json.loads(self.console("pgvigilctl", "doctor", "-f", "json", check=False, timeout=15))
+        except (CommandFailed, ValueError):
+            return "", []
+        return report["status"], [{**each, "check": check["id"]} for check in report["checks"]
+                                  for each in check["findings"]]
 
     def alarms(self) -> dict[tuple[str, str], str]:
         """{(member, code): message} of the members that respond."""

@@ -1,11 +1,8 @@
 """Check 5: compares the verdict of "pgvigilctl doctor" with what a new client finds, all through the run."""
-import json
 import threading
 import time
 
 import psycopg2
-
-from lab.docker import CommandFailed
 
 from .deployment import Site
 from .history import Sample
@@ -50,14 +47,13 @@ class DoctorWatch:
                       file=file)
 
     def _findings(self) -> str:
-        try:
-            report = json.loads(self.site.console("pgvigilctl", "doctor", "-f", "json", check=False, timeout=15))
-        except (CommandFailed, ValueError):
+        status, findings = self.site.findings()
+        if not status:
             return "no report"
         self.reports += 1
-        found = [f"{check['id']}/{each['code']} {each['member']}" for check in report["checks"]
-                 for each in check["findings"] if each["code"] not in HARMLESS]
-        return f"{report['status']}: {', '.join(found)}" if found else ""
+        found = [f"{each['check']}/{each['code']} {each['member']}" for each in findings
+                 if each["code"] not in HARMLESS]
+        return f"{status}: {', '.join(found)}" if found else ""
 
     def _problem(self) -> str | None:
         primary = self.workload.primary
@@ -72,7 +68,7 @@ class DoctorWatch:
             return f"{primary} acknowledges commits that no synchronous standby has"
         problem = None
         for node in self.site.data:
-            if node in (primary, self.site.delayed, self.site.blocked):
+            if node in (primary, self.site.delayed, self.site.blocked, *self.site.delays):
                 continue
             try:
                 (newest,), = query(node, "select coalesce(max(id), 0) from probes", timeout=5)

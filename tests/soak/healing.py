@@ -1,4 +1,4 @@
-"""Check 2: waits until the cluster is whole, and meanwhile does what its alarms tell an operator to do."""
+"""Check 2: waits until the cluster is whole, and meanwhile does what the members and doctor tell an operator to do."""
 import contextlib
 import json
 import random
@@ -10,19 +10,20 @@ from lab.cluster import Node, wait_for
 from lab.docker import CommandFailed
 
 from . import transfers
-from .actions import attempt
+from .actions import attempt_promptly
 from .consumer import Consumer
 from .deployment import Site
 from .history import Ack, Event, Finding
-from .remedies import LIMIT_S, Progress, command_in, note_command
+from .remedies import IN_A_PAUSE, LIMIT_S, Progress, Source, command_in, note_command, read_messages, successors
 from .second_site import Following
 from .session import Session, query
 from .workload import Workload, read_ledger
 
 BOUND_S = 120  # from the end of the faults, or from the last remedy
 SLOT_RESTART_S = 300  # between two restarts for the copy of one logical slot (docs/replication/slots.md)
-PATIENCE_S = 20  # for which an alarm must stand before the operator acts on it
-MAXIMUM_REMEDIES = 6
+PATIENCE_S = 20  # for which a message must stand before the operator acts on it
+PAUSED_PATIENCE_S = 3  # in a pause, little mends itself
+MAXIMUM_REMEDIES = 6  # in a pause, each member may also need a start and a restart
 CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
 
 
@@ -51,7 +52,9 @@ class Healing:
         self.marker: Ack | None = None  # a commit from after the faults
         self.acks: list[Ack] = []  # the commits that were acknowledged before `rows` was read
         self.rows: set[int] = set()  # on the primary of the whole cluster
-        self.alarms_since: dict[tuple[str, str], float] = {}
+        self.since: dict[Source, float] = {}
+        self.dice = random.Random(len(site.round.events))
+        self.resumed: dict[Node, int | None] = {}  # the postmasters that were sent a statement
         self.remedies: list[str] = []
         self.progress = Progress()
         self.began = time.monotonic()
@@ -66,6 +69,7 @@ class Healing:
 
     def _wait_for_first_site(self) -> tuple[Node, Ack]:
         while True:
+            self._check_statements()
             try:
                 return self._whole()
             except NotWhole as error:
@@ -77,11 +81,12 @@ class Healing:
             alarms = self.site.alarms()
             if any(code == "slot-failing" and "once in 5 minutes" in text for (_, code), text in alarms.items()):
                 self.deadline = max(self.deadline, self.began + SLOT_RESTART_S + BOUND_S)
-            with contextlib.suppress(psycopg2.Error):  # the remedy is tried again
-                self._follow(alarms)
+            with contextlib.suppress(CommandFailed, psycopg2.Error):  # the remedy is tried again
+                self._follow(read_messages(self.site))
             if time.monotonic() > self.deadline:
+                said = "".join(f"\n  {' '.join(source)}: {text}" for source, text in read_messages(self.site).items())
                 raise Finding(2, f"the cluster is not whole after {time.monotonic() - self.began:.0f} s: {missing}. "
-                                 f"Alarms: {alarms or 'none'}. Remedies tried: {self.remedies or 'none'}")
+                                 f"Remedies tried: {self.remedies or 'none'}{said}")
             time.sleep(1)
 
     # --- what "whole" means ---
@@ -103,7 +108,7 @@ class Healing:
             if node is not primary and site.follows_soon(node):
                 self._require_standby(node, self.marker)
         self._require_synchronous(primary, {name for name, state in senders if state in ("sync", "quorum")})
-        for consumer in self.consumers:
+        for consumer in [] if site.paused else self.consumers:  # slots are not copied in a pause
             self._require_slots(consumer, primary, self.marker)
         if site.pooler:
             with self.workload.through_pooler() as session:
@@ -134,7 +139,7 @@ class Healing:
         if self.site.mode == "off":
             require(not synchronous, f"{primary} still waits for {synchronous}")
             return
-        named = set(filter(None, (self.site.key("sync").get("sync_standby") or "").split(",")))
+        named = self.site.synchronous_standbys()
         require(named and named == synchronous, f"/sync names {named}, and {primary} waits for {synchronous}")
 
     def _require_slots(self, consumer: Consumer, primary: Node, marker: Ack) -> None:
@@ -151,37 +156,59 @@ class Healing:
 
     # --- the operator ---
 
-    def _follow(self, alarms: dict[tuple[str, str], str]) -> None:
-        now = time.monotonic()
-        self.alarms_since = {alarm: self.alarms_since.get(alarm, now) for alarm in alarms}
-        for (member, code), message in alarms.items():
-            patience_s = PATIENCE_S / 4 if code == "reinit-required" else PATIENCE_S
-            if now - self.alarms_since[member, code] < patience_s or len(self.remedies) >= MAXIMUM_REMEDIES:
+    def _follow(self, messages: dict[Source, str]) -> None:
+        """Obeys one of the messages that have lasted. Any of them must do, so the choice is random."""
+        site, now = self.site, time.monotonic()
+        self.since = {source: self.since.get(source, now) for source in messages}
+        if len(self.remedies) >= MAXIMUM_REMEDIES + 2 * len(site.data) * site.paused:
+            return
+        for source in self.dice.sample(sorted(messages), len(messages)):
+            patience_s = PATIENCE_S / 4 if source.code == "reinit-required" else PATIENCE_S
+            if now - self.since[source] < (PAUSED_PATIENCE_S if site.paused else patience_s):
                 continue
-            node = next(node for node in self.site.machines() if node.name == member)
-            if node not in self.site.second_site and (remedy := self._remedy(node, code, message)):
-                self.site.log(f"alarm {code} on {member}: {message}")
-                self.site.log(f"remedy: {remedy}")
+            if remedy := self._remedy(source, messages[source]):
+                site.log(f"{' '.join(source)}: {messages[source]}")
+                site.log(f"remedy: {remedy}")
                 self.remedies.append(remedy)
-                self.site.remedies += 1
-                self.alarms_since.clear()
+                site.remedies += 1
+                # Another server that is down in a pause needs no second wait.
+                self.since = {other: since for other, since in self.since.items()
+                              if other.code == "pause" and other.member not in remedy.split()}
                 self.deadline = time.monotonic() + BOUND_S
                 return
 
-    def _remedy(self, node: Node, code: str, message: str) -> str | None:
-        if code in CONFIGURATION_ALARMS and self.site.corrections:
-            correct_mistakes(self.site)
+    def _remedy(self, source: Source, message: str) -> str | None:
+        site = self.site
+        node = next((node for node in site.nodes if node.name == source.member), None)
+        if source.code in CONFIGURATION_ALARMS and site.corrections:
+            correct_mistakes(site)
             return "the mistakes are corrected"
-        if code == "config-rejected" and not self.site.corrected:
+        if source.code == "config-rejected" and not site.corrected:
             return None  # it blames settings that are valid
-        if code == "slot-failing" and self.consumers and node is self.workload.primary:
-            return self._recreate_slot(node, message)
-        if code == "replay-stalled" and node is self.site.delayed and "To give up the backlog" in message:
-            return None  # it must repair itself once it has replayed its backlog
-        if argv := command_in(message, node.name):
-            note_command(self.site, argv)
-            return attempt(self.site, *argv)
-        return None
+        if source == ("alarm", self.workload.primary.name, "slot-failing") and self.consumers:
+            return None if site.paused else self._recreate_slot(self.workload.primary, message)
+        if not site.paused:
+            argv = command_in(message, source.member)
+        elif (argv := command_in(message, "MEMBER", IN_A_PAUSE)) and "MEMBER" in argv:
+            meant = [best.name for best in successors(site)] if "--candidate" in argv else [source.member]
+            argv = command_in(message, meant[0], IN_A_PAUSE) if meant else []
+        if not argv:
+            return None
+        if argv[0] != "SELECT":
+            note_command(site, argv)
+            self.resumed.clear()
+            return attempt_promptly(site, *argv)
+        if not node:
+            return None
+        self.resumed[node] = node.postmaster()
+        query(node, " ".join(argv))
+        return f"{' '.join(argv)} on {node}"
+
+    def _check_statements(self) -> None:
+        """The next remedy would start that server, and so hide that this one was wrong."""
+        for node, postmaster in self.resumed.items():
+            if node.postmaster() is None and postmaster:
+                raise Finding(2, f"the server of {node} has ended after a remedy: {self.remedies}")
 
     def _recreate_slot(self, primary: Node, message: str) -> str | None:
         """As docs/runbook.md says. Whether the slot should have survived is for check 3 to judge."""

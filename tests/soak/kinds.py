@@ -1,4 +1,5 @@
-"""What a schedule contains: faults (forks.py, faults.py, data_faults.py, second_site.py) and actions (actions.py)."""
+"""What a schedule contains: faults (forks.py, faults.py, data_faults.py, second_site.py), actions (actions.py)
+and both together (mixed.py)."""
 import contextlib
 import dataclasses
 import random
@@ -14,6 +15,7 @@ DATA_MEMBER = ("primary", "primary", "primary", "standby", "standby")
 ANY_MEMBER = (*DATA_MEMBER, "witness")
 CLUSTER = ("cluster",)  # the effect gets the witness, and ignores it
 FORK = "fork"  # the kind of most rounds
+MIXED = "mixed"
 
 # Applies a fault or action, yields a description of the details, and undoes it.
 Effect = Callable[[Site, Node, random.Random], Iterator[str]]

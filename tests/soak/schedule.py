@@ -3,9 +3,9 @@ import random
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import actions, data_faults, faults, forks, second_site  # noqa: F401 (they fill KINDS)
+from . import actions, data_faults, faults, forks, mixed, second_site  # noqa: F401 (they fill KINDS)
 from .configuration import Configuration
-from .kinds import FORK, KINDS, Kind
+from .kinds import FORK, KINDS, MIXED, Kind
 
 
 class Step(NamedTuple):
@@ -21,6 +21,7 @@ class Step(NamedTuple):
 
 
 FORK_SHARE = 0.75
+MIXED_SHARE = 0.4  # of the other rounds
 # The other kinds know only one site.
 WITH_STANDBY_CLUSTER = (FORK, "switchover", "postmaster killed", "node lost", "restart", "site down",
                         "remote host lost")
@@ -53,21 +54,27 @@ def draw_round(dice: random.Random, kinds: list[Kind], ttl: int) -> list[Step]:
     return steps
 
 
+def possible_kinds(configuration: Configuration) -> dict[str, Kind]:
+    return {name: kind for name, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)
+            if not configuration.standby_cluster or name in WITH_STANDBY_CLUSTER}
+
+
 def draw_schedule(seed: int, configuration: Configuration, rounds: int, only: Sequence[str] = ()) -> list[list[Step]]:
-    """Most rounds are forks. For the rest, each seed uses about half of the kinds, so that these meet more often.
-    `only`: these kinds, in turn."""
+    """Most rounds are forks, and some are mixed. For the rest, each seed uses about half of the kinds, so that these
+    meet more often. `only`: these kinds, in turn."""
     dice = random.Random(f"schedule {seed}")
-    possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)
-                if not configuration.standby_cluster or kind.name in WITH_STANDBY_CLUSTER]
+    possible = possible_kinds(configuration)
     if only:
-        chosen = [KINDS[name] for name in only if KINDS[name] in possible]
-        if not chosen:
-            raise SystemExit(f"the configuration of seed {seed} allows none of these kinds; choose another seed")
+        chosen = [possible[name] for name in only if name in possible]
         return [draw_round(dice, [chosen[n % len(chosen)]], configuration.ttl) for n in range(rounds)]
-    possible.remove(KINDS[FORK])
-    kinds = dice.sample(possible, len(possible) // 2)
-    return [draw_round(dice, [KINDS[FORK]] if dice.random() < FORK_SHARE else kinds, configuration.ttl)
-            for _ in range(rounds)]
+    others = [kind for name, kind in possible.items() if name not in (FORK, MIXED)]
+    kinds = dice.sample(others, len(others) // 2)
+
+    def draw_kinds() -> list[Kind]:
+        if dice.random() < FORK_SHARE:
+            return [possible[FORK]]
+        return [possible[MIXED]] if MIXED in possible and dice.random() < MIXED_SHARE else kinds
+    return [draw_round(dice, draw_kinds(), configuration.ttl) for _ in range(rounds)]
 
 
 def draw_upgrade(seed: int, machines: list[str]) -> list[list[Step]]:

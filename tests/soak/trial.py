@@ -12,7 +12,7 @@ from lab.cluster import Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
 from . import contents, doctor, history, returns, second_site
-from .actions import edit_config
+from .actions import edit_config, end_pause
 from .compare import CompareWatch
 from .configuration import LONG_DELAY_S, Configuration
 from .consumer import DECLARATION, SLOTS, Consumer
@@ -20,7 +20,7 @@ from .deployment import Site
 from .faults import NoSuchProcess
 from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
 from .history import Ack, Event, Finding, Round
-from .kinds import CLUSTER, FORK, KINDS
+from .kinds import CLUSTER, FORK, KINDS, MIXED
 from .schedule import Step, long_s
 from .session import Session, query
 from .workload import SCHEMA, Load, Workload, ledger_of
@@ -117,7 +117,7 @@ class Trial:
         assert self.compare
         self.compare.damaged = any(step.kind == "file damaged" for step in steps)
         self.compare.suspended = forks = any(step.kind == FORK for step in steps)
-        if steps:
+        if steps and steps[0].kind != MIXED:  # that round is about decisions, and needs only the ledger
             self.workload.load = Load.LEDGER | Load.MIXED if forks else Load.ALL
             time.sleep(LEAD_IN_S)
         unlogged = self._unlogged_state()
@@ -128,18 +128,14 @@ class Trial:
                 future.result()
         finally:
             pool.shutdown(wait=False)
-        ended = time.monotonic()
         self.workload.load &= ~Load.MIXED  # it would overwrite wrong pages
         if site.round.undone:
             self.workload.forget(*site.round.undone, site.round.restored_as)
         self._check_observations()
-        healing = Healing(site, self.workload, self.consumers)
-        try:
-            primary, marker = healing.wait()
-        finally:
-            self._check_observations()
-        site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
-        self._check_rows(healing.acks, healing.rows)
+        if site.paused:
+            self._heal()
+            end_pause(site)
+        primary, marker = self._heal()
         self._check_unlogged(unlogged)
         self.workload.load, self.compare.suspended = Load.NONE, True
         replaced = self._find_replaced()
@@ -153,6 +149,17 @@ class Trial:
         self._check_slot(primary)
         site.schema_frozen = False
         self.copied_until = marker.sent
+
+    def _heal(self) -> tuple[Node, Ack]:
+        healing = Healing(self.site, self.workload, self.consumers)
+        try:
+            primary, marker = healing.wait()
+        finally:
+            self._check_observations()
+        self.site.log(f"whole{' in the pause' * self.site.paused} after {time.monotonic() - healing.began:.0f} s; "
+                      f"{primary} is the primary, timeline {marker.timeline}")
+        self._check_rows(healing.acks, healing.rows)
+        return primary, marker
 
     def _count_returns(self, former: Node, primary: Node, postmasters: dict[Node, int | None], replaced: list[Node],
                        logs: dict[Node, str]) -> None:
