@@ -41,17 +41,47 @@ bool is_single_instance(const struct check *check)
            json_array_size(check->members) == 1;
 }
 
-const char *remedy_of_cause(const json_t *member, const char *general, struct text *to)
+const char *reason_of(const json_t *member)
 {
-    static const char *const causes[] = { "address-changed", "version-mismatch", "manual-restore",
-                                          "start-failed",    "reinit-required",  "replay-stalled" };
-    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
-        if (ctl_alarm_message(json_object_get(member, "status"), causes[i]) == NULL)
-            continue;
-        text_addf(to, "Resolve its alarm %s, which is the cause.", causes[i]);
+    return json_text_at_path(member, "status.pgvigil.reason");
+}
+
+static const char *alarm_that_explains(const json_t *member)
+{
+    static const char *const causes[] = {
+        "address-changed", "version-mismatch",  "manual-restore",
+        "start-failed",    "timeline-conflict", "reinit-required"
+    };
+    const json_t *status = json_object_get(member, "status");
+    for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
+        if (ctl_alarm_message(status, causes[i]) != NULL)
+            return causes[i];
+    return NULL;
+}
+
+const char *remedy_named_by(const json_t *member, struct text *to)
+{
+    /* These two describe a symptom, so the rule that waits knows better. */
+    static const char *const symptoms[] = { "replay-stalled", "operation-failed" };
+    const char *alarm = alarm_that_explains(member);
+    if (alarm == NULL && strstr(reason_of(member), "\"pgvigilctl ") != NULL) {
+        text_addf(to, "Follow its report: %s.", reason_of(member));
         return text_str(to);
     }
-    return general;
+    for (size_t i = 0; alarm == NULL && i < sizeof(symptoms) / sizeof(symptoms[0]); i++)
+        if (ctl_alarm_message(json_object_get(member, "status"), symptoms[i]) != NULL)
+            alarm = symptoms[i];
+    if (alarm == NULL)
+        return NULL;
+    text_addf(to, "Follow its alarm %s.", alarm);
+    return text_str(to);
+}
+
+const char *remedy_of_waiting(const json_t *member, struct text *to)
+{
+    if (remedy_named_by(member, to) == NULL)
+        text_addf(to, "It reports: %s. If that lasts, read its log.", reason_of(member));
+    return text_str(to);
 }
 
 const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX])

@@ -37,15 +37,18 @@ const json_t *check_require_primary_details(struct check *check);
 const json_t *check_require_measurement(struct check *check, const json_t *member);
 
 const char *name_of(const json_t *member);
+const char *reason_of(const json_t *member);
 bool is_running(const json_t *member);
 bool is_standby_leader(const json_t *member);
 bool is_primary(const json_t *member);
 /* The primary is the only member, and the only configured voter. */
 bool is_single_instance(const struct check *check);
 
-/* If an alarm explains why the member is down or does not stream, returns a remedy that refers to
- * it, written to `to`. Otherwise returns `general`. */
-const char *remedy_of_cause(const json_t *member, const char *general, struct text *to);
+/* Only a member knows why it is down, or does not stream or replay, so no check chooses a remedy for
+ * that. These write the member's own to `to`. If it has neither an alarm nor a reason that names a
+ * command, the first returns NULL, and the second quotes the reason. */
+const char *remedy_named_by(const json_t *member, struct text *to);
+const char *remedy_of_waiting(const json_t *member, struct text *to);
 
 json_t *printable(const char *text);
 

@@ -26,7 +26,7 @@ static void check_recent_crash(struct check *check, const json_t *member)
 static void check_data_member(struct check *check, const json_t *member)
 {
     const char *name = name_of(member);
-    auto_text struct text cause = text_new(LIMIT_REASON);
+    auto_text struct text remedy = text_new(LIMIT_LOG_LINE);
     if (json_is_false(json_at_path(member, "status.details.guard_connected")))
         check_add_finding(
             check,
@@ -35,17 +35,11 @@ static void check_data_member(struct check *check, const json_t *member)
                               "is running." },
             "the sidecar of %s is not connected to its guard", name);
     if (!is_running(member))
-        check_add_finding(
-            check,
-            (struct finding){
-                LEVEL_WARNING, "postgres-down", name,
-                remedy_of_cause(member,
-                                "Wait if it is starting or cloning; otherwise see the member's "
-                                "alarms and its PostgreSQL log.",
-                                &cause) },
-            "PostgreSQL on %s is not ready (state: %s): %s", name,
-            json_text_at_path(member, "status.state"),
-            json_text_at_path(member, "status.pgvigil.reason"));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "postgres-down", name,
+                                            remedy_of_waiting(member, &remedy) },
+                          "PostgreSQL on %s is not ready (state: %s): %s", name,
+                          json_text_at_path(member, "status.state"), reason_of(member));
     const char *unchecked = json_text_at_path(member, "status.pgvigil.unchecked");
     if (unchecked[0] != '\0')
         check_add_finding(
@@ -159,33 +153,17 @@ static const char *leader_key_holder(const struct check *check)
     return NULL;
 }
 
-/* A failover needs a member with data. Those without know best what helps instead. */
+/* Each member knows what keeps it from leading, and whether a failover to it would lose commits. */
 static const char *remedy_without_primary(const struct check *check, struct text *to)
 {
-    const char *advice = NULL;
     size_t i;
     json_t *member;
-    text_add(
-        to,
-        "Restore the etcd quorum if it is lost, then start the former primary or its synchronous standby.");
-    json_array_foreach (check->members, i, member) {
-        if (json_at_path(member, "status") == NULL || json_true_at(member, "witness"))
-            continue;
-        if (!text_equal(json_text_at_path(member, "status.role"), "uninitialized")) {
-            text_add(
-                to,
-                " \"pgvigilctl failover --candidate NAME\" promotes another standby and can lose commits.");
-            return text_str(to);
-        }
-        advice = json_text_at_path(member, "status.pgvigil.reason");
-    }
-    if (advice != NULL) {
-        text_clear(to);
-        text_addf(
-            to,
-            "No member that answers has data. Restore the etcd quorum if it is lost, and follow their report: %s.",
-            advice);
-    }
+    if (count_responding_members(check->members) < json_array_size(check->members))
+        text_add(to, "Start the members that do not answer. ");
+    text_add(to, "Follow the members' reports.");
+    json_array_foreach (check->members, i, member)
+        if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
+            text_addf(to, " %s reports: %s.", name_of(member), reason_of(member));
     return text_str(to);
 }
 
@@ -202,17 +180,11 @@ static void report_no_primary(struct check *check)
             "the leader %s does not answer", leader);
         return;
     }
-    auto_text struct text reasons = text_new(LIMIT_FILE), remedy = text_new(LIMIT_FILE);
-    size_t i;
-    json_t *member;
-    json_array_foreach (check->members, i, member)
-        if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
-            text_addf(&reasons, "; %s reports: %s", name_of(member),
-                      json_text_at_path(member, "status.pgvigil.reason"));
+    auto_text struct text remedy = text_new(LIMIT_FILE);
     check_add_finding(check,
                       (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
                                         remedy_without_primary(check, &remedy) },
-                      "no member that answers is running as primary%s", text_str(&reasons));
+                      "no member that answers is running as primary");
 }
 
 static bool may_fail_over_to(const json_t *member)
@@ -351,7 +323,7 @@ static void add_restart_remedy(const struct check *check, const json_t *member, 
             name_of(other));
         return;
     }
-    if (json_true_at(check->survey, "kubernetes"))
+    if (json_true_at(check->survey, "kubernetes") && !json_true_at_path(member, "status.pause"))
         text_add(to,
                  "The controller restarts it for the Helm value postgresql.parameters, so put the "
                  "setting there; \"pgvigilctl rollout\" shows the progress.");

@@ -94,39 +94,15 @@ void check_sync_standby(struct check *check)
             "only %" PRId64 " of %" PRId64 " standbys are synchronous", n, wanted);
 }
 
-static const char await_delay[] =
-    "It streams again when it has replayed its WAL. Wait, or lower its recovery_min_apply_delay.";
-
-static bool replays_with_delay(const json_t *member)
+static const char *remedy_for_not_streaming(const struct check *check, const json_t *standby,
+                                            struct text *to)
 {
-    return json_true_at_path(member, "status.pgvigil.replay_delayed");
-}
-
-static void report_not_streaming(struct check *check, const json_t *standby)
-{
-    auto_text struct text remedy = text_new(LIMIT_FILE), cause = text_new(LIMIT_REASON);
-    const char *state = json_text_at_path(standby, "status.state");
+    const json_t *primary = json_object_get(check->primary, "status");
     if (json_at_path(standby, "status") == NULL)
-        text_add(&remedy, "Start the member or repair its network.");
-    else if (json_true_at(json_at_path(check->survey, "etcd.stopped"), name_of(standby)))
-        text_addf(&remedy, "Run \"pgvigilctl start %s\" when it may run again.", name_of(standby));
-    else if (ctl_alarm_message(json_object_get(check->primary, "status"), "postgres-stalled") !=
-             NULL)
-        text_add(&remedy, "Resolve the primary's alarm postgres-stalled, which may be the cause.");
-    else if (json_true_at_path(standby, "status.pause") &&
-             (text_equal(state, "stopped") || text_equal(state, "crashed")))
-        text_addf(&remedy, "In a pause, start it with \"pgvigilctl restart %s\".",
-                  name_of(standby));
-    else if (replays_with_delay(standby))
-        text_add(&remedy, await_delay);
-    else
-        text_addf(&remedy,
-                  "See its PostgreSQL log. If it cannot catch up, run \"pgvigilctl reinit %s\".",
-                  name_of(standby));
-    check_add_finding(check,
-                      (struct finding){ LEVEL_WARNING, "not-streaming", name_of(standby),
-                                        remedy_of_cause(standby, text_str(&remedy), &cause) },
-                      "%s is not streaming from %s", name_of(standby), name_of(check->primary));
+        return "Start the member or repair its network.";
+    if (ctl_alarm_message(primary, "postgres-stalled") != NULL && is_running(standby))
+        return "Resolve the primary's alarm postgres-stalled, which may be the cause.";
+    return remedy_of_waiting(standby, to);
 }
 
 /* Adds a finding if the standby lags or does not stream. Returns its replay lag in bytes. */
@@ -138,18 +114,24 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
     int64_t replay = json_int_at_path(link, "replay_lag"),
             flush = json_int_at_path(link, "flush_lag");
     int64_t failover_limit = json_int_at_path(details, "settings.maximum_lag_on_failover");
-    auto_text struct text cause = text_new(LIMIT_REASON);
-    const char *remedy =
-        "If the lag does not shrink, check the standby's disk and network, and queries that block replay.";
-    const struct finding lagging = { LEVEL_WARNING, "lagging", name,
-                                     remedy_of_cause(standby, remedy, &cause) };
+    auto_text struct text own = text_new(LIMIT_LOG_LINE), remedy = text_new(LIMIT_LOG_LINE);
+    const char *named = remedy_named_by(standby, &own);
+    const struct finding lagging = {
+        LEVEL_WARNING, "lagging", name,
+        named != NULL
+            ? named
+            : "If the lag does not shrink, check the standby's disk and network, and queries that block replay."
+    };
     if (json_true_at_path(standby, "status.xlog.paused"))
         check_add_finding(check,
                           (struct finding){ LEVEL_WARNING, "replay-paused", name,
-                                            "Run SELECT pg_wal_replay_resume() on it." },
+                                            remedy_of_waiting(standby, &remedy) },
                           "WAL replay is paused on %s", name);
     else if (json_at_path(link, "replay_lag") == NULL && !json_true_at(link, "streaming"))
-        report_not_streaming(check, standby);
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "not-streaming", name,
+                                            remedy_for_not_streaming(check, standby, &remedy) },
+                          "%s is not streaming from %s", name, name_of(check->primary));
     else if (json_at_path(link, "replay_lag") == NULL)
         check_add_finding(
             check, (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
@@ -172,20 +154,17 @@ void check_lag(struct check *check)
     if (details == NULL)
         return;
     char size[SIZE_TEXT_MAX];
+    auto_text struct text remedy = text_new(LIMIT_LOG_LINE);
     int64_t most = -1;
     size_t i;
     json_t *member;
     if (is_standby_leader(check->primary) &&
         json_at_path(check->primary, "status.replication_state") == NULL)
-        check_add_finding(
-            check,
-            (struct finding){
-                LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),
-                replays_with_delay(check->primary)
-                    ? await_delay
-                    : "Check standby_cluster, the remote server's pg_hba.conf and slot, "
-                      "and this member's PostgreSQL log." },
-            "the standby leader %s receives no WAL", name_of(check->primary));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "remote-not-streaming",
+                                            name_of(check->primary),
+                                            remedy_of_waiting(check->primary, &remedy) },
+                          "the standby leader %s receives no WAL", name_of(check->primary));
     json_array_foreach (check->members, i, member) {
         if (member == check->primary || json_true_at(member, "witness"))
             continue;

@@ -180,12 +180,15 @@ static void report_replay_paused(const struct postgres *postgres, struct pg_fact
 {
     if (facts->last_error[0] != '\0' || !facts->queryable || !facts->paused)
         return;
-    text_copy(facts->last_error, sizeof(facts->last_error),
-              postgres_replay_paused_for_restart(postgres)
-                  ? "replay is paused because the primary has higher parameter settings than "
-                    "this standby; a restart applies them"
-                  : "replay is paused by request or at a recovery target; run SELECT "
-                    "pg_wal_replay_resume() to continue");
+    if (postgres_replay_paused_for_restart(postgres))
+        snprintf(facts->last_error, sizeof(facts->last_error),
+                 "replay is paused because the primary has higher parameter settings than this "
+                 "standby, and a restart applies them; in a pause, run \"pgvigilctl restart %s\"",
+                 postgres->server.config->name);
+    else
+        text_copy(facts->last_error, sizeof(facts->last_error),
+                  "replay is paused by request or at a recovery target; run SELECT "
+                  "pg_wal_replay_resume() to continue");
 }
 
 /* Reports a standby that has not streamed for a long time. Only the server log has the cause, such

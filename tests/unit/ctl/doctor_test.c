@@ -314,6 +314,52 @@ START_TEST(no_clone_is_suggested_for_a_standby_that_is_not_at_fault)
 }
 END_TEST
 
+#define RESTART "run \\\"pgvigilctl restart b\\\""
+#define REASON(text) "reason: \"" text "\""
+#define STALLED "alarms: [{code: replay-stalled, message: m}]"
+#define NO_LINK "a: {status: {details: {replication: []}}}"
+
+static const struct {
+    const char *change, *code, *remedy;
+} waits[] = {
+    { STATUS("b", "xlog: {paused: true}, pgvigil: {" REASON(RESTART) "}"), "replay-paused",
+      "pgvigilctl restart b" },
+    { STATUS("b", "xlog: {paused: true}, pgvigil: {" REASON(RESTART) ", " STALLED "}"),
+      "replay-paused", "pgvigilctl restart b" },
+    { STATUS("b", "xlog: {paused: true}, pgvigil: {alarms: [{code: operation-failed}]}"),
+      "replay-paused", "alarm operation-failed" },
+    { STATUS("b", "xlog: {paused: true}, pgvigil: {reason: why}"), "replay-paused", "why" },
+    { "members: {" NO_LINK ", b: {status: {pgvigil: {reason: why}}}}", "not-streaming", "why" },
+    { "members: {" NO_LINK ", b: {status: {pgvigil: {" STALLED "}}}}", "not-streaming",
+      "alarm replay-stalled" },
+    { STATUS("b", "state: stopped, pgvigil: {" REASON(RESTART) "}"), "postgres-down",
+      "pgvigilctl restart b" },
+    { STATUS("b", "state: stopped, pgvigil: {" REASON(RESTART) ", alarms: [{code: start-failed}]}"),
+      "postgres-down", "alarm start-failed" },
+    { STATUS("a", "role: standby_leader, pgvigil: {reason: why}"), "remote-not-streaming", "why" },
+    { STATUS("a", "state: stopped, pgvigil: {reason: why}"), "no-primary", "a reports: why" },
+};
+
+START_TEST(a_member_that_waits_gives_its_own_remedy)
+{
+    static const char *const guesses[] = { "pg_wal_replay_resume", "pgvigilctl reinit",
+                                           "pgvigilctl failover" };
+    auto_json json_t *report = report_after(waits[_i].change);
+    const char *remedy = "";
+    size_t i, j;
+    json_t *check, *finding;
+    json_array_foreach (json_at_path(report, "checks"), i, check)
+        json_array_foreach (json_at_path(check, "findings"), j, finding)
+            if (text_equal(json_string_at(finding, "code"), waits[_i].code))
+                remedy = json_string_or_empty(finding, "remedy");
+    ck_assert_msg(strstr(remedy, waits[_i].remedy) != NULL, "the remedy is: %s", remedy);
+    auto_text struct text text = text_new(LIMIT_FILE);
+    doctor_write(&text, report, CTL_PRETTY);
+    for (i = 0; i < sizeof(guesses) / sizeof(guesses[0]); i++)
+        ck_assert_ptr_null(strstr(text_str(&text), guesses[i]));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("doctor");
@@ -323,6 +369,8 @@ int main(void)
     tcase_add_loop_test(tcase, every_format_keeps_control_characters_out, 0, CTL_YAML + 1);
     tcase_add_loop_test(tcase, advice_does_not_fail, 0, CTL_YAML + 1);
     tcase_add_loop_test(tcase, no_clone_is_suggested_for_a_standby_that_is_not_at_fault, 0, 2);
+    tcase_add_loop_test(tcase, a_member_that_waits_gives_its_own_remedy, 0,
+                        (int)(sizeof(waits) / sizeof(waits[0])));
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
