@@ -195,6 +195,20 @@ const char *ctl_member_url(const json_t *member)
     return json_string_or_empty(member, "api_url");
 }
 
+bool ctl_report_if_pause_holds_leader(struct ctl *ctl, const struct ctl_cluster *cluster)
+{
+    enum { STATUS_MS = 3000 };
+    if (!cluster->pause || cluster->leader == NULL)
+        return false;
+    auto_json json_t *status =
+        ctl_get_json(ctl, ctl_member_url(ctl_cluster_leader(cluster)), REST_PATRONI, STATUS_MS);
+    if (!text_equal(json_text_at_path(status, "pgvigil.rule"), "pause"))
+        return false;
+    ctl_fail("the leader %s reports: %s", cluster->leader,
+             json_text_at_path(status, "pgvigil.reason"));
+    return true;
+}
+
 bool ctl_member_is_up(const json_t *member)
 {
     const char *state = json_string_or_empty(member, "state");

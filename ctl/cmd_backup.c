@@ -242,6 +242,13 @@ static bool find_leader(struct backup_progress *progress)
     return true;
 }
 
+static bool pause_prevents_backup(struct ctl *ctl)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    return ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK &&
+           ctl_report_if_pause_holds_leader(ctl, &cluster);
+}
+
 /* Requests the backup. A repeat carries the first request's time, so it causes no second backup. */
 static int submit_backup_request(struct backup_progress *progress)
 {
@@ -255,6 +262,8 @@ static int submit_backup_request(struct backup_progress *progress)
         progress->answered_at = clock_mono();
         print_if_changed(progress, "Waiting for another requested backup");
     }
+    if (status == 503 && pause_prevents_backup(progress->ctl))
+        return CTL_FAILED;
     if (status == 0 || status == 409 || status == 503)
         return ONGOING;
     if (status != 202)

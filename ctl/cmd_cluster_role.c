@@ -125,7 +125,9 @@ static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluste
     if (leader_has_new_role(cluster, change) && already_done)
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
-        return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
+        return ctl_fail("Cluster is paused, demotion is not possible; run \"pgvigilctl resume\"");
+    if (ctl_report_if_pause_holds_leader(ctl, cluster))
+        return CTL_FAILED;
     if (demotes && !may_demote(ctl, ctl_cluster_leader(cluster), change->section))
         return CTL_FAILED;
     puts("Current cluster topology");

@@ -265,6 +265,9 @@ int ctl_cmd_restore(struct ctl *ctl)
         print_expiring_backups(ctl, ctl_cluster_leader(&cluster));
     if (ctl->args.cancel || ctl->args.finish)
         return cancel_or_finish(ctl, ctl_member_url(member));
+    /* A leader whose server is down would report only that. */
+    if (cluster.pause)
+        return ctl_fail("the cluster is paused; run \"pgvigilctl resume\"");
     auto_json json_t *body = request_body(&ctl->args);
     if (body == NULL)
         return ctl_fail("the target is not valid UTF-8");

@@ -63,6 +63,16 @@ static void print_progress(const struct rollout *rollout, char *last_line, size_
     (void)text_copy(last_line, size, text_str(&line));
 }
 
+/* The key can be older than a resume. With a revision, this is Helm's hook, whose upgrade may itself
+ * end the pause. */
+static bool waits_for_resume(const struct rollout *rollout)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    return rollout->ctl->args.n_names == 0 &&
+           strstr(json_string_or_empty(rollout->value, "text"), "paused") != NULL &&
+           ctl_cluster_load(rollout->ctl, &cluster, NULL) == ERR_OK && cluster.pause;
+}
+
 static int follow_rollout(struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
@@ -80,6 +90,8 @@ static int follow_rollout(struct rollout *rollout)
             return CTL_OK;
         if (!args->wait)
             return CTL_FAILED;
+        if (waits_for_resume(rollout))
+            return ctl_fail("the rollout goes on only after \"pgvigilctl resume\"");
         if (!mono_before(clock_mono(), end))
             return ctl_fail("the rollout did not complete within %s s", args->timeout);
         loop_run_for(rollout->ctl->loop, POLL_MS);

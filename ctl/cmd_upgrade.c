@@ -370,6 +370,9 @@ int ctl_cmd_upgrade(struct ctl *ctl)
     struct operation unfinished;
     if (!ctl->args.check && find_unfinished_upgrade(ctl, ctl_member_url(leader), &unfinished))
         return ctl_upgrade_wait(ctl, &cluster, ctl_member_url(leader), &unfinished, NULL);
+    /* The leader would refuse too, but only after the rehearsal. */
+    if (cluster.pause && !ctl->args.check && !is_upgraded(ctl))
+        return ctl_fail("the cluster is paused; run \"pgvigilctl resume\"");
     long hold_s = find_hold_s(ctl, ctl_member_url(leader));
     int status = rehearse(ctl, &cluster, hold_s, &rehearsal);
     if (rehearsal == NULL || json_int_at(rehearsal, "from") == json_int_at(rehearsal, "to"))

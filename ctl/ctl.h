@@ -163,6 +163,8 @@ bool ctl_request_any_member(struct ctl *ctl, const struct ctl_cluster *cluster, 
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
 json_t *ctl_cluster_leader(const struct ctl_cluster *cluster); /* borrowed; NULL: none */
 const char *ctl_member_url(const json_t *member);              /* its api_url, or "" */
+/* Prints the leader's reason, and returns true, if a pause leaves its server down or unmanaged. */
+bool ctl_report_if_pause_holds_leader(struct ctl *ctl, const struct ctl_cluster *cluster);
 bool ctl_member_is_up(const json_t *member);
 bool ctl_member_leads(const json_t *member); /* as primary or standby leader */
 /* Prints the table of `list`. */

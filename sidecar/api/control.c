@@ -217,6 +217,14 @@ static bool needs_copy_of_remote(const struct api_state *state)
            alarm_active(&state->alarms, ALARM_TIMELINE_CONFLICT);
 }
 
+/* Nothing starts the leader's server in a pause, so there would be nothing to copy. */
+static bool pause_keeps_leader_down(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    return view->policy.pause && view_other_leads(view) && leader != NULL &&
+           (leader->member.state == MEMBER_STOPPED || leader->member.state == MEMBER_CRASHED);
+}
+
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
     static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
@@ -237,6 +245,11 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
         reinit_objection(state->view, leads || leaderless, reply.control.from_leader);
     if (objection != NULL)
         return reply_text(503, objection);
+    if (pause_keeps_leader_down(state->view))
+        return reply_textf(503,
+                           "the cluster is paused, and the leader's server is down; first run "
+                           "\"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
+                           state->view->dcs.leader);
     if (!reply.control.force && state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);
     return reply;
