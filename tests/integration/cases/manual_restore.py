@@ -39,7 +39,7 @@ def stays_untouched_until_reinit(context, node, fingerprint):
     assert f"pgvigilctl reinit {node.name}" in alarm
     assert list(node.alarms()) == ["manual-restore"]
     assert "reinit" not in node.rest("/patroni")[1]["pgvigil"]["reason"]
-    assert "cannot catch up" not in node.ctl("doctor", ok=False)
+    assert "its alarm manual-restore" in node.ctl("doctor", ok=False)
     node.ctl("reinit", node.name, "--force")
     cluster.wait_sync(120, standby=node)
     wait_for("the alarm clears", lambda: "manual-restore" not in node.alarms(), 20)

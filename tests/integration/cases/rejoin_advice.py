@@ -45,7 +45,7 @@ def stopped_in_pause(context):
     primary, standby = roles(cluster)
     primary.ctl("pause", "--wait")
     kill_postmaster(standby)
-    wait_for("the advice", lambda: "In a pause, start it" in doctor(primary), 30, 1)
+    wait_for("the advice", lambda: f"pgvigilctl restart {standby}" in doctor(primary), 30, 1)
     assert "reinit" not in doctor(primary)
     primary.ctl("restart", "--force", standby.name)
     primary.ctl("resume", "--wait")
