@@ -396,6 +396,8 @@ static char *render_conf(const struct conf_input *input)
              "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
         add_upstream_comment(&conf, input);
+    if (input->role->held_on != 0)
+        text_addf(&conf, CONF_CRASHED_ON "%u\n", input->role->held_on);
     text_addf(&conf, "# reached at: %s %d\n", input->paths->local_host, input->paths->port);
     text_add(&conf, "include ");
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");

@@ -9,7 +9,8 @@
 
 enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 
-/* How release 0.6.0 marks a held server. */
+/* How release 0.6.0 marks a held server. It is written too, because a rewrite of the file must not
+ * erase the only mark of such a volume. */
 #define CONF_CRASHED_ON "# crashed as primary on timeline: "
 
 struct conf_state {

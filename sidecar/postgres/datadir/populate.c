@@ -139,8 +139,8 @@ static bool is_staged(const struct pg_paths *paths)
 
 const char *populate_result_path(const struct pg_paths *paths)
 {
-    if (is_staged(paths)) /* after a command with keep_data, the data directory has the old data */
-        return has_marker(paths) ? NULL : paths->staging_data;
+    if (is_staged(paths))
+        return paths->staging_data;
     bool complete = file_exists_in(paths->data, "PG_VERSION") &&
                     file_exists_in(paths->data, "global/pg_control");
     return complete && has_marker(paths) ? paths->data : NULL;
@@ -167,6 +167,14 @@ static enum err_code move_staged_entries(const struct pg_paths *paths, struct er
     return code == ERR_OK ? staging_remove(paths, err) : code;
 }
 
+/* Clears the data directory after a command has populated the staging directory. Linked directories
+ * are kept, because the new data may link to the same ones as the old. */
+static enum err_code clear_for_staged_data(const struct pg_paths *paths, struct err *err)
+{
+    enum err_code code = remove_contents(paths, err);
+    return code == ERR_OK ? marker_remove(paths, err) : code;
+}
+
 /* Makes the new data durable. Afterwards it is either in the staging directory, or in the data
  * directory with the marker file present. */
 static enum err_code persist_new_data(const struct pg_paths *paths, struct err *err)
@@ -176,10 +184,13 @@ static enum err_code persist_new_data(const struct pg_paths *paths, struct err *
     if (result == NULL)
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
                        paths->data);
-    if (!by_command)
-        return paths->fixed ? move_staged_entries(paths, err) : ERR_OK;
-    enum err_code code = data_sync(result, err); /* a command may not have synced */
-    return code == ERR_OK ? staging_remove(paths, err) : code;
+    enum err_code code = by_command ? data_sync(result, err) : ERR_OK; /* it may not have synced */
+    if (code != ERR_OK)
+        return code;
+    if (!is_staged(paths))
+        return staging_remove(paths, err);
+    code = by_command ? clear_for_staged_data(paths, err) : ERR_OK;
+    return code == ERR_OK && paths->fixed ? move_staged_entries(paths, err) : code;
 }
 
 enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err)

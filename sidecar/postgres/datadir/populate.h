@@ -4,8 +4,9 @@
  *
  * PostgreSQL's programs write to the staging directory, which is then renamed, or moved entry by
  * entry if the data directory cannot be renamed. A user's command writes to the data directory
- * itself, as in Patroni. The marker file (marker.h) exists during every change in the data directory
- * itself. Thread pool only, and only with the lock (G3). */
+ * itself, as in Patroni, or to the staging directory, as earlier versions required. The marker file
+ * (marker.h) exists during every change in the data directory itself. Thread pool only, and only
+ * with the lock (G3). */
 #include "sidecar/postgres/datadir/paths.h"
 
 enum populate_mode {

@@ -255,7 +255,7 @@ START_TEST(a_half_moved_clone_is_not_started_without_its_marker)
 }
 END_TEST
 
-START_TEST(a_command_that_fills_the_staging_directory_fails)
+START_TEST(a_command_may_still_fill_the_staging_directory)
 {
     bool kept = false;
     open_place(PLAIN);
@@ -264,8 +264,9 @@ START_TEST(a_command_that_fills_the_staging_directory_fails)
     ck_assert_int_eq(populate_discard_data(&place, true, &kept, NULL), ERR_OK);
     ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_OK);
     make_cluster("data.new/data");
-    ck_assert_int_eq(populate_finish_clone(&place, NULL), ERR_NOT_FOUND);
-    ck_assert_int_ne(look(), DATA_DIR_VALID);
+    ck_assert_int_eq(populate_finish_clone(&place, NULL), ERR_OK);
+    ck_assert(!file_exists("data/old"));
+    expect_clean(DATA_DIR_VALID);
 }
 END_TEST
 
@@ -347,7 +348,7 @@ int main(void)
     tcase_add_test(tests, data_that_were_moved_back_outweigh_the_marker);
     tcase_add_test(tests, discarding_keeps_the_directory_and_recovered_files);
     tcase_add_test(tests, a_half_moved_clone_is_not_started_without_its_marker);
-    tcase_add_test(tests, a_command_that_fills_the_staging_directory_fails);
+    tcase_add_test(tests, a_command_may_still_fill_the_staging_directory);
     tcase_add_test(tests, the_spool_of_a_fixed_directory_needs_no_quotes);
     tcase_add_test(tests, trust_is_added_once_and_leaves_no_trace);
     tcase_add_loop_test(tests, an_unreadable_state_directory_does_not_empty_the_data, 0, KINDS);
