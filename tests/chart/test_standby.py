@@ -90,6 +90,8 @@ def test_standby_refusals(release):
         (standby(auth={"secret": "s", "username": 'a" all trust'}), "username"),
         (standby(tls={"sslmode": "verify-ca"}), "caSecret"),
         (standby(tls={}), "sslmode=prefer"),
+        ({"standbyCluster": {"enabled": False, "host": "other"}}, "sslmode=prefer"),
+        ({"standbyCluster": {"auth": {"secret": "s"}}}, "sslmode=prefer"),
         ({"standbyCluster": {"auth": {"secret": "s"}}, "settings": {"standby_cluster": {"host": "x"}}}, "prefer"),
         ({**standby(), "settings": {"standby_cluster": {"host": "x"}}}, "settings.standby_cluster"),
     ):
@@ -100,9 +102,3 @@ def test_an_unverified_remote_is_a_choice(release):
     logins = local_file(render(release, standby(tls={"sslmode": "prefer"})))["postgresql"]["authentication"]
     assert logins["remote"]["sslmode"] == "prefer"
     render(release, {"standbyCluster": {"enabled": True, "restoreCommand": "cp /a/%f %p", "auth": {"secret": "s"}}})
-
-
-def test_a_promotion_needs_no_ca(release):
-    """Argo CD renders every revision as an installation. A later demotion must still verify the remote."""
-    promoted = render(release, {"standbyCluster": {"enabled": False, "host": "old"}})
-    assert local_file(promoted)["postgresql"]["authentication"]["remote"]["sslmode"] == "verify-full"

@@ -385,7 +385,8 @@ def test_superuser_without_tls_reaches_no_trust_line(release):
     trust, own = "host all all 10.0.0.0/8 trust", "host all postgres ::1/128 md5"
     assert rules(trust) == ["hostssl all postgres all scram-sha-256", "hostnossl all postgres,rewinder all reject",
                             trust]
-    assert rules(own, trust) == [own, "host all postgres 10.0.0.0/8 scram-sha-256", trust]
+    assert rules(own, trust) == ["hostnossl all rewinder all reject", own,
+                                 "host all postgres 10.0.0.0/8 scram-sha-256", trust]
 
 
 def test_existing_secret(release):

@@ -49,7 +49,12 @@
      superuser, but not waive its password: a trust or ident line that matches it is preceded by one that asks for it. */}}
 {{- define "pgvigil.clientHba" -}}
 {{- $lines := .root.Values.postgresql.hba | default (list (printf "%s all all all %s" .type (include "pgvigil.hbaPassword" .root))) }}
-{{- if include "pgvigil.ownSuperuserRule" .root }}[
+{{- $own := include "pgvigil.ownSuperuserRule" .root }}
+{{- /* Without TLS, these roles would pass their hostssl lines. */}}
+{{- if and (eq .type "hostssl") (regexMatch "trust|ident" (join " " $lines)) }}
+{{- $lines = printf "hostnossl all %s all reject" (ternary "postgres,rewinder" "rewinder" (empty $own)) | prepend $lines }}
+{{- end }}
+{{- if $own }}[
 {{- range $number, $text := $lines }}
 {{- if $number }},{{ end }}
 {{- if or (contains "trust" $text) (contains "ident" $text) }}
@@ -66,9 +71,6 @@
 {{- toJson $text }}
 {{- end }}]
 {{- else }}
-{{- if and (eq .type "hostssl") (regexMatch "trust|ident" (join " " $lines)) }}
-{{- $lines = prepend $lines "hostnossl all postgres,rewinder all reject" }}
-{{- end }}
 {{- printf "%s all postgres all %s" .type (include "pgvigil.hbaPassword" .root) | prepend $lines | toJson }}
 {{- end }}
 {{- end }}

@@ -143,10 +143,10 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{- include "pgvigil.refuseUnverifiedRemote" . }}
 {{- end }}
 
-{{/* An upgrade that leaves or makes the release a primary is not refused, because a promotion may be urgent. */}}
+{{/* A primary site is refused too, because a command can demote it, and may have. */}}
 {{- define "pgvigil.refuseUnverifiedRemote" -}}
 {{- $values := .Values.standbyCluster | default dict }}
-{{- $connects := or (and $values.host (or $values.enabled (include "pgvigil.isNew" .)))
+{{- $connects := or $values.host (and ($values.auth).secret (not $values.restoreCommand))
     (and (include "pgvigil.standbyLogins" .) (kindIs "map" .Values.settings.standby_cluster) .Values.settings.standby_cluster.host) }}
 {{- if and $connects (not ($values.tls).caSecret) (not ($values.tls).sslmode) }}
 {{- fail "standbyCluster.tls: the remote would get the replication login without being verified. Set standbyCluster.tls.caSecret to a Secret with its CA. To connect unverified, as releases before 1.2.0 did, set standbyCluster.tls.sslmode=prefer" }}
