@@ -16,6 +16,7 @@
 #include "settings/standby_cluster.h"
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/act/txn_wire.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/remote/other_timelines.h"
 #include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/remote/remote.h"
@@ -131,7 +132,7 @@ static struct dcs_txn *begin_write(struct remote_key *remote, const char *unchan
 
 static bool write_copy(struct remote_key *remote, const struct view *view)
 {
-    bool obsolete = remote->merged != NULL && promotion_is_done(view);
+    bool obsolete = remote->merged != NULL && takeover_is_done(view);
     if (remote->wanted == NULL && !obsolete)
         return false;
     struct dcs_txn *txn = begin_write(remote, KEY_CONFIG, remote->config_revision);

@@ -9,6 +9,7 @@
 #include "cluster/rest.h"
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/remote/promotion.h"
@@ -464,7 +465,7 @@ static struct reply validate_accept_loss(const struct api_state *state,
     static const char *const none[] = { NULL };
     struct reply reply = reply_with_control_request(API_ACCEPT_LOSS);
     if (has_unknown_key(request, none, &reply) ||
-        (state->view != NULL && promotion_is_pending(state->view)))
+        (state->view != NULL && takeover_is_pending(state->view)))
         return reply;
     return reply_text(409, "no promotion of this member is pending");
 }

@@ -1,5 +1,6 @@
 #include "tests/sim/site_promotion.h"
 
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/remote/remote.h"
 #include "tests/sim/site_archive.h"
@@ -50,7 +51,7 @@ void site_promotion_after_cycle(struct sim *sim, int i)
     const struct view *view = &node->view;
     sim->counters.situation[SITUATION_TIMELINE_GIVEN_UP] += view->memory.promotion.given_up != 0;
     if (dcs_now(sim)->config.setting[SETTING_STANDBY_CLUSTER] != SITE_PROMOTING ||
-        !promotion_is_done(view) || sim->now_us - node->copy_deleted_us < MS(500))
+        !takeover_is_done(view) || sim->now_us - node->copy_deleted_us < MS(500))
         return;
     node->copy_deleted_us = sim->now_us;
     operator_put(sim, TXN_CONFIG,

@@ -23,6 +23,9 @@ static const char archive_is_withheld[] =
     "the last leader, or restore a backup to keep the archived commits. \"pgvigilctl failover "
     "--candidate MEMBER\" gives up all commits since the crash";
 
+static const char last_leader_is_unmanaged[] =
+    "the previous leader's server is running without its sidecar; start that sidecar, or stop the server";
+
 enum { VOTES_TIMEOUT_MS = 2000, READ_FILES_MS = 3000 };
 
 static int compare_u64(uint64_t a, uint64_t b)
@@ -265,8 +268,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
     if (unmanaged_last_leader_runs(view) && !takeover_is_requested(view))
-        return "the previous leader's server is running without its sidecar; start that sidecar, "
-               "or stop the server";
+        return last_leader_is_unmanaged;
     if (is_restored_and_not_in_failsafe(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
@@ -338,25 +340,46 @@ static bool decide_wait_for_votes(const struct view *view, struct decision *deci
 
 #define PAUSED "no leader: the cluster is paused; "
 
-/* A failover accepts any loss, so only a member that has every commit advises one without saying so. */
+/* Would a failover to this eligible member keep every commit? It skips a voter that is silent. */
+static bool failover_loses_nothing(const struct view *view)
+{
+    const struct sync_state *sync = &view->dcs.sync;
+    if (!sync_mode_is_active(sync))
+        return !cluster_kind(view)->leader_is_primary || takeover_is_of_intact_primary(view);
+    size_t running = names_has(&sync->standbys, view->self);
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        running += peer->has_key && view_peer_is_running(peer) &&
+                   names_has(&sync->standbys, peer->member.name);
+    }
+    return vote_count_missing(view) == 0 || running == sync->standbys.n;
+}
+
+/* A failover accepts any loss and overrules suspended fencing, so the advice says what it risks. */
 static bool decide_wait_in_pause(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    const char *last = view->dcs.holder.name;
-    bool may_lag = cluster_kind(view)->leader_is_primary && !sync_mode_is_active(&view->dcs.sync) &&
-                   last[0] != '\0' && strcmp(last, view->self) != 0;
+    const struct peer *last = view_peer(view, view->dcs.holder.name);
+    bool may_restart = last != NULL && last->has_key && last->member.role == MEMBER_ROLE_DEMOTED;
+    const char *check = takeover_is_blocked(view) ? "once the last leader is surely down, " : "";
+    if (unmanaged_last_leader_runs(view))
+        return set_decision(decision, ACT_WAIT, PAUSED "%s", last_leader_is_unmanaged);
     if (!candidate_is_eligible(view, why))
-        return set_decision(decision, ACT_WAIT, PAUSED "%s", why);
-    if (may_lag)
         return set_decision(
             decision, ACT_WAIT,
             PAUSED
-            "run \"pgvigilctl restart %s\". If it is lost, accept the loss of its last commits with \"pgvigilctl failover --candidate %s\"",
-            last, view->self);
+            "this member cannot take over; see the other members, or run \"pgvigilctl resume\"");
+    if (failover_loses_nothing(view))
+        return set_decision(
+            decision, ACT_WAIT,
+            PAUSED
+            "%srun \"pgvigilctl failover --candidate %s\", or \"pgvigilctl resume\" to enable automatic failover",
+            check, view->self);
     return set_decision(
         decision, ACT_WAIT,
         PAUSED
-        "run \"pgvigilctl failover --candidate %s\", or \"pgvigilctl resume\" to enable automatic failover",
+        "run \"pgvigilctl %s%s\". Or %saccept the loss of any commits that this member lacks with \"pgvigilctl failover --candidate %s\"",
+        may_restart ? "restart " : "resume", may_restart ? last->member.name : "", check,
         view->self);
 }
 

@@ -24,7 +24,11 @@ static bool has_only_part_of_record(const struct peer *peer, lsn_t end)
 
 static lsn_t position_of(const struct peer *peer)
 {
-    return peer->answered ? peer->position : peer->member.receive_lsn;
+    const struct member *member = &peer->member;
+    if (peer->answered)
+        return peer->position;
+    return member->receive_lsn > member->xlog_location ? member->receive_lsn
+                                                       : member->xlog_location;
 }
 
 /* One lost response must not hide a running standby, so its member key counts instead. */
@@ -35,8 +39,8 @@ static bool is_ahead(const struct view *view, const struct peer *peer, lsn_t end
         return false;
     if (!peer->answered)
         return peer->has_key && view_peer_is_running(peer) &&
-               member->timeline == view->pg.timeline.tli && member->receive_lsn > end &&
-               lsn_ends_record(member->receive_lsn);
+               member->timeline == view->pg.timeline.tli && position_of(peer) > end &&
+               lsn_ends_record(position_of(peer));
     return has_this_history(view, peer) &&
            (peer->timeline.tli > view->pg.timeline.tli ||
             (peer->position > end && !has_only_part_of_record(peer, end)));
@@ -124,7 +128,8 @@ struct known_end {
 };
 
 /* Only the archive may have what this member has published and no standby has received. That counts
- * only while the pause lasts, because a failed check must not start an asynchronous failover. */
+ * only while the pause lasts, because a failed check must not start an asynchronous failover.
+ * Before the first checkpoint on a timeline, the check would always fail. */
 static struct known_end find_end_past_verified_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -134,8 +139,8 @@ static struct known_end find_end_past_verified_wal(const struct view *view)
         return (struct known_end){ NULL, LSN_NONE };
     const struct peer *ahead = find_member_ahead(view, end);
     lsn_t published = view->dcs.optime;
-    if (view->policy.pause && lsn_ends_record(published) && published > end &&
-        (ahead == NULL || published > position_of(ahead)))
+    if (view->policy.pause && !pg->down.just_promoted && lsn_ends_record(published) &&
+        published > end && (ahead == NULL || published > position_of(ahead)))
         return (struct known_end){ "/status", published };
     return ahead != NULL ? (struct known_end){ ahead->member.name, position_of(ahead) }
                          : (struct known_end){ NULL, LSN_NONE };

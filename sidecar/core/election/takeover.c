@@ -1,8 +1,8 @@
 #include "sidecar/core/election/takeover.h"
 
 #include "base/text.h"
+#include "sidecar/core/operations/journal.h"
 #include "sidecar/core/rejoin/history.h"
-#include "sidecar/core/remote/promotion.h"
 
 /* --- the request --- */
 
@@ -67,6 +67,20 @@ enum mandate takeover_mandate(const struct view *view)
     return view_failover_due(view) ? MANDATE_VOTE : MANDATE_NONE;
 }
 
+bool takeover_is_done(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    if (view_leader_is_primary(view))
+        return leader->member.role == MEMBER_ROLE_PRIMARY;
+    return view_self_leads(view) && view->pg.state == PG_UP && !view->pg.in_recovery;
+}
+
+bool takeover_is_pending(const struct view *view)
+{
+    return view->lease.owns_key && !takeover_is_done(view) &&
+           (view->policy.promoting || !view->policy.standby_cluster);
+}
+
 /* --- what the leader race has shown --- */
 
 bool takeover_is_of_intact_primary(const struct view *view)
@@ -107,7 +121,7 @@ void takeover_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
     const struct lease_holder *holder = &view->dcs.holder;
-    memory->loss_accepted &= !view->lease.owns_key || promotion_is_pending(view);
+    memory->loss_accepted &= !view->lease.owns_key || takeover_is_pending(view);
     if (view->policy.promoting && mono_diff(view->now, memory->raced_at) >= CONSENT_MS)
         memory->loss_accepted = false;
     memory->last_primary = text_equal(holder->name, view->self) && !view_other_leads(view) &&

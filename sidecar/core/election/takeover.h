@@ -29,6 +29,11 @@ enum mandate takeover_mandate(const struct view *view);
  * was requested after its loss overrules that. */
 bool takeover_is_blocked(const struct view *view);
 
+/* The cluster has a running primary. */
+bool takeover_is_done(const struct view *view);
+/* This member is about to be promoted, so an --accept-loss request applies to it. */
+bool takeover_is_pending(const struct view *view);
+
 /* /failover names this member. It comes from an administrator or from a leader that hands over. */
 bool takeover_is_named(const struct view *view);
 /* That request is also due. */

@@ -32,13 +32,16 @@ static bool starts_as_failover_candidate(const struct view *view)
     return takeover_is_requested(view) && !(unmanaged_server_seen(view) && view_other_leads(view));
 }
 
+static bool start_needs_repair(const struct view *view)
+{
+    return view_other_leads(view) && (admission_holds(view) || view->pg.down.was_primary ||
+                                      divergence_to_repair(view) == HISTORY_DIVERGED);
+}
+
 /* A restart that has begun is finished, whatever its cause, unless that would take a repair. */
 static bool finishes_restart(const struct view *view)
 {
-    if (!view->memory.owes_start || !view_other_leads(view))
-        return view->memory.owes_start;
-    return !admission_holds(view) && !view->pg.down.was_primary &&
-           divergence_to_repair(view) != HISTORY_DIVERGED;
+    return view->memory.owes_start && !start_needs_repair(view);
 }
 
 bool pause_start_is_requested(const struct view *view)
@@ -59,7 +62,7 @@ static bool leader_is_down(const struct view *view)
 /* These starts need something that nothing brings about in a pause, so a restart would only wait. */
 static bool decide_other_remedy(const struct view *view, struct decision *decision)
 {
-    bool is_empty = view->pg.dir == DATA_DIR_EMPTY && view_other_leads(view);
+    bool is_empty = view->pg.dir == DATA_DIR_EMPTY && !view->lease.owns_key;
     bool needs_leader = is_empty || view->pg.down.was_primary || admission_holds(view);
     if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
         view->requests.reinit)
@@ -72,7 +75,7 @@ static bool decide_other_remedy(const struct view *view, struct decision *decisi
     else if (is_empty)
         decision->refuses_restart = set_decision(
             decision, ACT_WAIT,
-            "the cluster is paused, so the empty data directory is not filled automatically; run \"pgvigilctl resume\" or \"pgvigilctl reinit %s\"",
+            "the cluster is paused, so the empty data directory is not filled automatically; run \"pgvigilctl resume\" or, once there is a leader, \"pgvigilctl reinit %s\"",
             view->self);
     return decision->refuses_restart;
 }
@@ -113,6 +116,9 @@ void pause_update_memory(struct view *view)
 {
     struct pause_memory *memory = &view->memory.pause;
     bool paused = view->policy.pause;
+    /* The data is then the administrator's, also once the leader changes. */
+    if (view->memory.owes_start && !view->guard.tree_alive && view->pg.dir != DATA_DIR_UNKNOWN)
+        view->memory.owes_start = view->pg.dir == DATA_DIR_VALID && !start_needs_repair(view);
     unmanaged_update_memory(view);
     memory->stays_down &= paused && !view->guard.tree_alive;
     memory->reclaims = paused && !view_other_leads(view) && !view->lease.owns_key &&

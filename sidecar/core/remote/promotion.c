@@ -4,6 +4,7 @@
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/conflict.h"
 #include "sidecar/core/remote/other_timelines.h"
@@ -183,20 +184,6 @@ bool promotion_wait_is_over(const struct view *view)
     return view->memory.promotion.cleared_for != 0;
 }
 
-bool promotion_is_done(const struct view *view)
-{
-    const struct peer *leader = view_peer(view, view->dcs.leader);
-    if (view_leader_is_primary(view))
-        return leader->member.role == MEMBER_ROLE_PRIMARY;
-    return view_self_leads(view) && view->pg.state == PG_UP && !view->pg.in_recovery;
-}
-
-bool promotion_is_pending(const struct view *view)
-{
-    return view->lease.owns_key && !promotion_is_done(view) &&
-           (view->policy.promoting || !view->policy.standby_cluster);
-}
-
 /* Gives up the timeline that recovery aims at, if any. That takes a restart (core/rules/restart_causes.c). */
 static bool awaits_restart(struct view *view)
 {
@@ -213,14 +200,14 @@ static bool awaits_restart(struct view *view)
 static void forget_given_up_timeline(struct view *view)
 {
     bool returned = view->drain.archive == ARCHIVE_HAS_MORE && !view->requests.accept_loss;
-    if (returned || !promotion_is_pending(view))
+    if (returned || !takeover_is_pending(view))
         view->memory.promotion.given_up = 0;
 }
 
 bool promotion_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
-    view->requests.accept_loss &= promotion_is_pending(view);
+    view->requests.accept_loss &= takeover_is_pending(view);
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
@@ -317,7 +304,7 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
 void promotion_notice(struct journal *journal, const struct view *view)
 {
     int64_t revision = view->dcs.config_mod_revision;
-    if (view->policy.promoting && !promotion_is_done(view) &&
+    if (view->policy.promoting && !takeover_is_done(view) &&
         journal_pending(journal, OPERATION_PROMOTE_CLUSTER, false) == NULL &&
         journal_at_revision(journal, revision) == NULL)
         (void)journal_begin(journal, OPERATION_PROMOTE_CLUSTER, "", revision);
@@ -344,7 +331,7 @@ void promotion_advance(const struct operation_cycle *cycle, struct journal_entry
 {
     const struct view *view = cycle->view;
     entry->acting = view_self_leads(view);
-    if (promotion_is_done(view))
+    if (takeover_is_done(view))
         end_with_primary(cycle, entry);
     else if (view->policy.standby_cluster && !view->policy.promoting)
         journal_end(cycle->journal, entry, OPERATION_CANCELED, "standby_cluster was set again");
@@ -357,7 +344,7 @@ void promotion_advance(const struct operation_cycle *cycle, struct journal_entry
 void promotion_advance_consent(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     struct view *view = cycle->view;
-    if (promotion_is_done(view) && view_self_leads(view)) {
+    if (takeover_is_done(view) && view_self_leads(view)) {
         end_with_primary(cycle, entry);
     } else if (!view->requests.accept_loss) {
         journal_end(cycle->journal, entry, entry->inherited ? OPERATION_LOST : OPERATION_CANCELED,

@@ -18,10 +18,6 @@
 bool promotion_update_memory(struct view *view);
 /* Returns true once the wait for WAL has ended, so that pgvigil/remote no longer applies here. */
 bool promotion_wait_is_over(const struct view *view);
-/* The cluster has a running primary. */
-bool promotion_is_done(const struct view *view);
-/* This member is about to be promoted, so an --accept-loss request applies to it. */
-bool promotion_is_pending(const struct view *view);
 /* Is this standby leader held back from promotion because that member has more WAL? */
 bool promotion_waits_for_member(const struct view *view, const char *name);
 

@@ -176,6 +176,6 @@ void restart_cause_update_memory(struct view *view, enum action running)
         return;
     if (runs) /* the plan may have ended before its stop, so it does not count */
         memory->restarted_for = 0;
-    if (runs || view->policy.stopped || view->pg.dir == DATA_DIR_EMPTY)
+    if (runs || view->policy.stopped)
         memory->owes_start = false;
 }

@@ -432,7 +432,6 @@ bool rule_wait_with_empty_data_dir(const struct view *view, struct decision *dec
 {
     if (!is_empty_without_leader_key(view))
         return false;
-    decision->refuses_restart = view->policy.pause && !view->requests.reinit;
     if (view->dcs.leader_exists)
         return set_decision(decision, ACT_WAIT,
                             "the data directory is empty; waiting until %s accepts "

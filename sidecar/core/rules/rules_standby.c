@@ -57,6 +57,23 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         pg->standby.upstream);
 }
 
+/* A requested restart does not wait for a race that only an administrator can end. But a last leader
+ * that runs again may be waiting for this member, and would pass it while it is down (V4). */
+static void answer_restart_request(const struct view *view, struct decision *decision)
+{
+    enum mandate mandate = takeover_mandate(view);
+    bool lasts = decision->race_blocked || mandate == MANDATE_NONE ||
+                 (mandate == MANDATE_VOTE && view->dcs.failover.age_ms > view->policy.ttl_ms);
+    const struct peer *last = view_peer(view, view->dcs.holder.name);
+    if (decision->action != ACT_WAIT || !lasts || !view->requests.restart)
+        return;
+    decision->refuses_restart =
+        last != NULL && last->has_key &&
+        (last->member.state == MEMBER_RUNNING || last->member.state == MEMBER_STARTING);
+    if (!decision->refuses_restart)
+        (void)restart_cause_decide(view, restart_cause(view), decision);
+}
+
 /* Competes for the vacant leader key, or votes. Some restarts come first. */
 bool rule_leader_race(const struct view *view, struct decision *decision)
 {
@@ -65,10 +82,7 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
         return false;
     (void)candidate_decide_leader_race(view, decision);
     candidate_disconnect_to_vote(view, decision);
-    /* A requested restart does not wait for a race that only an administrator can end. */
-    bool lasts = decision->race_blocked || takeover_mandate(view) == MANDATE_NONE;
-    if (decision->action == ACT_WAIT && lasts && view->requests.restart)
-        (void)restart_cause_decide(view, restart_cause(view), decision);
+    answer_restart_request(view, decision);
     if (decision->action == ACT_WAIT)
         (void)decide_upstream_reload(view, decision);
     return true;

@@ -104,7 +104,9 @@ START_TEST(a_paused_leader_checks_the_position_that_it_has_published)
     ck_assert_uint_eq(last_leader_required_lsn(&view), VIEW_LSN + 56);
     view.pg.down.wal_read = true;
     DECIDES(&view, "read-wal", ACT_RELEASE);
-    view.policy.pause = false;
+    view.pg.down.just_promoted = true;
+    ck_assert_uint_eq(last_leader_required_lsn(&view), view.dcs.confirmed_lsn);
+    view.policy.pause = view.pg.down.just_promoted = false;
     ck_assert_uint_eq(last_leader_required_lsn(&view), view.dcs.confirmed_lsn);
 }
 END_TEST

@@ -175,11 +175,38 @@ START_TEST(a_paused_standby_names_the_loss_that_its_failover_risks)
     SAYS(decision, "\"pgvigilctl failover --candidate a\"");
     ck_assert_ptr_null(strstr(decision.reason, "loss"));
     view.dcs.sync.standbys = view_names("c", NULL);
-    decision = DECIDES(&view, "race", ACT_WAIT);
-    SAYS(decision, "accept the loss");
+    ck_assert_ptr_null(strstr(decide(&view).reason, "failover"));
+    set_mode(QUORUM);
+    ck_assert_ptr_null(strstr(decide(&view).reason, "loss"));
+    view_edit_peer(&view, "c")->has_key = false;
+    decision = decide(&view);
+    SAYS(decision, "\"pgvigilctl resume\". Or accept the loss");
     set_mode(ASYNCHRONOUS);
-    decision = DECIDES(&view, "race", ACT_WAIT);
-    SAYS(decision, "\"pgvigilctl restart b\". If it is lost, accept the loss");
+    view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_DEMOTED;
+    decision = decide(&view);
+    SAYS(decision, "\"pgvigilctl restart b\". Or accept the loss");
+    view.dcs.holder.released = false;
+    view.dcs.holder.fencing_suspended = true;
+    decision = decide(&view);
+    SAYS(decision, "surely down");
+    view.pg.standby.streaming = view.memory.pause.leaderless = true;
+    view_edit_peer(&view, "b")->has_key = false;
+    decision = decide(&view);
+    SAYS(decision, "running without its sidecar");
+}
+END_TEST
+
+START_TEST(a_restart_hides_no_wal_from_a_last_leader_that_runs)
+{
+    enter_phase(TAKEOVER_VACANT, ASYNCHRONOUS);
+    view.policy.pause = view.requests.restart = true;
+    DECIDES(&view, "race", ACT_RESTART);
+    view_ask_failover(&view, "", "c");
+    DECIDES(&view, "race", ACT_WAIT);
+    view.dcs.failover.age_ms = VIEW_TTL_MS + 1;
+    DECIDES(&view, "race", ACT_RESTART);
+    view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses_restart);
 }
 END_TEST
 
@@ -191,6 +218,7 @@ int main(void)
     tcase_add_test(tests, a_restarted_last_leader_has_the_mandate_of_a_named_member);
     tcase_add_test(tests, consent_lasts_through_the_promotion_that_it_was_given_for);
     tcase_add_test(tests, a_paused_standby_names_the_loss_that_its_failover_risks);
+    tcase_add_test(tests, a_restart_hides_no_wal_from_a_last_leader_that_runs);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

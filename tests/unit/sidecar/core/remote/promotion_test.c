@@ -1,5 +1,6 @@
 /* A promotion gives up no WAL without evidence or an administrator's consent. */
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/remote/promotion.h"
 
 #include <check.h>
@@ -359,10 +360,10 @@ START_TEST(a_primary_is_not_demoted_for_a_leftover_copy)
 {
     view_of_leader(&view);
     view.policy.standby_cluster = view.policy.promoting = true;
-    ck_assert(promotion_is_done(&view));
+    ck_assert(takeover_is_done(&view));
     ck_assert_int_ne(decide(&view).action, ACT_DEMOTE_CLUSTER);
     view.pg.state = PG_STARTING; /* its role is not known yet */
-    ck_assert(!promotion_is_done(&view));
+    ck_assert(!takeover_is_done(&view));
 }
 END_TEST
 

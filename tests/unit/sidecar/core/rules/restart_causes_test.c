@@ -1,5 +1,6 @@
 /* A restart that has begun is finished in a pause, and some causes restart only once. The table itself
  * is in election/takeover_test.c. */
+#include "sidecar/core/operations/pause.h"
 #include "sidecar/core/rules/restart_causes.h"
 
 #include <check.h>
@@ -17,6 +18,8 @@ static void server_has_stopped(void)
     view.pg.down.clean_stop = true;
     view.pg.down.unmanaged = FACT_FALSE;
     restart_cause_update_memory(&view, ACT_WAIT);
+    pause_update_memory(&view);
+    pause_note_plan_success(&view, ACT_STOP_UNMANAGED);
 }
 
 static void plan_ends(enum action action, enum run_outcome outcome)
@@ -59,6 +62,8 @@ START_TEST(it_starts_and_repairs_nothing_else)
     server_has_stopped();
     view.pg.down.clean_stop = _i != WAS_PRIMARY;
     view.policy.stopped = false;
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.dcs.leader_exists = false;
     DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST

@@ -291,7 +291,7 @@ START_TEST(empty_waits)
     view.policy.pause = view.requests.restart = true;
     ck_assert(DECIDES(&view, "pause", ACT_WAIT).refuses_restart);
     view.dcs.leader_exists = false;
-    ck_assert(DECIDES(&view, "empty-waits", ACT_WAIT).refuses_restart);
+    ck_assert(DECIDES(&view, "pause", ACT_WAIT).refuses_restart);
 }
 END_TEST
 

@@ -226,7 +226,7 @@ START_TEST(never_bootstraps_beside_a_leader_or_in_pause)
     DECIDES(&view, "clone", ACT_CLONE);
     view_of_nothing(&view);
     view.policy.pause = view.requests.restart = true;
-    DECIDES(&view, "empty-waits", ACT_WAIT);
+    DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST
 
