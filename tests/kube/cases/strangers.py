@@ -17,9 +17,8 @@ from kubelab.poolers import PooledWriter, harmless_node, wait_poolers
 from kubelab.release import CHART, decoded
 from kubelab.tls import wait_rollout
 
-from . import case, conda_program
+from . import case
 
-NEEDS = "zsh-program"
 ROW = f"row-{secrets.token_hex(12)}"
 SETTING = f"setting-{secrets.token_hex(12)}"
 
@@ -42,7 +41,7 @@ def install(context):
     release.values = {}
     command, = (command for command, _ in commands() if command.startswith("helm install"))
     with tempfile.TemporaryDirectory() as folder:
-        notes = Shell(release, folder, conda_program("zsh=5.9", "zsh")).run(command)
+        notes = Shell(release, folder).run(command)
     assert "WARNING" not in notes, notes
     release.wait_healthy(180)
     output(release, "edit-config", "--force", "-p", f"shop.key={SETTING}")

@@ -26,12 +26,12 @@ def commands():
 
 
 class Shell:
-    """An interactive zsh, as on macOS, in a directory with the chart and the page's files. The test's namespace takes
-    the place of "default"."""
+    """Bash, or an interactive zsh as on macOS, in a directory with the chart and the page's files. The test's namespace
+    takes the place of "default"."""
 
-    def __init__(self, release, folder, zsh):
+    def __init__(self, release, folder, zsh=None):
         self.folder = Path(folder)
-        self.zsh = zsh
+        self.argv = [zsh, "-fi", "+o", "promptsp", "+o", "promptcr"] if zsh else ["bash"]
         (self.folder / "charts").symlink_to(ROOT / "charts")
         for _, block in blocks():
             if name := re.match(r"# (\w+\.yaml)\n", block):
@@ -48,5 +48,5 @@ class Shell:
         path = os.pathsep.join([machine.cached("kubernetes"), machine.cached("helm"), str(ROOT / "deploy/kubectl"),
                                 os.environ["PATH"]])
         return run("env", "-C", str(self.folder), f"PATH={path}", f"KUBECONFIG={self.folder}/kubeconfig",
-                   "PS1=", "PS2=", self.zsh, "-fi", "+o", "promptsp", "+o", "promptcr", "-o", "pipefail",
+                   "PS1=", "PS2=", *self.argv, "-o", "pipefail",
                    stdin=f"exec 2>&1\n{{\n{command}\n}} </dev/null; exit\n", timeout=330)
