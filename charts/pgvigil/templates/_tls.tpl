@@ -35,6 +35,12 @@ scram-sha-256{{ if and (include "pgvigil.certificates" .) (not (include "pgvigil
 {{ if eq (include "pgvigil.tlsAnnotation" .) "off" }}true{{ end }}
 {{- end }}
 
+{{/* Not empty if the installed revision has no certificates. */}}
+{{- define "pgvigil.hadTlsOff" -}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-settings" (include "pgvigil.fullname" .)) }}
+{{- if has (dig "metadata" "annotations" "pgvigil/tls" "" $installed) (list "off" "inherited") }}true{{ end }}
+{{- end }}
+
 {{/* A release that had no certificates may use the usual path or volume name for its own. */}}
 {{- define "pgvigil.tlsDir" -}}
 {{- $dir := "/etc/pgvigil/tls" }}

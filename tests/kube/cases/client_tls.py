@@ -214,6 +214,25 @@ def from_1_1_0(context):
     return " / ".join(words)
 
 
+@case("return-to-1.1.0-with-make", own=True, **POOLER)
+def return_with_make(context):
+    """Port 8008 cannot go back to HTTP, so a cluster that has got tls.mode=make returns by helm upgrade with it."""
+    release, words = install_1_1_0(context), []
+    release.values["tls.mode"] = "make"
+    upgrade_reusing_values(release, "--set=tls.mode=make")
+    wait_poolers(release)
+    output(release, "edit-config", "--force", "-s", "require_https=true")
+    with one_switchover(context, words):
+        step_before_the_return(release)
+        release.upgrade(chart=str(released.tree(released.V1_1_0) / "charts/pgvigil"))
+        wait_rollout(release)
+        wait_poolers(release)
+    assert version_of(release) == "1.1.0"
+    Application(release).start().expect(plaintext=False)
+    context.tear_down()
+    return words[0]
+
+
 @case("pooler-pinned-to-1.1.0", own=True, **POOLER)
 def pinned_pooler(context):
     """A pooler of 1.1.0 hides a switchover of new members that require TLS. A return without its step only waits."""

@@ -55,6 +55,7 @@ def changes(context):
     """On a default installation tls.mode=off is refused and rolled back; make moves port 8008 to HTTPS."""
     release, _ = context.up()
     began = context.load().now()
+    assert "installed without TLS" not in release.upgrade()
     expect_refusal(context, "off")
     context.installed = None
     release.upgrade(**{"tls.mode": "make"})
@@ -99,6 +100,7 @@ def turned_on_with_make(context):
     context.begin_watch()
     began = context.load().now()
     expect_refusal(context, "given")
+    assert "installed without TLS" in release.helm("upgrade", release.name, CHART, "--reset-values", "--dry-run=server")
     release.upgrade(**{"tls.mode": "make"})
     wait_rollout(release)
     assert_secure(release)

@@ -49,10 +49,10 @@ class Release:
         self.values = values
         return self.helm("install", self.name, chart, *self._value_words(values), timeout=120)
 
-    def upgrade(self, **values):
+    def upgrade(self, chart=CHART, **values):
         self.values.update(values)
         # Without any value Helm would keep the former ones.
-        return self.helm("upgrade", self.name, CHART, "--reset-values", *self._value_words(self.values), timeout=120)
+        return self.helm("upgrade", self.name, chart, "--reset-values", *self._value_words(self.values), timeout=120)
 
     def test(self):
         """helm test."""
