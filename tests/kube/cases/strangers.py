@@ -13,7 +13,7 @@ from kubelab.cluster import wait_for
 from kubelab.findings import findings
 from kubelab.manual import Shell, commands
 from kubelab.plugin import output
-from kubelab.poolers import PooledWriter, harmless_node, wait_poolers
+from kubelab.poolers import PooledWriter, harmless_node, switch_over, wait_poolers
 from kubelab.release import CHART, decoded
 from kubelab.tls import wait_rollout
 
@@ -141,8 +141,8 @@ def strangers(context):
         wait_poolers(release)
         context.writer = PooledWriter(release).start()
         began = context.writer.now()
-        output(release, "switchover", "--force")
-        output(release, "doctor")
+        switch_over(release)
+        wait_for("doctor to find nothing", lambda: not findings(release), 120, 2)
         output(release, "backup")
         words += "; " + context.settle(began, moves=2)
     assert not traffic.found({**secrets_of(release), "statement": "insert into load values"})

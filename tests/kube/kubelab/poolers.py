@@ -8,7 +8,9 @@ import yaml
 from kubelab import layout
 from kubelab.client import Client, Writer
 from kubelab.cluster import wait_for
+from kubelab.plugin import plugin
 from kubelab.release import CHART, container_status, is_ready
+from kubelab.tls import DNS_S
 from lab.docker import CommandFailed
 from lab.drivers import TABLE, Pools
 from lab.pooler import read_pgbench
@@ -116,8 +118,14 @@ def move_poolers_off_data_nodes(release):
 
 
 def switch_over(release):
+    """The leader refuses while DNS still gives it the former address of a standby that has just been replaced."""
+    def accepted():
+        done = plugin(release, "switchover", "--force")
+        assert done.returncode == 0 or re.search(r"not possible: \S+ does not answer", done.stderr), done
+        return done.returncode == 0
+
     old = release.wait_healthy()
-    release.in_container(old, "sidecar", "pgvigilctl", "switchover", "--force")
+    wait_for("the switchover", accepted, DNS_S, 1)
     release.wait_primary(other_than=old)
 
 
