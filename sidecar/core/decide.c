@@ -93,7 +93,7 @@ const char *decide_rule_name(size_t index)
     return index < N_RULES ? rules[index].name : NULL;
 }
 
-/* Makes a paused member's wait report that it would need "pgvigilctl reinit" after the pause too. */
+/* Makes a paused member's wait name the command that repairs it, which may be "pgvigilctl reinit". */
 static void review_pause(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || decision->action != ACT_WAIT || decision->needs_reinit ||
@@ -109,6 +109,12 @@ static void review_pause(const struct view *view, struct decision *decision)
     decision->needs_reinit = resumed.needs_reinit;
     if (resumed.needs_reinit)
         (void)set_decision(decision, ACT_WAIT, "%s", resumed.reason);
+    else if (resumed.action != ACT_WAIT && view->guard.tree_alive && !view->pg.held)
+        (void)
+            set_decision(/* the first restart only holds it on its timeline (W3) */
+                         decision, ACT_WAIT,
+                         "the cluster is paused, so this diverged standby is not repaired; run \"pgvigilctl restart %s\" twice, or \"pgvigilctl resume\"",
+                         view->self);
 }
 
 struct decision decide(const struct view *view)

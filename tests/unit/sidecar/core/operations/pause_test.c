@@ -264,6 +264,19 @@ START_TEST(a_restart_that_would_only_wait_names_another_remedy)
 }
 END_TEST
 
+START_TEST(a_diverged_standby_names_its_remedy)
+{
+    struct view view;
+    paused(&view, view_of_standby);
+    view_edit_peer(&view, "b")->timeline = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 64 } } };
+    view_edit_peer(&view, "b")->member.timeline = 2;
+    view.pg.standby.streaming = false;
+    view.pg.standby.replayed = VIEW_LSN;
+    struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
+    SAYS(decision, "\"pgvigilctl restart a\" twice");
+}
+END_TEST
+
 START_TEST(only_the_last_leader_reclaims_the_key)
 {
     struct view view;
@@ -542,6 +555,7 @@ int main(void)
     tcase_add_test(tests, failover_from_a_stopped_leader);
     tcase_add_test(tests, no_asynchronous_switchover_after_a_crash);
     tcase_add_test(tests, a_restart_that_would_only_wait_names_another_remedy);
+    tcase_add_test(tests, a_diverged_standby_names_its_remedy);
     tcase_add_test(tests, only_the_last_leader_reclaims_the_key);
     tcase_add_test(tests, promoted_by_hand);
     tcase_add_loop_test(tests, mark_stays_in_pause_whatever_the_check_says, 0, 3);
