@@ -4,10 +4,11 @@ import re
 
 from lab import backup
 from lab.cluster import wait_for
+from scenarios import rejoin
 from scenarios.archive import hold_shared_volume
 from scenarios.backups import VOLUME
 from scenarios.etcd import pause
-from scenarios.members import other_than, pg_ctl, roles, wait_state
+from scenarios.members import other_than, pg_ctl, roles, streaming, wait_state
 from scenarios.standby_cluster import hosts, two_sites, wait_rows, wait_site
 
 from . import case
@@ -119,3 +120,29 @@ def higher_limits(context):
     cluster.wait_sync(30, standby)
     pause(cluster, False)
     assert context.settle() is primary
+
+
+@case("pause-diverged-advice")
+def diverged(context):
+    """A standby that a failover has left past the fork is rewound by the commands that it names."""
+    old, new, third = rejoin.up_with_third(context)
+    context.stop_writer()
+    rejoin.catch_up(old, new)
+    pause(context.cluster)
+    new.cut_wal(old, third)
+    old.sql("create table discarded ()", options="-c synchronous_commit=local")
+    rejoin.catch_up(old, third)
+    old.kill()
+    wait_for("the leader key to expire", lambda: context.cluster.key("leader") is None, 30)
+    new.ctl("failover", "--force", "--candidate", new.name, timeout=60)
+    new.heal()
+    for words in "twice", "follows":
+        advice = wait_for(f"the advice with '{words}'",
+                          lambda w=words: w in (said := third.rest("/patroni")[1]["pgvigil"]["reason"]) and said, 60, 0.3)
+        new.ctl(*commands_in(advice)[0].split(), "--force", timeout=90)
+    wait_for("the stream", lambda: third.name in streaming(new), 60, 0.3)
+    assert third.sql("select to_regclass('discarded')") == [(None,)] and not rejoin.old_directories(third)
+    pause(context.cluster, False)
+    old.start()
+    context.load()
+    assert context.settle() is new
