@@ -276,6 +276,7 @@ static void build_postgres_components(struct sidecar *sidecar)
         .send = sidecar_send,
         .arg = sidecar,
     });
+    sidecar->node_probes = node_probes_new();
     sidecar->peers = peers_new(&(struct peers_spec){
         .loop = sidecar->loop,
         .http = sidecar->http,
@@ -415,6 +416,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     steps_postgres_free(sidecar->steps_postgres);
     steps_dcs_free(sidecar->steps_dcs);
     peers_free(sidecar->peers);
+    node_probes_free(sidecar->node_probes);
     failsafe_round_free(sidecar->failsafe);
     pooler_role_free(sidecar->pooler_role);
     postgres_free(sidecar->postgres);

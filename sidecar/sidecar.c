@@ -107,6 +107,7 @@ static void observe(struct sidecar *sidecar)
     view->lease = *lease_keeper_lease(sidecar->keeper);
     observe_slots(sidecar);
     postgres_fill_view(sidecar->postgres, view);
+    node_probes_update(sidecar->node_probes, view);
     lease_keeper_set_standby(sidecar->keeper, standby_cluster_needs_no_deadline(view));
     origin_update(sidecar->origin, sidecar->config, sidecar->cluster, view);
     if (sidecar->etcd_member != NULL)

@@ -28,6 +28,7 @@
 #include "sidecar/installation/installation.h"
 #include "sidecar/observe/cluster.h"
 #include "sidecar/observe/etcd_health.h"
+#include "sidecar/observe/node_probe.h"
 #include "sidecar/observe/peers.h"
 #include "sidecar/postgres/pooler_logins.h"
 #include "sidecar/postgres/pooler_role.h"
@@ -100,6 +101,7 @@ struct sidecar {
     struct callbacks *callbacks;
     struct watchdog_link *watchdog;
     struct peers *peers;
+    struct node_probes *node_probes;
     struct failsafe_round *failsafe;
     struct announcer *announcer;
     struct stale_records *stale_records;

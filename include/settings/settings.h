@@ -32,6 +32,7 @@ struct settings {
     int64_t primary_stop_timeout_s;  /* 0: the built-in limits */
     int64_t damage_check_interval_s; /* 0: off */
     int64_t standby_warm_size;       /* bytes; 0: off */
+    int64_t short_lease_s;           /* see settings_short_lease_ms */
     int64_t primary_stall_timeout_s; /* -1: three times ttl; 0: off */
     int synchronous_mode;            /* enum sync_mode */
     bool synchronous_mode_strict;
@@ -94,3 +95,6 @@ enum err_code settings_check(const char *path, bool witness, struct text *report
 /* Generate docs/reference/configuration.md and the option list of --help from the option table. */
 void settings_print_reference(FILE *to);
 void settings_print_help(FILE *to);
+
+/* Returns short_lease or its default; 0: it is off. */
+int64_t settings_short_lease_ms(const struct settings *settings);

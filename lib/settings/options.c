@@ -398,6 +398,10 @@ static const struct option rows[] = {
             .fallback = "0",
             .help = "time allowed for before_stop and, in synchronous mode, for the primary's "
                     "shutdown in a handover; 0 means 10 and 20 seconds"),
+    DCS_ROW("short_lease", OPTION_DURATION, short_lease_s, .min = -1, .max = 86400,
+            .fallback = "-1",
+            .help = "how long commits wait for a standby whose node does not respond, at least 2 "
+                    "seconds; -1 means half of ttl, or 0 in failsafe mode, and 0 means up to ttl"),
     DCS_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
             .max = 86400, .fallback = "-1",
             .help = "time within which a synchronous standby replaces a primary that runs but "

@@ -12,6 +12,8 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
+enum { SHORT_LEASE_MIN_MS = 2000 };
+
 /* ---- merging /config and the local file ------------------------------------------------------ */
 
 static bool is_empty(const json_t *value)
@@ -145,6 +147,9 @@ static enum err_code validate_settings(const struct settings *settings, struct e
         return err_set(err, ERR_INVALID,
                        "config: standby_warm_size: expected 0 or at least 1MB; a number without a "
                        "unit is in bytes");
+    if (settings->short_lease_s > 0 && settings->short_lease_s * 1000 < SHORT_LEASE_MIN_MS)
+        return err_set(err, ERR_INVALID,
+                       "config: short_lease: expected at least 2 seconds, or 0 to turn it off");
     const char *member;
     json_t *stopped;
     json_object_foreach (settings->stopped_members, member, stopped)
@@ -240,4 +245,12 @@ struct settings *settings_free(struct settings *settings)
     json_decref(settings->config);
     free(settings);
     return NULL;
+}
+
+int64_t settings_short_lease_ms(const struct settings *settings)
+{
+    int64_t half_ms = settings->ttl_s * 1000 / 2;
+    if (settings->short_lease_s >= 0)
+        return settings->short_lease_s * 1000;
+    return settings->failsafe_mode || half_ms < SHORT_LEASE_MIN_MS ? 0 : half_ms;
 }

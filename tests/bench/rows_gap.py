@@ -52,6 +52,10 @@ def node_lost(_cluster, old):
     return hurt
 
 
+def standby_lost(cluster, old):
+    return node_lost(cluster, next(node for node in cluster.data if node is not old))
+
+
 def sidecar_stopped(_cluster, old):
     pids = old.pids(SIDECAR)
 
@@ -140,7 +144,9 @@ def gap_once(cluster, prepared, raft_leader_there, bound):
         began = now()
         mend = hurt()
         try:
-            writers.wait("commits after it", lambda: taken_over(writers, old, began), bound + 30)
+            hurt_at = now()
+            writers.wait("commits after it", lambda: writers.acks[-1][0] > hurt_at if prepared is standby_lost
+                         else taken_over(writers, old, began), bound + 30)
             time.sleep(LATER)
             writers.look()
             if losing:

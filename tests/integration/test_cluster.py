@@ -46,6 +46,7 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "node-killed-ttl10", "node-killed-with-raft-leader-ttl3", "node-killed-with-raft-leader-ttl10",
          "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",
          "stall-requests", "standby-stopped", "standby-killed", "standby-returns-with-everything",
+         "standby-node-lost", "standby-node-lost-short-lease",
          "standby-silent-ttl3", "standby-silent-ttl10", "sidecar-restarted", "witness-lost-ttl10", "pooler-node-lost",
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
          *(name for name in CASES if name.startswith("partition-")))

@@ -28,6 +28,7 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(REPOSITORY_READ, "a standby read WAL from the repository")                                   \
     X(TIMELINE_GIVEN_UP, "a standby leader gave up the timeline that it aimed at")                 \
     X(RETURNED_SHORT, "the last leader's data returned without its last WAL")                      \
+    X(PROBED_IN_VAIN, "a silent standby's node answered no probe")                                 \
     X(PAUSED_FAILOVER, "a failover gave a paused cluster its primary")                             \
     X(PAUSED_RESTART, "a restart gave a paused cluster its primary")                               \
     X(PAUSED_PROMOTION, "a paused standby cluster was promoted")

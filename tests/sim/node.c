@@ -193,6 +193,7 @@ static void init_view(struct sim *sim, int i)
     put_name(view->tags.replicatefrom, sim_replicatefrom(sim, i));
     view->policy = (struct policy){
         .ttl_ms = sim->ttl_ms,
+        .short_lease_ms = sim->seed % 23 < 3 ? 2000 : 0,
         .sync_on = sim->sync_on,
         .sync_strict = sim->strict,
         .sync_count = sim_sync_count(sim),

@@ -3,6 +3,7 @@
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/senders.h"
+#include "sidecar/core/sync/sync.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_archive.h"
 
@@ -269,6 +270,19 @@ static void fill_wal_end(struct sim *sim, int i, struct pg_view *view)
     wal_end_fill_view(&node->wal_end, &node->view);
 }
 
+/* As observe/node_probe.c, but a node counts as silent from the moment of its loss (N6). */
+static void probe_nodes(struct sim *sim, int i)
+{
+    struct view *view = &sim->node[i].view;
+    for (struct peer *peer = view->dcs.peers; peer < view->dcs.peers + view->dcs.n_peers; peer++) {
+        int other = node_index(peer->member.name);
+        bool lost = sync_probe_is_due(view, peer) &&
+                    (!sim->host[other].alive || !link_up(sim, i, other) || !link_up(sim, other, i));
+        peer->unanswered_probes = lost ? SYNC_PROBES : 0;
+        sim->counters.situation[SITUATION_PROBED_IN_VAIN] += lost;
+    }
+}
+
 void observe_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -299,6 +313,7 @@ void observe_pg(struct sim *sim, int i)
     if (node->seen_us == sim->now_us)
         followers_update(node->followers, view, node->seen_at);
     followers_fill_view(node->followers, view, node->seen_at, &node->view);
+    probe_nodes(sim, i);
     view->primary.checkpointed = pg->checkpointed;
     bool skips_archive = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
     bool other_source = is_running(files->state) && files->in_recovery && !files->unmanaged &&

@@ -12,11 +12,30 @@ static const struct peer *best_replacement(const struct view *view, const struct
 static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
 
 /* Commits wait, and the position that they wait for (flush, or replay with remote_apply) has not
- * advanced for ttl (S5). */
+ * advanced for that long (S5). */
+static bool is_silent_for(const struct view *view, const struct peer *peer, int64_t ms)
+{
+    return view->pg.primary.waiters > 0 && mono_diff(view->now, peer->progress_at) > ms;
+}
+
 static bool standby_is_silent(const struct view *view, const struct peer *peer)
 {
-    return view->pg.primary.waiters > 0 &&
-           mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
+    return is_silent_for(view, peer, view->policy.ttl_ms);
+}
+
+bool sync_probe_is_due(const struct view *view, const struct peer *peer)
+{
+    int64_t lease_ms = view->policy.short_lease_ms;
+    return lease_ms > 0 && !view->policy.sync_strict &&
+           names_has(&view->dcs.sync.standbys, peer->member.name) &&
+           is_silent_for(view, peer, lease_ms - SYNC_PROBES_AHEAD_MS);
+}
+
+/* A standby that is only slow keeps its whole ttl, because its kernel answers (N6). */
+static bool node_is_lost(const struct view *view, const struct peer *peer)
+{
+    return sync_probe_is_due(view, peer) && peer->unanswered_probes >= SYNC_PROBES &&
+           is_silent_for(view, peer, view->policy.short_lease_ms);
 }
 
 static bool reports_stopped(const struct peer *peer)
@@ -86,6 +105,8 @@ const char *sync_standby_fault(const struct view *view, const char *name)
         return "has stopped";
     if (gone && mono_diff(view->now, peer->walsender_gone) > SYNC_RETURN_MS)
         return "disconnected and did not reconnect";
+    if (node_is_lost(view, peer))
+        return "has not confirmed WAL for short_lease while commits are waiting, and its node does not respond";
     if (standby_is_silent(view, peer))
         return "has not confirmed WAL for one ttl while commits are waiting";
     return NULL;

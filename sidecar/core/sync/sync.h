@@ -38,6 +38,11 @@ bool sync_standby_lags(const struct view *view, const struct peer *peer);
 void sync_note_failures(struct view *view);
 bool sync_on_probation(const struct view *view, const char *name);
 
+enum { SYNC_PROBES = 6, SYNC_PROBE_MS = 100, SYNC_PROBES_AHEAD_MS = 1000 };
+
+/* Should this standby's node be probed now, because commits have almost waited for short_lease (N6)? */
+bool sync_probe_is_due(const struct view *view, const struct peer *peer);
+
 /* Returns the standbys that stay in /sync. `ret_why` gets the reason why one is removed, or "". */
 struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 

@@ -47,6 +47,7 @@ struct guard_view {
 /* The settings that decisions depend on. */
 #define POLICY_FIELDS(FIELD, TEXT, LIST)                                                               \
     FIELD(int64_t, ttl_ms)                                                                             \
+    FIELD(int64_t, short_lease_ms) /* 0: off */                                                        \
     FIELD(bool, cpu_limited)                                                                           \
     FIELD(bool, sync_on)     /* synchronous_mode: on or quorum */                                      \
     FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                            \

@@ -34,6 +34,8 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(struct mono, walsender_gone)                                                             \
     /* On the primary: the last time that it advanced, was caught up, or no commit waited. */      \
     FIELD(struct mono, progress_at)                                                                \
+    /* On the primary: successive probes that its node has not answered (N6). */                   \
+    FIELD(unsigned, unanswered_probes)                                                             \
     /* On the primary: it has not replayed a remote_apply commit that waited for it. */            \
     FIELD(bool, replay_owed)                                                                       \
     /* On the primary: its replay has advanced during its current stream (S10). */                 \

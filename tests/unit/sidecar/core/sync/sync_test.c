@@ -85,6 +85,33 @@ START_TEST(silence)
 }
 END_TEST
 
+enum difference {
+    IS_LOST,
+    ANSWERS,
+    TOO_EARLY,
+    NOBODY_WAITS,
+    STRICT,
+    NO_SHORT_LEASE,
+    N_DIFFERENCES
+};
+
+/* N6 */
+START_TEST(a_lost_node_leaves_after_the_short_lease)
+{
+    struct view view;
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    struct peer *peer = view_edit_peer(&view, "b");
+    view.policy.short_lease_ms = _i == NO_SHORT_LEASE ? 0 : 2000;
+    view.policy.sync_strict = _i == STRICT;
+    view.pg.primary.waiters = _i != NOBODY_WAITS;
+    peer->progress_at = mono_add(view.now, _i == TOO_EARLY ? -2000 : -2001);
+    peer->unanswered_probes = SYNC_PROBES - (_i == ANSWERS);
+    ck_assert_int_eq(sync_probe_is_due(&view, peer), _i <= TOO_EARLY);
+    ck_assert_uint_eq(sync_standbys_to_keep(&view, why).n, _i != IS_LOST);
+}
+END_TEST
+
 /* Of two, only the one that commits wait for leaves. */
 START_TEST(silence_of_one)
 {
@@ -643,6 +670,7 @@ int main(void)
     tcase_add_loop_test(tests, stopped_in_order, 0, 4);
     tcase_add_test(tests, asked_to_leave);
     tcase_add_test(tests, silence);
+    tcase_add_loop_test(tests, a_lost_node_leaves_after_the_short_lease, 0, N_DIFFERENCES);
     tcase_add_test(tests, silence_of_one);
     tcase_add_test(tests, lags);
     tcase_add_test(tests, replay_lag_counts_with_remote_apply);

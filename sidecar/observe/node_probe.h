@@ -1,0 +1,14 @@
+#pragma once
+/* Asks a silent standby's kernel whether its node is still there (N6). A probe is a TCP connection to the
+ * REST port at the address of the standby's WAL sender, so it needs neither DNS nor a running sidecar. A
+ * refusal is an answer too. */
+#include "sidecar/core/view/view.h"
+
+struct node_probes;
+
+struct node_probes *node_probes_new(void);
+struct node_probes *node_probes_free(struct node_probes *probes);
+
+/* Called in every cycle, once the view has its WAL senders. Collects the answers, starts the probes that
+ * are due, and fills each peer's unanswered_probes. It never blocks. */
+void node_probes_update(struct node_probes *probes, struct view *view);
