@@ -75,6 +75,41 @@ START_TEST(other_wal_holds_nothing_up)
 }
 END_TEST
 
+/* A standby reports the timeline that it replays, which need not be the one that it has received. */
+START_TEST(wal_of_this_history_counts_on_any_timeline)
+{
+    reclaims();
+    view.pg.timeline = view.dcs.confirmed = view.dcs.history =
+        (struct timeline){ 2, 1, { { 1, 64 } } };
+    view.dcs.history_end = view.pg.timeline.entries[0];
+    struct peer *peer = answers(VIEW_LSN + 56);
+    peer->timeline.tli = 1;
+    peer->replayed = peer->member.replay_lsn = 32;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "failover --candidate b");
+    peer->replayed = peer->member.replay_lsn = VIEW_LSN + 56; /* past the fork */
+    ck_assert(!last_leader_decide_wait(&view, &decision));
+    peer = answers(128);
+    peer->timeline.tli = 3;
+    ck_assert(!last_leader_decide_wait(&view, &decision));
+    view.dcs.history_end = (struct timeline_entry){ 2, 128 };
+    ck_assert(last_leader_decide_wait(&view, &decision));
+}
+END_TEST
+
+START_TEST(the_advice_names_the_member_with_the_most_wal)
+{
+    reclaims();
+    struct peer *other = view_add_peer(&view, "c");
+    *other = *answers(VIEW_LSN + 56);
+    copy_member_name(other->member.name, "c");
+    other->position = VIEW_LSN + 112;
+    other->member.tags.nofailover = true;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "remove its tag nofailover and run \"pgvigilctl failover --candidate c\"");
+}
+END_TEST
+
 START_TEST(a_lost_response_hides_no_running_standby)
 {
     reclaims();
@@ -201,6 +236,8 @@ int main(void)
     TCase *tests = tcase_create("lost WAL");
     tcase_add_loop_test(tests, it_asks_and_yields_to_more_wal, 0, 2);
     tcase_add_loop_test(tests, other_wal_holds_nothing_up, 0, 4);
+    tcase_add_test(tests, wal_of_this_history_counts_on_any_timeline);
+    tcase_add_test(tests, the_advice_names_the_member_with_the_most_wal);
     tcase_add_test(tests, a_lost_response_hides_no_running_standby);
     tcase_add_test(tests, a_paused_leader_checks_the_position_that_it_has_published);
     tcase_add_test(tests, a_restart_before_its_promotion_keeps_the_key);

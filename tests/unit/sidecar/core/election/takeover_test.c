@@ -196,6 +196,22 @@ START_TEST(a_paused_standby_names_the_loss_that_its_failover_risks)
 }
 END_TEST
 
+/* Its later timeline would rank first, although its lag keeps it from leading. */
+START_TEST(a_standby_cluster_does_not_wait_for_a_lagging_drill)
+{
+    enter_phase(TAKEOVER_VACANT, STANDBY_CLUSTER);
+    set_mode(STANDBY_CLUSTER);
+    struct peer *drill = view_add_peer(&view, "c");
+    drill->asked = drill->answered = drill->in_recovery = true;
+    drill->timeline = (struct timeline){ 2, 1, { { 1, 64 } } };
+    drill->position = VIEW_LSN;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "c is the better candidate");
+    drill->position = 128;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
 START_TEST(a_restart_hides_no_wal_from_a_last_leader_that_runs)
 {
     enter_phase(TAKEOVER_VACANT, ASYNCHRONOUS);
@@ -219,6 +235,7 @@ int main(void)
     tcase_add_test(tests, consent_lasts_through_the_promotion_that_it_was_given_for);
     tcase_add_test(tests, a_paused_standby_names_the_loss_that_its_failover_risks);
     tcase_add_test(tests, a_restart_hides_no_wal_from_a_last_leader_that_runs);
+    tcase_add_test(tests, a_standby_cluster_does_not_wait_for_a_lagging_drill);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
