@@ -11,7 +11,7 @@ from lab.cluster import BIN, DATA, IMAGE, wait_for
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, new_pooler
 from lab.proc import SIDECAR
 from lab.tls import FILES, POOLER_TLS, put_files
-from scenarios.archive import write_segments
+from scenarios.archive import hold_shared_volume, write_segments
 from scenarios.certificates import Authority, assert_secure, use_tls_in_test, wait_ready
 from scenarios.members import install_programs, roles
 from scenarios.restore import Program, rows_of
@@ -204,6 +204,7 @@ def one_by_one(order, replace=Installation.replace):
 
 
 def all_at_once(installation, nodes):
+    hold_shared_volume(installation.cluster)
     for role in ("pooler", "standby", "primary", "witness"):
         nodes[role].stop()
     installation.cluster.image = IMAGE
