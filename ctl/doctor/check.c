@@ -79,7 +79,11 @@ const char *remedy_named_by(const json_t *member, struct text *to)
 
 const char *remedy_of_waiting(const json_t *member, struct text *to)
 {
-    if (remedy_named_by(member, to) == NULL)
+    if (remedy_named_by(member, to) != NULL)
+        return text_str(to);
+    if (reason_of(member)[0] == '\0') /* Patroni gives none */
+        text_add(to, "Read its log.");
+    else
         text_addf(to, "It reports: %s. If that lasts, read its log.", reason_of(member));
     return text_str(to);
 }

@@ -162,8 +162,11 @@ static const char *remedy_without_primary(const struct check *check, struct text
         text_add(to, "Start the members that do not answer. ");
     text_add(to, "Follow the members' reports.");
     json_array_foreach (check->members, i, member)
-        if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
+        if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness") &&
+            reason_of(member)[0] != '\0')
             text_addf(to, " %s reports: %s.", name_of(member), reason_of(member));
+    if (strstr(text_str(to), "--candidate MEMBER") != NULL)
+        text_add(to, " A failover can lose commits.");
     return text_str(to);
 }
 

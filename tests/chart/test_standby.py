@@ -101,4 +101,4 @@ def test_standby_refusals(release):
 def test_an_unverified_remote_is_a_choice(release):
     logins = local_file(render(release, standby(tls={"sslmode": "prefer"})))["postgresql"]["authentication"]
     assert logins["remote"]["sslmode"] == "prefer"
-    render(release, {"standbyCluster": {"enabled": True, "restoreCommand": "cp /a/%f %p", "auth": {"secret": "s"}}})
+    render(release, {"standbyCluster": {"enabled": True, "restoreCommand": "cp /a/%f %p"}})

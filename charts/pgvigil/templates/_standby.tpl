@@ -146,7 +146,7 @@ remote_rewind: {{ toJson (dict "username" $auth.rewindUsername "password_file" "
 {{/* A primary site is refused too, because a command can demote it, and may have. */}}
 {{- define "pgvigil.refuseUnverifiedRemote" -}}
 {{- $values := .Values.standbyCluster | default dict }}
-{{- $connects := or $values.host (and ($values.auth).secret (not $values.restoreCommand))
+{{- $connects := or $values.host ($values.auth).secret
     (and (include "pgvigil.standbyLogins" .) (kindIs "map" .Values.settings.standby_cluster) .Values.settings.standby_cluster.host) }}
 {{- if and $connects (not ($values.tls).caSecret) (not ($values.tls).sslmode) }}
 {{- fail "standbyCluster.tls: the remote would get the replication login without being verified. Set standbyCluster.tls.caSecret to a Secret with its CA. To connect unverified, as releases before 1.2.0 did, set standbyCluster.tls.sslmode=prefer" }}
