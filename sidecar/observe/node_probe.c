@@ -13,15 +13,20 @@
 #include "base/url.h"
 #include "sidecar/core/sync/sync.h"
 
-/* The oldest connection is given up after this many later ones, so an answer may take a second. */
-enum { OPEN_MAX = 10 };
+enum {
+    OPEN_MAX = 10, /* the oldest connection is then given up, so an answer may take a second */
+    /* Answered connections fill the queue of a sidecar that hangs, and its kernel then drops the next. */
+    AFTER_ANSWER_MS = 1000,
+    UNTIL_FIRST_ANSWER_MS = 10000,
+};
 
 struct node_probe {
-    char name[LIMIT_NAME];
+    char address[LIMIT_NAME], api_url[LIMIT_URL];
+    bool has_answered; /* so no firewall drops the probes */
     struct pollfd open[OPEN_MAX];
     size_t n_open;
     unsigned sent; /* since the last answer */
-    struct mono sent_at;
+    struct mono sent_at, rests_until;
 };
 
 struct node_probes {
@@ -55,40 +60,50 @@ struct node_probes *node_probes_free(struct node_probes *probes)
     return NULL;
 }
 
-/* Any other error comes from that node, or is this one's own and says nothing about it. */
 static bool is_in_vain(int error)
 {
     return error == EHOSTUNREACH || error == ENETUNREACH || error == ETIMEDOUT;
 }
 
-static void collect_answers(struct node_probe *probe)
+/* Any other error is this node's own, and says nothing about the standby's. */
+static void note_result(struct node_probe *probe, int error, struct mono now)
 {
-    bool answered = poll(probe->open, probe->n_open, 0) < 0;
-    for (size_t at = probe->n_open; at-- > 0 && !answered;) {
-        int error = 0;
-        socklen_t size = sizeof(error);
-        if (probe->open[at].revents == 0)
-            continue;
-        (void)getsockopt(probe->open[at].fd, SOL_SOCKET, SO_ERROR, &error, &size);
-        answered = !is_in_vain(error);
-        close_at(probe, at);
-    }
-    if (answered)
-        begin_again(probe);
+    if (is_in_vain(error))
+        return;
+    probe->has_answered |= error == 0 || error == ECONNREFUSED;
+    probe->rests_until = mono_add(now, AFTER_ANSWER_MS);
+    begin_again(probe);
 }
 
-/* Returns false unless the connection is under way or was in vain. */
-static bool send_probe(struct node_probe *probe, const char *address, const char *api_url)
+static void collect_results(struct node_probe *probe, struct mono now)
+{
+    if (probe->n_open > 0 && poll(probe->open, probe->n_open, 0) < 0)
+        begin_again(probe);
+    for (size_t at = 0; at < probe->n_open;) {
+        int error = EIO;
+        socklen_t size = sizeof(error);
+        if (probe->open[at].revents == 0) {
+            at++;
+            continue;
+        }
+        (void)getsockopt(probe->open[at].fd, SOL_SOCKET, SO_ERROR, &error, &size);
+        close_at(probe, at);
+        note_result(probe, error, now);
+    }
+}
+
+/* Returns EINPROGRESS if the connection is under way, and otherwise its result. */
+static int open_connection(struct node_probe *probe)
 {
     static const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM };
     struct addrinfo *found;
     struct url url;
     char port[LIMIT_NAME];
-    if (!url_parse(api_url, &url) || url.port == 0)
-        return false;
+    if (!url_parse(probe->api_url, &url) || url.port == 0)
+        return EINVAL;
     (void)snprintf(port, sizeof(port), "%d", url.port);
-    if (getaddrinfo(address, port, &hints, &found) != 0)
-        return false;
+    if (getaddrinfo(probe->address, port, &hints, &found) != 0)
+        return EINVAL;
     int fd = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int error = fd >= 0 && connect(fd, found->ai_addr, found->ai_addrlen) == 0 ? 0 : errno;
     freeaddrinfo(found);
@@ -98,27 +113,49 @@ static bool send_probe(struct node_probe *probe, const char *address, const char
         probe->open[probe->n_open++] = (struct pollfd){ .fd = fd, .events = POLLOUT };
     else if (fd >= 0)
         (void)close(fd);
-    return error == EINPROGRESS || is_in_vain(error);
+    return error;
+}
+
+static void send_probe(struct node_probe *probe, struct mono now)
+{
+    probe->sent++;
+    probe->sent_at = now;
+    int error = open_connection(probe);
+    if (error != EINPROGRESS)
+        note_result(probe, error, now);
+}
+
+static void aim_at(struct node_probe *probe, const char *address, const char *api_url)
+{
+    if (text_equal(probe->address, address) && text_equal(probe->api_url, api_url))
+        return;
+    begin_again(probe);
+    *probe = (struct node_probe){ .has_answered = false };
+    (void)text_copy(probe->address, sizeof(probe->address), address);
+    (void)text_copy(probe->api_url, sizeof(probe->api_url), api_url);
 }
 
 static void update_probe(struct node_probe *probe, const struct view *view, struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    bool due = sender != NULL && sync_probe_is_due(view, peer);
-    if (!due || !text_equal(probe->name, peer->member.name))
-        begin_again(probe);
-    (void)text_copy(probe->name, sizeof(probe->name), peer->member.name);
-    if (probe->n_open > 0)
-        collect_answers(probe);
-    bool last_is_young = mono_diff(view->now, probe->sent_at) < SYNC_PROBE_MS;
-    peer->unanswered_probes = probe->sent - (probe->sent > 0 && last_is_young);
-    if (!due || last_is_young)
+    peer->unanswered_probes = 0;
+    if (sender == NULL || !sync_probes_apply(view, peer)) {
+        aim_at(probe, "", "");
         return;
-    probe->sent_at = view->now;
-    if (send_probe(probe, sender->address, peer->member.api_url))
-        probe->sent++;
-    else
+    }
+    aim_at(probe, sender->address, peer->member.api_url);
+    collect_results(probe, view->now);
+    int64_t age_ms = mono_diff(view->now, probe->sent_at);
+    if (!probe->has_answered) {
+        if (probe->sent_at.ms == 0 || age_ms >= UNTIL_FIRST_ANSWER_MS)
+            send_probe(probe, view->now);
+    } else if (!sync_probe_is_due(view, peer)) {
         begin_again(probe);
+    } else {
+        peer->unanswered_probes = probe->sent - (probe->sent > 0 && age_ms < SYNC_PROBE_MS);
+        if (age_ms >= SYNC_PROBE_MS && !mono_before(view->now, probe->rests_until))
+            send_probe(probe, view->now);
+    }
 }
 
 void node_probes_update(struct node_probes *probes, struct view *view)
@@ -127,6 +164,6 @@ void node_probes_update(struct node_probes *probes, struct view *view)
         if (i < view->dcs.n_peers)
             update_probe(&probes->of_peer[i], view, &view->dcs.peers[i]);
         else
-            begin_again(&probes->of_peer[i]);
+            aim_at(&probes->of_peer[i], "", "");
     }
 }

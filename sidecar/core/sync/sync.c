@@ -23,12 +23,16 @@ static bool standby_is_silent(const struct view *view, const struct peer *peer)
     return is_silent_for(view, peer, view->policy.ttl_ms);
 }
 
+bool sync_probes_apply(const struct view *view, const struct peer *peer)
+{
+    return view->policy.short_lease_ms > 0 && !view->policy.sync_strict &&
+           names_has(&view->dcs.sync.standbys, peer->member.name);
+}
+
 bool sync_probe_is_due(const struct view *view, const struct peer *peer)
 {
-    int64_t lease_ms = view->policy.short_lease_ms;
-    return lease_ms > 0 && !view->policy.sync_strict &&
-           names_has(&view->dcs.sync.standbys, peer->member.name) &&
-           is_silent_for(view, peer, lease_ms - SYNC_PROBES_AHEAD_MS);
+    return sync_probes_apply(view, peer) &&
+           is_silent_for(view, peer, view->policy.short_lease_ms - SYNC_PROBES_AHEAD_MS);
 }
 
 /* A standby that is only slow keeps its whole ttl, because its kernel answers (N6). */

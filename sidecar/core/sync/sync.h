@@ -40,7 +40,9 @@ bool sync_on_probation(const struct view *view, const char *name);
 
 enum { SYNC_PROBES = 6, SYNC_PROBE_MS = 100, SYNC_PROBES_AHEAD_MS = 1000 };
 
-/* Should this standby's node be probed now, because commits have almost waited for short_lease (N6)? */
+/* Would this standby leave /sync early if its node were lost (N6)? */
+bool sync_probes_apply(const struct view *view, const struct peer *peer);
+/* Should its node be probed now, because commits have almost waited for short_lease (N6)? */
 bool sync_probe_is_due(const struct view *view, const struct peer *peer);
 
 /* Returns the standbys that stay in /sync. `ret_why` gets the reason why one is removed, or "". */

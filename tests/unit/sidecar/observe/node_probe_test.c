@@ -11,11 +11,11 @@
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
-enum port { IGNORES, ACCEPTS, REFUSES, NO_ADDRESS, N_PORTS };
+enum port { FALLS_SILENT, NEVER_ANSWERS, ACCEPTS, REFUSES, NO_ADDRESS, N_PORTS };
 
 static struct view view;
 
-/* The kernel drops the connections to a port whose queue is full. */
+/* The kernel drops the connections to a port whose queue is full, as it is after one with a backlog of 0. */
 static int open_port(enum port kind)
 {
     struct sockaddr_in address = { .sin_family = AF_INET,
@@ -26,7 +26,7 @@ static int open_port(enum port kind)
               getsockname(fd, (struct sockaddr *)&address, &size) == 0);
     if (kind != REFUSES)
         ck_assert_int_eq(listen(fd, kind == ACCEPTS ? 100 : 0), 0);
-    if (kind == IGNORES)
+    if (kind == NEVER_ANSWERS)
         ck_assert_int_eq(
             connect(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *)&address, size), 0);
     return ntohs(address.sin_port);
@@ -54,7 +54,7 @@ START_TEST(only_silence_counts)
     view.pg.primary.waiters = 1;
     peer->progress_at = mono_add(view.now, -2000);
     ck_assert_uint_eq(after_rounds(probes, 20, 1), 0);
-    ck_assert_int_eq(after_rounds(probes, 20, SYNC_PROBE_MS) >= SYNC_PROBES, _i == IGNORES);
+    ck_assert_int_eq(after_rounds(probes, 30, SYNC_PROBE_MS) >= SYNC_PROBES, _i == FALLS_SILENT);
     view.pg.primary.waiters = 0;
     ck_assert_uint_eq(after_rounds(probes, 1, 1), 0);
     node_probes_free(probes);
