@@ -10,6 +10,7 @@
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/election/takeover.h"
+#include "sidecar/core/operations/pause.h"
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/remote/promotion.h"
@@ -216,14 +217,6 @@ static bool needs_copy_of_remote(const struct api_state *state)
     return (view->pg.dir == DATA_DIR_EMPTY && view->dcs.initialize != 0) ||
            view->pg.down.rewinding || alarm_active(&state->alarms, ALARM_REINIT_REQUIRED) ||
            alarm_active(&state->alarms, ALARM_TIMELINE_CONFLICT);
-}
-
-/* Nothing starts the leader's server in a pause, so there would be nothing to copy. */
-static bool pause_keeps_leader_down(const struct view *view)
-{
-    const struct peer *leader = view_peer(view, view->dcs.leader);
-    return view->policy.pause && view_other_leads(view) && leader != NULL &&
-           (leader->member.state == MEMBER_STOPPED || leader->member.state == MEMBER_CRASHED);
 }
 
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)

@@ -61,7 +61,7 @@ static bool some_reason_has(const struct sim *sim, const char *words)
     return false;
 }
 
-/* The member that a voter names. Else the one of /sync with the most WAL, and the last leader only if no other has as much. */
+/* The member that a voter names, or one that offers itself once a candidate has declined. Else the one of /sync with the most WAL, and the last leader only if no other has as much. */
 static int choose_candidate(const struct sim *sim)
 {
     const struct kv *kv = dcs_now(sim);
@@ -72,6 +72,9 @@ static int choose_candidate(const struct sim *sim)
         if (some_reason_has(sim, advice))
             return i;
     }
+    for (int i = 0; i < sim->n && some_reason_has(sim, "lacks WAL that the cluster"); i++)
+        if (strstr(sim->node[i].machine.decision.reason, "run \"pgvigilctl failover") != NULL)
+            return i;
     for (int i = 0; i < sim->n; i++) {
         const struct pg *pg = &sim->pg[i], *rival = &sim->pg[best];
         bool listed = !kv->sync.exists || (kv->sync.standbys >> i & 1) || kv->sync.leader == i;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/catch_up.h"
@@ -346,41 +347,50 @@ static bool failover_loses_nothing(const struct view *view)
     const struct sync_state *sync = &view->dcs.sync;
     if (!sync_mode_is_active(sync))
         return !cluster_kind(view)->leader_is_primary || takeover_is_of_intact_primary(view);
-    size_t running = names_has(&sync->standbys, view->self);
-    for (size_t i = 0; i < view->dcs.n_peers; i++) {
-        const struct peer *peer = &view->dcs.peers[i];
-        running += peer->has_key && view_peer_is_running(peer) &&
-                   names_has(&sync->standbys, peer->member.name);
-    }
-    return vote_count_missing(view) == 0 || running == sync->standbys.n;
+    size_t responding = names_has(&sync->standbys, view->self);
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        responding += view->dcs.peers[i].answered &&
+                      names_has(&sync->standbys, view->dcs.peers[i].member.name);
+    return vote_count_missing(view) == 0 || responding == sync->standbys.n;
+}
+
+static bool is_only_member(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key)
+            return false;
+    return true;
 }
 
 /* A failover accepts any loss and overrules suspended fencing, so the advice says what it risks. */
 static bool decide_wait_in_pause(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    const struct peer *last = view_peer(view, view->dcs.holder.name);
-    bool may_restart = last != NULL && last->has_key && last->member.role == MEMBER_ROLE_DEMOTED;
+    const char *name = view->dcs.holder.name;
+    const struct peer *last = view_peer(view, name);
+    bool last_runs = text_equal(name, view->self) || name[0] == '\0' ||
+                     (last != NULL && last->has_key && last->member.role != MEMBER_ROLE_DEMOTED);
     const char *check = takeover_is_blocked(view) ? "once the last leader is surely down, " : "";
+    decision->poll_peers |= view->dcs.sync.quorum > 0;
     if (unmanaged_last_leader_runs(view))
         return set_decision(decision, ACT_WAIT, PAUSED "%s", last_leader_is_unmanaged);
     if (!candidate_is_eligible(view, why))
-        return set_decision(
-            decision, ACT_WAIT,
-            PAUSED
-            "this member cannot take over; see the other members, or run \"pgvigilctl resume\"");
+        return set_decision(decision, ACT_WAIT, PAUSED "%s",
+                            is_only_member(view) ? why
+                                                 : "this member cannot take over; see the others");
     if (failover_loses_nothing(view))
-        return set_decision(
-            decision, ACT_WAIT,
-            PAUSED
-            "%srun \"pgvigilctl failover --candidate %s\", or \"pgvigilctl resume\" to enable automatic failover",
-            check, view->self);
+        return set_decision(decision, ACT_WAIT,
+                            PAUSED "%srun \"pgvigilctl failover --candidate %s\"", check,
+                            view->self);
+    char first[LIMIT_REASON / 2] = "see the other members";
+    if (!last_runs)
+        (void)snprintf(first, sizeof(first), "%srun \"pgvigilctl restart %s\"",
+                       last != NULL && last->has_key ? "" : "start the last leader, and ", name);
     return set_decision(
         decision, ACT_WAIT,
         PAUSED
-        "run \"pgvigilctl %s%s\". Or %saccept the loss of any commits that this member lacks with \"pgvigilctl failover --candidate %s\"",
-        may_restart ? "restart " : "resume", may_restart ? last->member.name : "", check,
-        view->self);
+        "%s. Or %saccept the loss of what this member lacks with \"pgvigilctl failover --candidate %s\"",
+        first, check, view->self);
 }
 
 bool candidate_decide_leader_race(const struct view *view, struct decision *decision)
@@ -402,8 +412,11 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
         return set_decision(decision, ACT_WAIT, "no leader: %s", wait_reason);
     const char *refused = reason_not_to_acquire_key(view);
     decision->race_blocked = refused != NULL;
+    /* Such a request can never overrule the mark, but would pass a last leader that clears it (L8). */
+    bool withdraws = named && view->policy.pause && takeover_is_blocked(view);
     if (refused != NULL)
-        return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
+        return set_decision(decision, withdraws ? ACT_CLEAR_FAILOVER : ACT_WAIT, "no leader: %s",
+                            refused);
     const struct peer *other = requested_other_candidate(view);
     if (other != NULL)
         return set_decision(decision, ACT_WAIT,

@@ -51,10 +51,10 @@ bool pause_start_is_requested(const struct view *view)
            restarts_after_switchover(view);
 }
 
-static bool leader_is_down(const struct view *view)
+bool pause_keeps_leader_down(const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->dcs.leader);
-    return view_other_leads(view) && leader != NULL && leader->has_key &&
+    return view->policy.pause && view_other_leads(view) && leader != NULL && leader->has_key &&
            (leader->member.state == MEMBER_STOPPED || leader->member.state == MEMBER_CRASHED ||
             leader->member.state == MEMBER_START_FAILED);
 }
@@ -67,7 +67,7 @@ static bool decide_other_remedy(const struct view *view, struct decision *decisi
     if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
         view->requests.reinit)
         return false;
-    if (needs_leader && leader_is_down(view))
+    if (needs_leader && pause_keeps_leader_down(view))
         decision->refuses_restart = set_decision(
             decision, ACT_WAIT,
             "the cluster is paused, and this member can start only once the leader runs; run \"pgvigilctl restart %s\" first",

@@ -9,6 +9,9 @@
 /* A request needs this member's stopped server to be started, although the cluster is paused. */
 bool pause_start_is_requested(const struct view *view);
 
+/* Another member leads, and nothing starts its server. */
+bool pause_keeps_leader_down(const struct view *view);
+
 bool rule_pause(const struct view *view, struct decision *decision);
 
 /* Called in every cycle before the decision: updates view->memory.pause. */

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cluster/failover.h"
-#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/history.h"
 
 enum { REASON_MS = 1500 }; /* the time for another member to publish why the request has ended */
@@ -141,15 +140,20 @@ static void await_leader(const struct operation_cycle *cycle, struct journal_ent
     const struct journal_entry *current =
         journal_at_revision(cycle->journal, request->mod_revision);
     bool over = !request->exists || (current != NULL && current != entry);
+    if (entry->stage == ENTRY_REFUSED && over && !view->dcs.leader_exists) {
+        journal_end(cycle->journal, entry, OPERATION_FAILED, "%s", entry->record.reason);
+        return;
+    }
+    if (entry->acting && !over && cycle->decision->action == ACT_CLEAR_FAILOVER &&
+        !view->dcs.leader_exists) {
+        entry->stage = ENTRY_REFUSED;
+        journal_set_phase(cycle->journal, entry, "refused", cycle->decision->reason);
+        return;
+    }
     entry->stage = ENTRY_BEGUN;
     mono_track_since(&entry->since, over && !view->dcs.leader_exists && view->dcs.reachable,
                      view->now);
-    /* A request from before the leader's loss can never overrule its suspended fencing (L8). */
-    bool is_barred = entry->acting && !over && view->policy.pause &&
-                     takeover_phase(view) == TAKEOVER_BLOCKED && cycle->decision->race_blocked;
-    if (is_barred)
-        journal_end(cycle->journal, entry, OPERATION_FAILED, "%s", cycle->decision->reason);
-    else if (mono_true_for(entry->since, view->now, 2 * view->policy.ttl_ms))
+    if (mono_true_for(entry->since, view->now, 2 * view->policy.ttl_ms))
         journal_end(cycle->journal, entry, OPERATION_CANCELED,
                     "the request was deleted or replaced, and there is no leader");
     else

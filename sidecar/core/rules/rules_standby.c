@@ -70,7 +70,12 @@ static void answer_restart_request(const struct view *view, struct decision *dec
     decision->refuses_restart =
         last != NULL && last->has_key &&
         (last->member.state == MEMBER_RUNNING || last->member.state == MEMBER_STARTING);
-    if (!decision->refuses_restart)
+    if (decision->refuses_restart)
+        (void)set_decision(
+            decision, ACT_WAIT,
+            "no leader: during a restart, the last leader %s could take over without this member's WAL; first give the cluster a leader, as \"pgvigilctl doctor\" advises",
+            last->member.name);
+    else
         (void)restart_cause_decide(view, restart_cause(view), decision);
 }
 

@@ -64,11 +64,13 @@ START_TEST(a_failover_that_suspended_fencing_bars_fails_at_once)
     view_ask_failover(&view, "", "a");
     switchover_request(&journal, &view, &view.dcs.failover, NULL);
     view.dcs.leader_exists = view.dcs.failover.after_leader_loss = false;
-    view.policy.pause = decision.race_blocked = true;
+    view.policy.pause = view.dcs.holder.fencing_suspended = view.dcs.holder.lease_gone = true;
+    decision = DECIDES(&view, "race", ACT_CLEAR_FAILOVER);
     ck_assert_int_eq(after(0), OPERATION_PENDING);
-    view.dcs.holder.fencing_suspended = true;
+    view.dcs.failover.exists = false;
+    decision = decide(&view);
     ck_assert_int_eq(after(0), OPERATION_FAILED);
-    ck_assert_str_eq(entry->record.reason, decision.reason);
+    ck_assert(reason_has("make sure that it is down"));
 }
 END_TEST
 
