@@ -164,7 +164,7 @@ def https(context):
         cluster.wait_sync(standby=standby)
         assert "ttl" in standby.ctl("-d", f"http://{primary.ip}:8008", "show-config")
         assert "ttl" in standby.ctl("get", "/config")
-        assert standby.ctl("get", "/patroni", "patroni.name") == standby.name
+        assert standby.ctl("get", "/patroni", "patroni.name") == f'"{standby.name}"'
         advice = standby.ctl("doctor", ok=None)
         assert b"GET /patroni" in traffic()
         assert not [secret for secret in SECRETS if secret in traffic()]
