@@ -26,12 +26,19 @@ static void on_done(void *arg, const struct http_result *result)
     loop_stop(blocking_call->loop);
 }
 
-/* Takes ownership of `url`. A request for status is anonymous, so it needs no HTTPS: a member whose
+struct target {
+    const char *api_url;
+    const char *path;   /* NULL: that of api_url */
+    const char *member; /* the name that the recipient must have, or "" */
+};
+
+/* A request for status is anonymous, so it needs no HTTPS: a member whose
  * certificate is rejected must not pass for one that is down. */
-static struct ctl_answer send_request(struct ctl *ctl, const char *method, char *url,
-                                      const char *path, const char *member, const json_t *body,
-                                      int64_t timeout_ms)
+static struct ctl_answer send_request(struct ctl *ctl, const char *method, struct target target,
+                                      const json_t *body, int64_t timeout_ms)
 {
+    const char *path = target.path;
+    char *url = path != NULL ? ctl_url_with_path(target.api_url, path) : mem_strdup(target.api_url);
     auto_text struct text text = json_to_text(body, LIMIT_HTTP_BODY);
     struct blocking_call blocking_call = { .loop = ctl->loop, .answer.url = url };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
@@ -40,7 +47,7 @@ static struct ctl_answer send_request(struct ctl *ctl, const char *method, char 
     struct http_request request = {
         .method = method,
         .url = url,
-        .member = member,
+        .member = target.member,
         .headers = headers,
         .body = unsafe ? text_str(&text) : NULL,
         .body_len = text.len,
@@ -60,16 +67,15 @@ static struct ctl_answer send_request(struct ctl *ctl, const char *method, char 
 struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const char *api_url,
                                    const char *path, const json_t *body, int64_t timeout_ms)
 {
-    char *url = path != NULL ? ctl_url_with_path(api_url, path) : mem_strdup(api_url);
-    return send_request(ctl, method, url, path, "", body, timeout_ms);
+    return send_request(ctl, method, (struct target){ api_url, path, "" }, body, timeout_ms);
 }
 
 struct ctl_answer ctl_member_request(struct ctl *ctl, const char *method, const json_t *member,
                                      const char *path, const json_t *body, int64_t timeout_ms)
 {
-    return send_request(ctl, method,
-                        ctl_url_with_path(json_string_or_empty(member, "api_url"), path), path,
-                        json_string_or_empty(member, "name"), body, timeout_ms);
+    const struct target target = { json_string_or_empty(member, "api_url"), path,
+                                   json_string_or_empty(member, "name") };
+    return send_request(ctl, method, target, body, timeout_ms);
 }
 
 void ctl_answer_done(struct ctl_answer *answer)
@@ -89,13 +95,6 @@ json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int
     auto_answer struct ctl_answer answer =
         ctl_rest_request(ctl, "GET", api_url, path, NULL, timeout_ms);
     return answer.code == ERR_OK ? json_parse_or_null(answer.body, strlen(answer.body)) : NULL;
-}
-
-char *ctl_url_with_path(const char *api_url, const char *path)
-{
-    struct text url = text_new(LIMIT_PATH);
-    (void)url_with_path(&url, api_url, path);
-    return text_take(&url);
 }
 
 struct etcd_wait {

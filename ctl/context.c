@@ -7,8 +7,10 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cluster/rest.h"
 #include "ctl/ctl.h"
 #include "settings/config.h"
+#include "json/json.h"
 
 enum { DEAD_PEER_MS = 5000, SRV_MS = 15000, SRV_SHORT_MS = 2000, SRV_POLL_MS = 5 };
 
@@ -161,6 +163,19 @@ static enum err_code resolve_scope(struct ctl *ctl, struct err *err)
     return ERR_OK;
 }
 
+/* Decides for members whose key is not read. It may ask the member that -d names. */
+static void assume_https(struct ctl *ctl)
+{
+    enum { ASK_HTTPS_MS = 2000 };
+    /* A member announces HTTPS only once it has reached etcd. */
+    bool assumed = ctl->config->tls.restapi || ctl->config->ctl.cacert != NULL;
+    if (!assumed && ctl->args.rest != NULL) {
+        auto_json json_t *status = ctl_get_json(ctl, ctl->args.rest, REST_PATRONI, ASK_HTTPS_MS);
+        assumed = json_at_path(status, "pgvigil.https") != NULL;
+    }
+    ctl->assumes_https = assumed;
+}
+
 enum err_code ctl_open(struct ctl *ctl, struct err *err)
 {
     const struct ctl_args *args = &ctl->args;
@@ -178,7 +193,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
     if (code != ERR_OK)
         return code;
     if (ctl->config != NULL) {
-        ctl_assume_https(ctl);
+        assume_https(ctl);
         ctl->username = ctl->config->ctl.username;
         ctl->password = ctl->config->ctl.password;
     }

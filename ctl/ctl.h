@@ -102,8 +102,6 @@ void ctl_answer_done(struct ctl_answer *answer);
 
 /* https.c. Remembers what the member keys among `keys` announce. */
 void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys);
-/* Decides for members whose key is not read. It may ask the member that -d names. */
-void ctl_assume_https(struct ctl *ctl);
 /* True if a protected request to that URL must use HTTPS. */
 bool ctl_needs_https(const struct ctl *ctl, const char *url);
 

@@ -1,13 +1,17 @@
 /* Decides whether a protected request must use HTTPS although its URL is http. A
  * failed handshake never decides that, because anyone on the network can cause one. */
 #include "base/clean.h"
-#include "cluster/rest.h"
+#include "base/url.h"
 #include "cluster/tls_json.h"
 #include "ctl/ctl.h"
-#include "settings/config.h"
 #include "json/json.h"
 
-enum { ASK_MS = 2000 };
+char *ctl_url_with_path(const char *api_url, const char *path)
+{
+    struct text url = text_new(LIMIT_PATH);
+    (void)url_with_path(&url, api_url, path);
+    return text_take(&url);
+}
 
 void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys)
 {
@@ -21,17 +25,6 @@ void ctl_note_https(struct ctl *ctl, const struct etcd_range_result *keys)
         auto_free char *origin = ctl_url_with_path(api_url, "/");
         json_object_set_new(ctl->takes_https, origin, json_boolean(tls_key_takes_https(key)));
     }
-}
-
-void ctl_assume_https(struct ctl *ctl)
-{
-    /* A member announces HTTPS only once it has reached etcd. */
-    bool assumed = ctl->config->tls.restapi || ctl->config->ctl.cacert != NULL;
-    if (!assumed && ctl->args.rest != NULL) {
-        auto_json json_t *status = ctl_get_json(ctl, ctl->args.rest, REST_PATRONI, ASK_MS);
-        assumed = json_at_path(status, "pgvigil.https") != NULL;
-    }
-    ctl->assumes_https = assumed;
 }
 
 bool ctl_needs_https(const struct ctl *ctl, const char *url)

@@ -349,6 +349,15 @@ static void remember_secret(struct secrets *secrets, enum kind kind, const json_
     secrets->last_seen[kind] = json_incref((json_t *)(uintptr_t)data);
 }
 
+static void check_pooler_certificate(struct secrets *secrets, const json_t *data)
+{
+    if (data == NULL && secrets->spec.options->certificates != CERTIFICATES_GIVEN)
+        return;
+    const char *problem = tls_secrets_pooler_problem(data, secrets->data[KIND_SERVER]);
+    if (problem != NULL)
+        report_invalid_secret(secrets, KIND_POOLER_TLS, problem);
+}
+
 static void handle_secret_content(struct secrets *secrets, enum kind kind, const json_t *data)
 {
     auto_json json_t *before = secrets->data[kind];
@@ -372,11 +381,8 @@ static void handle_secret_content(struct secrets *secrets, enum kind kind, const
         check_user_secret(secrets);
     if (secrets->foreign[kind])
         report_foreign_secret(secrets, kind, data);
-    if (kind == KIND_POOLER_TLS && (data != NULL || options->certificates == CERTIFICATES_GIVEN)) {
-        const char *problem = tls_secrets_pooler_problem(data, secrets->data[KIND_SERVER]);
-        if (problem != NULL)
-            report_invalid_secret(secrets, kind, problem);
-    }
+    if (kind == KIND_POOLER_TLS)
+        check_pooler_certificate(secrets, data);
     if (kind != KIND_CREDENTIALS || data == NULL || !differs || secrets->foreign[kind])
         return;
     if (before != NULL)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "sidecar/core/lease/watchdog.h"
-#include "sidecar/core/operations/pause.h"
 #include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/divergence.h"

@@ -17,6 +17,7 @@
 #include "sidecar/core/operations/reinit.h"
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/operations/switchover.h"
+#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/admission.h"
@@ -84,6 +85,7 @@ static void update_memory(struct machine *machine)
     cascade_update_memory(view);
     sync_note_failures(view);
     restart_cause_update_memory(view, run_current_action(&machine->run));
+    unmanaged_update_memory(view);
     pause_update_memory(view);
     candidate_update_memory(view);
     no_primary_update_memory(view);

@@ -203,6 +203,17 @@ static void draw_hosts(struct sim *sim)
     }
 }
 
+static void apply_focus(struct sim *sim)
+{
+    sim->failsafe |= sim->focus->failsafe;
+    sim->sync_on = sim->sync_on && !sim->focus->sync_off;
+    sim->quorum = sim->focus->quorum;
+    if (sim->focus->wide)
+        sim->n = DATA_MAX;
+    if (sim->quorum && sim->n < 3)
+        sim->n = 3 + (int)(sim->seed % 2);
+}
+
 void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
 {
     reset(sim);
@@ -221,15 +232,8 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     sim->quorum = seed % 11 < 4;
     sim->rewind = rng_chance(&sim->rng, 850);
     sim->failsafe = rng_chance(&sim->rng, 400);
-    if (sim->focus != NULL) {
-        sim->failsafe |= sim->focus->failsafe;
-        sim->sync_on = sim->sync_on && !sim->focus->sync_off;
-        sim->quorum = sim->focus->quorum;
-        if (sim->focus->wide)
-            sim->n = DATA_MAX;
-        if (sim->quorum && sim->n < 3)
-            sim->n = 3 + (int)(seed % 2);
-    }
+    if (focus != NULL)
+        apply_focus(sim);
     draw_hosts(sim);
     dcs_init(sim);
     pg_init(sim);

@@ -59,52 +59,6 @@ bool pause_keeps_leader_down(const struct view *view)
             leader->member.state == MEMBER_START_FAILED);
 }
 
-/* These starts need something that nothing brings about in a pause, so a restart would only wait. */
-static bool decide_other_remedy(const struct view *view, struct decision *decision)
-{
-    bool is_empty = view->pg.dir == DATA_DIR_EMPTY && !view->lease.owns_key;
-    bool needs_leader = is_empty || view->pg.down.was_primary || admission_holds(view);
-    if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
-        view->requests.reinit)
-        return false;
-    if (needs_leader && pause_keeps_leader_down(view))
-        decision->refuses_restart = set_decision(
-            decision, ACT_WAIT,
-            "the cluster is paused, and this member can start only once the leader runs; run \"pgvigilctl restart %s\" first",
-            view->dcs.leader);
-    else if (is_empty)
-        decision->refuses_restart = set_decision(
-            decision, ACT_WAIT,
-            "the cluster is paused, so the empty data directory is not filled automatically; run \"pgvigilctl resume\" or, once there is a leader, \"pgvigilctl reinit %s\"",
-            view->self);
-    return decision->refuses_restart;
-}
-
-/* Leaves a stopped server down during a pause (L8). A running server is managed as usual, because a
- * lost synchronous standby must still be removed (S5). */
-bool rule_pause(const struct view *view, struct decision *decision)
-{
-    if (!view->policy.pause || view->pg.state == PG_UP || view_standby_is_closed(view))
-        return false;
-    if (decide_other_remedy(view, decision))
-        return true;
-    if (pause_start_is_requested(view))
-        return false;
-    if (unmanaged_needs_suspension_flag(view))
-        return set_decision(decision, ACT_SUSPEND_FENCING,
-                            "a primary that is started by hand in pause has no fencing deadline");
-    if (unmanaged_server_seen(view))
-        return set_decision(
-            decision, ACT_WAIT,
-            "the cluster is paused, and PostgreSQL was started by hand; it is not managed "
-            "or fenced until \"pgvigilctl restart %s\" or \"pgvigilctl resume\" restarts it",
-            view->self);
-    return set_decision(decision, ACT_WAIT,
-                        "the cluster is paused, so PostgreSQL is not started automatically; run "
-                        "\"pgvigilctl resume\" or \"pgvigilctl restart %s\"",
-                        view->self);
-}
-
 /* Was the last leader asked to restart? No other member has led since, so it may lead again (V4). */
 static bool restarts_as_last_leader(const struct view *view)
 {
@@ -119,7 +73,6 @@ void pause_update_memory(struct view *view)
     /* The data is then the administrator's, also once the leader changes. */
     if (view->memory.owes_start && !view->guard.tree_alive && view->pg.dir != DATA_DIR_UNKNOWN)
         view->memory.owes_start = view->pg.dir == DATA_DIR_VALID && !start_needs_repair(view);
-    unmanaged_update_memory(view);
     memory->stays_down &= paused && !view->guard.tree_alive;
     memory->reclaims = paused && !view_other_leads(view) && !view->lease.owns_key &&
                        (memory->reclaims || restarts_as_last_leader(view));

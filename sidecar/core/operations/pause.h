@@ -12,8 +12,6 @@ bool pause_start_is_requested(const struct view *view);
 /* Another member leads, and nothing starts its server. */
 bool pause_keeps_leader_down(const struct view *view);
 
-bool rule_pause(const struct view *view, struct decision *decision);
-
 /* Called in every cycle before the decision: updates view->memory.pause. */
 void pause_update_memory(struct view *view);
 /* Updates view->memory.pause after a plan for `action` has succeeded. */

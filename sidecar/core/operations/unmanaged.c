@@ -10,11 +10,6 @@
  * leads. */
 enum { RESTART_IN_PLACE_MS = 30000 };
 
-bool unmanaged_server_seen(const struct view *view)
-{
-    return view->pg.down.unmanaged == FACT_TRUE;
-}
-
 static bool unmanaged_primary_seen(const struct view *view)
 {
     return view->pg.down.unmanaged_primary == FACT_TRUE;

@@ -45,6 +45,9 @@ rule_fn decide_missing_wal; /* a helper for rules that wait, not a rule itself *
 /* The last leader was shut down cleanly (rules_resume.c). */
 rule_fn rule_resume_as_primary;
 
+/* PostgreSQL is down in a pause (rules_pause.c). */
+rule_fn rule_pause;
+
 /* PostgreSQL is down, and this member holds the leader key (rules_down.c). */
 rule_fn decide_failover_without_primary; /* a helper that rule_starting shares */
 rule_fn rule_release_to_successor;

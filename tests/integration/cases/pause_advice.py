@@ -136,9 +136,13 @@ def diverged(context):
     wait_for("the leader key to expire", lambda: context.cluster.key("leader") is None, 30)
     new.ctl("failover", "--force", "--candidate", new.name, timeout=60)
     new.heal()
+
+    def reason_with(words):
+        said = third.rest("/patroni")[1]["pgvigil"]["reason"]
+        return words in said and said
+
     for words in "twice", "follows":
-        advice = wait_for(f"the advice with '{words}'",
-                          lambda w=words: w in (said := third.rest("/patroni")[1]["pgvigil"]["reason"]) and said, 60, 0.3)
+        advice = wait_for(f"the advice with '{words}'", lambda w=words: reason_with(w), 60, 0.3)
         new.ctl(*commands_in(advice)[0].split(), "--force", timeout=90)
     wait_for("the stream", lambda: third.name in streaming(new), 60, 0.3)
     assert third.sql("select to_regclass('discarded')") == [(None,)] and not rejoin.old_directories(third)

@@ -215,7 +215,7 @@ END_TEST
 
 static const char *const mistakes[] = {
     DEMO,
-    DEMO " --force",
+    (DEMO " --force"),
     "new",
     "a=a b=b c=c",
     "new a b c",

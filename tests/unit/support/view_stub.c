@@ -1,4 +1,6 @@
 #include "view_stub.h"
+#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/operations/unmanaged.h"
 
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/remote/promotion.h"
@@ -310,4 +312,10 @@ bool view_update_takeover(struct view *view)
 {
     takeover_update_memory(view);
     return promotion_update_memory(view);
+}
+
+void view_update_pause(struct view *view)
+{
+    unmanaged_update_memory(view);
+    pause_update_memory(view);
 }

@@ -45,6 +45,7 @@ struct decision view_decides(const char *file, int line, const struct view *view
 #define DECIDES(view, rule, action) view_decides(__FILE__, __LINE__, (view), (rule), (action))
 /* Updates the memory of the takeover as a cycle does. Returns true if a standby leader's wait has ended. */
 bool view_update_takeover(struct view *view);
+void view_update_pause(struct view *view);
 /* Fails the test unless the reason contains the words. */
 void view_says(const char *file, int line, const struct decision *decision, const char *words);
 #define SAYS(decision, words) view_says(__FILE__, __LINE__, &(decision), (words))

@@ -14,18 +14,18 @@ static void paused(struct view *view, void (*situation)(struct view *))
     situation(view);
     view->policy.pause = true;
     view_edit_peer(view, "b")->asked = true;
-    pause_update_memory(view);
+    view_update_pause(view);
 }
 
 /* The check for an unmanaged server comes first, and succeeds. */
 static void pass_check(struct view *view)
 {
-    pause_update_memory(view);
+    view_update_pause(view);
     PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
     view->pg.down.unmanaged = FACT_FALSE;
     view->pg.down.unmanaged_primary = FACT_UNKNOWN;
     pause_note_plan_success(view, ACT_STOP_UNMANAGED);
-    pause_update_memory(view);
+    view_update_pause(view);
 }
 
 static void started_by_hand(struct view *view, bool primary)
@@ -35,14 +35,14 @@ static void started_by_hand(struct view *view, bool primary)
     view->pg.down.unmanaged_primary = fact_of(primary);
     view->dcs.holder.fencing_suspended = primary;
     copy_member_name(view->dcs.holder.name, primary ? "a" : "b");
-    pause_update_memory(view);
+    view_update_pause(view);
 }
 
 START_TEST(no_check_without_a_pause)
 {
     struct view view;
     view_of_lost_postmaster(&view);
-    pause_update_memory(&view);
+    view_update_pause(&view);
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     paused(&view, view_of_leader);
     ck_assert(!view.memory.pause.exposed);
@@ -55,11 +55,11 @@ START_TEST(checks_if_the_guard_reports_the_stop_only_after_the_pause)
     view_of_leader(&view);
     view.policy.pause = true;
     view.pg.state = PG_STOPPING;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     struct pause_memory memory = view.memory.pause;
     view_of_lost_postmaster(&view);
     view.memory.pause = memory;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -174,10 +174,10 @@ START_TEST(a_failover_starts_only_its_own_members)
     view_ask_failover(&view, "a", "b");
     ck_assert(pause_start_is_requested(&view));
     pause_note_plan_success(&view, ACT_RELEASE);
-    pause_update_memory(&view);
+    view_update_pause(&view);
     DECIDES(&view, "pause", ACT_WAIT);
     view.policy.pause = false;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     ck_assert(!view.memory.pause.stays_down);
 }
 END_TEST
@@ -282,16 +282,16 @@ START_TEST(only_the_last_leader_reclaims_the_key)
     struct view view;
     paused(&view, view_of_leaderless);
     view.requests.restart = true;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     view.pg.down.was_primary = true;
     copy_member_name(view.dcs.holder.name, "b");
-    pause_update_memory(&view);
+    view_update_pause(&view);
     DECIDES(&view, "race", ACT_RESTART);
     ck_assert(!view.memory.pause.reclaims);
     copy_member_name(view.dcs.holder.name, "a");
-    pause_update_memory(&view);
+    view_update_pause(&view);
     view.requests.restart = view.pg.down.was_primary = false;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     ck_assert(!decision.accepts_loss);
     view.dcs.holder =
@@ -299,10 +299,10 @@ START_TEST(only_the_last_leader_reclaims_the_key)
     DECIDES(&view, "race", ACT_WAIT);
     view.dcs.leader_exists = true;
     copy_member_name(view.dcs.leader, "a"); /* its earlier key */
-    pause_update_memory(&view);
+    view_update_pause(&view);
     ck_assert(view.memory.pause.reclaims);
     copy_member_name(view.dcs.leader, "b");
-    pause_update_memory(&view);
+    view_update_pause(&view);
     ck_assert(!view.memory.pause.reclaims);
 }
 END_TEST
@@ -376,7 +376,7 @@ START_TEST(outside_a_pause_only_a_server_that_answers_is_stopped)
     struct view view;
     view_of_stopped(&view);
     view.pg.down.unmanaged = FACT_TRUE;
-    pause_update_memory(&view);
+    view_update_pause(&view);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.unmanaged_primary = FACT_TRUE;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);

@@ -18,7 +18,7 @@ static void server_has_stopped(void)
     view.pg.down.clean_stop = true;
     view.pg.down.unmanaged = FACT_FALSE;
     restart_cause_update_memory(&view, ACT_WAIT);
-    pause_update_memory(&view);
+    view_update_pause(&view);
     pause_note_plan_success(&view, ACT_STOP_UNMANAGED);
 }
 
