@@ -56,6 +56,7 @@ class Healing:
         self.dice = random.Random(len(site.round.events))
         self.resumed: dict[Node, int | None] = {}  # the postmasters that were sent a statement
         self.remedies: list[str] = []
+        self.ended_timelines: set[int] = set()  # by a remedy, which must lose none of their commits in any mode
         self.progress = Progress()
         self.began = time.monotonic()
         self.deadline = self.began + BOUND_S
@@ -197,12 +198,19 @@ class Healing:
         if argv[0] != "SELECT":
             note_command(site, argv)
             self.resumed.clear()
+            if "--candidate" in argv:
+                self.ended_timelines.add(self._latest_timeline())
             return attempt_promptly(site, *argv)
         if not node:
             return None
         self.resumed[node] = node.postmaster()
         query(node, " ".join(argv))
         return f"{' '.join(argv)} on {node}"
+
+    def _latest_timeline(self) -> int:
+        """A primary may have crashed before its first commit, or before it wrote /history."""
+        ended = json.loads(self.site.etcdctl("get", "--print-value-only", "/service/demo/history") or "[]")
+        return max([ack.timeline for ack in list(self.workload.local_acks)] + [int(entry[0]) + 1 for entry in ended])
 
     def _check_statements(self) -> None:
         """The next remedy would start that server, and so hide that this one was wrong."""

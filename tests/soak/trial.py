@@ -158,7 +158,7 @@ class Trial:
             self._check_observations()
         self.site.log(f"whole{' in the pause' * self.site.paused} after {time.monotonic() - healing.began:.0f} s; "
                       f"{primary} is the primary, timeline {marker.timeline}")
-        self._check_rows(healing.acks, healing.rows)
+        self._check_rows(healing.acks, healing.rows, healing.ended_timelines)
         return primary, marker
 
     def _count_returns(self, former: Node, primary: Node, postmasters: dict[Node, int | None], replaced: list[Node],
@@ -248,11 +248,11 @@ class Trial:
         if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
             raise Finding(5, text)
 
-    def _check_rows(self, acks: list[Ack], rows: set[int]) -> None:
+    def _check_rows(self, acks: list[Ack], rows: set[int], ended_by_remedy: set[int]) -> None:
         round_ = self.site.round
         absent = {ack.row for ack in acks} - rows - self.given_up
         lost = [ack for ack in acks if ack.row in absent]
-        may_lose = history.may_lose_commits(round_)
+        may_lose = history.may_lose_commits(round_) and not any(ack.timeline in ended_by_remedy for ack in lost)
         bounded = history.publishes_position(round_, failsafe=self.configuration.failsafe)
         if text := history.forbidden_loss(lost, acks, asynchronous_since=self.copied_until if may_lose else None,
                                           stale_s=self.configuration.ttl + 2 if bounded else None,
