@@ -28,7 +28,7 @@ def refusal(node, command):
 
 def remedy_of(node, code):
     report = json.loads(node.exec("pgvigilctl", "-c", node.config_path, "doctor", "-f", "json", check=False))
-    return {each["code"]: each["remedy"] for check in report["checks"] for each in check["findings"]}.get(code)
+    return {each["code"]: each["remedy"] for check in report["checks"] for each in check["findings"]}.get(code, "")
 
 
 @case("pause-refusals")
@@ -105,7 +105,8 @@ def higher_limits(context):
     def advice():
         """doctor either quotes the member, or refers to one of its alarms."""
         remedy = remedy_of(primary, "replay-paused")
-        return standby.alarms()[alarm[1]] if (alarm := re.search(r"its alarm ([\w-]+)", remedy)) else remedy
+        alarm = re.search(r"its alarm ([\w-]+)", remedy)
+        return standby.alarms().get(alarm[1], "") if alarm else remedy
 
     standby.sql("select pg_wal_replay_pause()")
     standby.sql(wait_for("a statement", lambda: re.search(r"SELECT \w+\(\)", advice()), 30, 0.3)[0])
