@@ -33,25 +33,29 @@ not_in_nav: |
   /source/
 
 nav:
-  - Start:
+  - Essentials:
       - index.md
-      - getting-started.md
       - concepts.md
-      - questions.md
+      - getting-started.md
       - guarantees.md
+      - install/kubernetes.md
+      - install/machines.md
+      - configure/applications.md
+      - backup/backup.md
+      - backup/restore-in-place.md
+      - operate/monitoring.md
+      - operate/maintenance.md
+      - upgrading.md
   - Install:
       - install/compose.md
-      - install/kubernetes.md
       - install/single-instance.md
       - install/argo-cd.md
-      - install/machines.md
+      - install/hosts.md
       - install/import.md
       - install/migration.md
       - install/support.md
-      - upgrading.md
       - upgrading-earlier.md
   - Configure:
-      - configure/applications.md
       - configure/settings.md
       - configure/roles.md
       - configure/passwords.md
@@ -63,15 +67,12 @@ nav:
       - replication/slots.md
       - replication/standby-clusters.md
   - Back up:
-      - backup/backup.md
       - backup/restore.md
-      - backup/restore-in-place.md
       - backup/verification.md
+      - backup/archiving.md
       - backup/own-archive.md
   - Operate:
-      - operate/monitoring.md
       - operate/failover.md
-      - operate/maintenance.md
       - operate/drill.md
       - operate/major-upgrade.md
       - operate/volumes.md
@@ -79,13 +80,16 @@ nav:
       - operate/recovery.md
       - operate/copied-volumes.md
       - operate/watchdog.md
+      - operate/by-hand.md
   - Runbook: runbook.md
   - Reference:
+      - questions.md
       - reference/cli.md
       - reference/configuration.md
       - reference/rest.md
       - reference/metrics.md
       - reference/limits.md
+      - reference/feature-limits.md
       - reference/versions.md
       - reference/patroni-differences.md
       - reference/patroni.md
@@ -104,6 +108,7 @@ nav:
       - internals/design/rejoin.md
       - internals/design/wal.md
       - internals/design/lifecycle.md
+      - internals/design/standby-timelines.md
       - internals/design/etcd.md
   - Internals:
       - internals/architecture.md
