@@ -164,9 +164,8 @@ static const struct option rows[] = {
     ENV_ROW("etcd3.key", OPTION_TEXT, etcd.key, "ETCD3_KEY",
             .help = "private key for the certificate"),
     ENV_ROW("etcd3.srv", OPTION_TEXT, etcd.srv, "ETCD3_SRV",
-            .help =
-                "external etcd: domain whose "
-                "[SRV records](../install/machines.md#find-etcd-through-dns) list the endpoints"),
+            .help = "external etcd: domain whose "
+                    "[SRV records](../install/hosts.md#find-etcd-through-dns) list the endpoints"),
     ENV_ROW("etcd3.srv_suffix", OPTION_TEXT, etcd.srv_suffix, "ETCD3_SRV_SUFFIX",
             .help = "suffix of the SRV service name, as in `_etcd-client-<suffix>._tcp`"),
     ENV_ROW("etcd3.proxy", OPTION_TEXT, etcd.proxy, "ETCD3_PROXY",
@@ -277,8 +276,10 @@ static const struct option rows[] = {
             .help = "directory of postgresql.conf; default: data_dir"),
     ENV_ROW("postgresql.pgpass", OPTION_TEXT, postgresql.pgpass, "POSTGRESQL_PGPASS",
             .help = "password file written by pgvigil; default: `<state_dir>/pgpass`"),
-    FILE_ROW("postgresql.database", OPTION_TEXT, postgresql.database, .fallback = "postgres",
-             .help = "database that pgvigil connects to"),
+    FILE_ROW(
+        "postgresql.database", OPTION_TEXT, postgresql.database, .fallback = "postgres",
+        .help =
+            "database that pgvigil connects to; the chart's value of this name is the application's instead"),
     FILE_ROW("postgresql.custom_conf", OPTION_TEXT, postgresql.custom_conf,
              .help = "file that postgresql.conf includes in place of postgresql.base.conf"),
     FILE_ROW("postgresql.use_unix_socket", OPTION_BOOL, postgresql.use_unix_socket,
