@@ -211,12 +211,19 @@ static void await_leader_key(const struct operation_cycle *cycle, struct journal
 static void refuse_if_rules_ignore(const struct operation_cycle *cycle, struct journal_entry *entry)
 {
     struct journal *journal = cycle->journal;
-    bool ignored = cycle->decision->needs_reinit || cycle->decision->refuses_restart ||
-                   cycle->view->policy.stopped;
-    mono_track_since(&entry->since, ignored && !cycle->run->running, journal->now);
-    if (!mono_true_for(entry->since, journal->now, CHECK_MS))
+    struct view *view = cycle->view;
+    bool ignored =
+        cycle->decision->needs_reinit || cycle->decision->refuses_restart || view->policy.stopped;
+    /* No wait before a start takes two ttl, unless it is for something that a pause does not bring. */
+    bool waits_in_pause = view->policy.pause && entry->restart.postmaster_start_us == 0 &&
+                          view->pg.state == PG_DOWN && view->dcs.reachable &&
+                          cycle->decision->action == ACT_WAIT;
+    mono_track_since(&entry->since, (ignored || waits_in_pause) && !cycle->run->running,
+                     journal->now);
+    if (!mono_true_for(entry->since, journal->now,
+                       CHECK_MS + (ignored ? 0 : 2 * view->policy.ttl_ms)))
         return;
-    cycle->view->requests.restart = false;
+    view->requests.restart = false;
     journal_end(journal, entry, OPERATION_FAILED, "%s", cycle->decision->reason);
 }
 

@@ -4,12 +4,14 @@
 #include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rules/rules.h"
+#include "sidecar/core/view/cluster_kind.h"
 
 /* These starts need something that nothing brings about in a pause, so a restart would only wait. */
 static bool decide_other_remedy(const struct view *view, struct decision *decision)
 {
     bool is_empty = view->pg.dir == DATA_DIR_EMPTY && !view->lease.owns_key;
-    bool needs_leader = is_empty || view->pg.down.was_primary || admission_holds(view);
+    bool needs_leader =
+        is_empty || view->pg.down.rewinding || view->pg.down.was_primary || admission_holds(view);
     if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
         view->requests.reinit)
         return false;
@@ -23,6 +25,11 @@ static bool decide_other_remedy(const struct view *view, struct decision *decisi
             decision, ACT_WAIT,
             "the cluster is paused, so the empty data directory is not filled automatically; run \"pgvigilctl resume\" or, once there is a leader, \"pgvigilctl reinit %s\"",
             view->self);
+    else if (view->pg.down.rewinding && !view->dcs.leader_exists &&
+             !cluster_kind(view)->data_is_copy)
+        decision->refuses_restart = set_decision(
+            decision, ACT_WAIT,
+            "the cluster is paused, and pg_rewind was interrupted or rejected, so this member needs a leader to clone from; see the other members");
     return decision->refuses_restart;
 }
 

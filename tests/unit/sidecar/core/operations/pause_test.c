@@ -256,6 +256,10 @@ START_TEST(a_restart_that_would_only_wait_names_another_remedy)
     ck_assert(decision.refuses_restart);
     view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
     ck_assert(!decide(&view).refuses_restart);
+    struct view leaderless = view;
+    leaderless.pg.down.rewinding = true;
+    leaderless.dcs.leader_exists = false;
+    ck_assert(DECIDES(&leaderless, "pause", ACT_WAIT).refuses_restart);
     view.pg.dir = DATA_DIR_EMPTY;
     decision = DECIDES(&view, "pause", ACT_WAIT);
     SAYS(decision, "\"pgvigilctl reinit a\"");

@@ -66,6 +66,19 @@ START_TEST(a_member_that_needs_something_else_first_refuses)
 }
 END_TEST
 
+START_TEST(in_a_pause_any_wait_before_a_start_ends)
+{
+    view.pg.state = PG_DOWN;
+    server.postmaster_start_us = 0;
+    restart_request(&journal, &view, &(struct restart_options){ .timeout_ms = 0 });
+    ck_assert_int_eq(after(3 * VIEW_TTL_MS), OPERATION_PENDING);
+    view.policy.pause = true;
+    ck_assert_int_eq(after(2 * VIEW_TTL_MS), OPERATION_PENDING);
+    ck_assert_int_eq(after(6000), OPERATION_FAILED);
+    ck_assert(!view.requests.restart && reason_has(decision.reason));
+}
+END_TEST
+
 START_TEST(a_failed_start_is_reported_before_a_rejected_setting)
 {
     restart_request(&journal, &view, &at_once);
@@ -130,6 +143,7 @@ int main(void)
     tcase_add_test(tests,
                    an_inherited_restart_is_lost_in_a_pause_once_the_server_is_known_to_be_down);
     tcase_add_loop_test(tests, an_expired_request_still_starts_the_server_that_it_stopped, 0, 2);
+    tcase_add_test(tests, in_a_pause_any_wait_before_a_start_ends);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
