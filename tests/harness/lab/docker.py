@@ -14,8 +14,8 @@ def run(*argv, timeout=60, check=True, stdin=None):
     except subprocess.TimeoutExpired:
         raise CommandFailed(f"{' '.join(argv)}: not done within {timeout} s") from None
     if check and done.returncode != 0:
-        said = (done.stdout + done.stderr).strip()[-2000:]
-        raise CommandFailed(f"{' '.join(argv)}: exit {done.returncode}: {said}", said)
+        said = (done.stdout + done.stderr).strip()
+        raise CommandFailed(f"{' '.join(argv)}: exit {done.returncode}: {said[-2000:]}", said)
     return done.stdout.strip()
 
 
