@@ -2,8 +2,6 @@
 /* A later major version of PostgreSQL runs with a warning, but is no target of an upgrade. */
 
 enum { POSTGRES_NEWEST_TESTED = 19 };
-/* That of the releases before 1.1.0, whose members do not publish theirs. */
-enum { POSTGRES_NEWEST_UNPUBLISHED = 18 };
 
 /* For a pgBackRest that is too old for the major version (pgbackrest/version.h). */
 #define PGBACKREST_REMEDY                                                                                                 \

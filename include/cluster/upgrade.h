@@ -113,7 +113,7 @@ struct upgrade_report {
     bool own_slots;                  /* this standby has slots that its clone would lack */
     bool moved_back;                 /* its data directory is one that a restore keeps */
     char detail[UPGRADE_DETAIL_MAX]; /* of the finding */
-    int newest_major;                /* that its pgvigil can upgrade to; 0: not published */
+    int newest_major;                /* that its pgvigil can upgrade to */
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);

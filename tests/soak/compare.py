@@ -43,10 +43,8 @@ class CompareWatch:
         damaged = self.damaged
         for node in self.site.data:
             try:
-                status, report = compare(node, "--database", "postgres", "--timeout", "5", timeout=60)
+                _, report = compare(node, "--database", "postgres", "--timeout", "5", timeout=60)
             except (CommandFailed, ValueError):
-                continue
-            if status == 2:  # an earlier release
                 continue
             if report and not (damaged or self.damaged):
                 self.equal += report["summary"]["equal"]

@@ -14,7 +14,7 @@ static const struct {
     const char *text; /* follows the member's name */
 } findings[] = {
     [UPGRADE_FOUND_UNKNOWN] = { UPGRADE_UNANSWERED,
-                                "has not reported whether it is ready; it must run pgvigil 0.6.0 or later, and check its databases in time" },
+                                "has not reported whether it is ready; it must run pgvigil, and check its databases in time" },
     [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
     [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
                                     "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
@@ -70,7 +70,7 @@ static enum upgrade_verdict judge_peer(const struct view *view, const struct mem
                                        const struct upgrade *request, char why[LIMIT_REASON])
 {
     const struct upgrade_report *report = &member->upgrade;
-    int newest = report->newest_major != 0 ? report->newest_major : POSTGRES_NEWEST_UNPUBLISHED;
+    int newest = report->newest_major;
     if (upgrade_is_restore(request) || report->survey != view->dcs.survey_revision ||
         request->to <= newest)
         return judge_member(view, member->name, *report, !request->accepts_space, why);

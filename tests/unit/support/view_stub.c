@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cluster/tested.h"
 
 static void put(char to[LIMIT_NAME], const char *name)
 {
@@ -177,6 +178,7 @@ struct peer *view_add_peer(struct view *view, const char *name)
     peer->member.receive_lsn = VIEW_LSN;
     peer->member.timeline = 1;
     peer->member.tags = tags_default();
+    peer->member.upgrade.newest_major = POSTGRES_NEWEST_TESTED;
     return peer;
 }
 

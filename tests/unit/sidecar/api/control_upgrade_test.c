@@ -3,6 +3,7 @@
 
 #include "base/clean.h"
 #include "cluster/keys.h"
+#include "cluster/tested.h"
 #include "sidecar/api/control_dcs.h"
 #include "tests/unit/support/api_stub.h"
 #include "tests/unit/support/dcs_node.h"
@@ -36,7 +37,9 @@ static const struct api_state *observe(void *arg)
     view->dcs.survey_revision = view->upgrade.survey = stored->dcs.survey_revision;
     view->upgrade.major = 17;
     view->upgrade.finding = UPGRADE_FOUND_NOTHING;
-    view->dcs.peers[0].member.upgrade = (struct upgrade_report){ view->upgrade.survey, finding };
+    view->dcs.peers[0].member.upgrade =
+        (struct upgrade_report){ view->upgrade.survey, finding,
+                                 .newest_major = POSTGRES_NEWEST_TESTED };
     stub.lease.held_until = mono_add(clock_mono(), VIEW_TTL_MS);
     return &stub.state;
 }

@@ -174,7 +174,7 @@ START_TEST(every_member_must_support_the_version)
     view_of_leader(&view);
     record(UPGRADE_PREPARING);
     struct upgrade_report *peer = &view.dcs.peers[0].member.upgrade;
-    view.dcs.upgrade.to = POSTGRES_NEWEST_UNPUBLISHED;
+    view.dcs.upgrade.to = peer->newest_major = POSTGRES_NEWEST_TESTED - 1;
     ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_POSSIBLE);
     view.dcs.upgrade.to = POSTGRES_NEWEST_TESTED;
     ck_assert_int_eq(upgrade_judge(&view, &view.dcs.upgrade, why), UPGRADE_REFUSED);
