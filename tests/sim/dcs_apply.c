@@ -176,7 +176,9 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
     case TXN_CONFIRMED:
         kv->confirmed.exists = true;
         kv->confirmed.branch = given->branch;
-        kv->confirmed.lsn = kv->optime = given->lsn;
+        kv->confirmed.lsn = given->lsn;
+        if (given->lsn > kv->optime) /* the leader has published at least that in /status */
+            kv->optime = given->lsn;
         kv->confirmed.mod = kv->rev;
         break;
     case TXN_TIMELINE:
@@ -300,8 +302,12 @@ enum err_code dcs_put_member(struct sim *sim, const struct request *request)
     struct kv_member *member = &kv->member[request->node];
     *member = request->published;
     if (member->role == MEMBER_ROLE_PRIMARY && member->state == MEMBER_RUNNING &&
-        kv->leader.exists && kv->leader.owner == request->node)
+        kv->leader.exists && kv->leader.owner == request->node) {
+        /* A delayed write can take back the only record of that WAL. */
+        if (sim->paused.kept.lsn == kv->optime && member->location < kv->optime)
+            sim->paused.kept.lsn = member->location;
         kv->optime = member->location; /* /status */
+    }
     member->exists = true;
     member->lease = request->lease;
     return ERR_OK;

@@ -2,6 +2,7 @@
  * last word, what peers answered. */
 #include <string.h>
 
+#include "cluster/tested.h"
 #include "sidecar/core/election/vote.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_promotion.h"
@@ -221,6 +222,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.upgrade =
         (struct upgrade_report){ 0, UPGRADE_FOUND_NOTHING, member->exists && member->superseded,
                                  member->exists && member->unfinished };
+    peer->member.upgrade.newest_major = POSTGRES_NEWEST_TESTED;
     peer->member.streaming = member->streaming;
     peer->member.checkpoint_pending = member->checkpoint_pending;
     peer->member.xlog_location = member->location;

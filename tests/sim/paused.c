@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/promotion.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/operations.h"
@@ -219,7 +220,7 @@ static void on_set_back(struct sim *sim, const struct event *event)
     }
     if (sim->paused.repository) {
         sim->archived = (struct wal_place){ pg->branch, pg->flush };
-        if (dcs_now(sim)->optime > kept->lsn)
+        if (dcs_now(sim)->optime > kept->lsn && lsn_ends_record(dcs_now(sim)->optime))
             kept->lsn = dcs_now(sim)->optime;
     }
     pg->flush -= back;
