@@ -313,7 +313,7 @@ START_TEST(alarm_needs_a_lasting_outage_and_names_a_command)
     ck_assert_ptr_nonnull(strstr(alarm_after(&view, LONG_MS), "etcd"));
     view_of_leaderless(&view);
     view.policy.pause = true;
-    ck_assert_ptr_nonnull(strstr(alarm_after(&view, LONG_MS), "pgvigilctl resume"));
+    ck_assert_ptr_nonnull(strstr(alarm_after(&view, LONG_MS), "pgvigilctl failover --candidate a"));
     view_of_unopened(&view);
     view.pg.start_failures = 1;
     ck_assert_ptr_nonnull(strstr(alarm_after(&view, LONG_MS), "fails to start"));
