@@ -27,6 +27,7 @@ struct node_probe {
     size_t n_open;
     unsigned sent; /* since the last answer */
     struct mono sent_at, rests_until;
+    lsn_t flush; /* of its WAL sender at the last update */
 };
 
 struct node_probes {
@@ -139,17 +140,21 @@ static void update_probe(struct node_probe *probe, const struct view *view, stru
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
     peer->unanswered_probes = 0;
-    if (sender == NULL || !sync_probes_apply(view, peer)) {
+    /* A lost node's WAL sender outlives its removal from /sync, and must not join again. */
+    bool stays_lost = sender != NULL && probe->has_answered && probe->sent > SYNC_PROBES &&
+                      sender->flush == probe->flush;
+    if (sender == NULL || !(stays_lost || sync_probes_apply(view, peer))) {
         aim_at(probe, "", "");
         return;
     }
     aim_at(probe, sender->address, peer->member.api_url);
+    probe->flush = sender->flush;
     collect_results(probe, view->now);
     int64_t age_ms = mono_diff(view->now, probe->sent_at);
     if (!probe->has_answered) {
         if (probe->sent_at.ms == 0 || age_ms >= UNTIL_FIRST_ANSWER_MS)
             send_probe(probe, view->now);
-    } else if (!sync_probe_is_due(view, peer)) {
+    } else if (!stays_lost && !sync_probe_is_due(view, peer)) {
         begin_again(probe);
     } else {
         peer->unanswered_probes = probe->sent - (probe->sent > 0 && age_ms < SYNC_PROBE_MS);

@@ -312,7 +312,8 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     const struct walsender *sender = view_walsender(view, peer->member.name);
     bool usable = peer->member.state == MEMBER_RUNNING ||
                   (sync_is_last_resort(view, peer) && !peer->member.unproven);
-    if (!peer->has_key || !usable || peer->member.tags.nosync)
+    if (!peer->has_key || !usable || peer->member.tags.nosync ||
+        peer->unanswered_probes >= SYNC_PROBES)
         return false;
     if (!cascade_streams_from_leader(view, peer->member.name))
         return false;

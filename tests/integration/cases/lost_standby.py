@@ -18,12 +18,14 @@ def lose_standby(context, **options):
     cluster = context.up(ttl=10, **options)
     writer = context.load()
     primary, standby = roles(cluster)
+    cluster.move_raft_leader(cluster.witness)
     began = now()
     standby.cut()
     standby.kill()
     wait_for("the removal from /sync", lambda: cluster.sync_standbys() == [], 20)
     writer.wait_writes(10)
-    assert LOST in primary.logs()
+    wait_for("the end of its WAL sender", lambda: not primary.sql("select from pg_stat_replication"), 30, 0.3)
+    assert LOST in primary.logs() and "sync-grow" not in primary.logs().partition(LOST)[2], "it was added again"
     gap = writer.gap(began - 1, now())
     standby.start()
     assert context.settle() is primary

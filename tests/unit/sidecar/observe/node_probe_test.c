@@ -56,6 +56,10 @@ START_TEST(only_silence_counts)
     ck_assert_uint_eq(after_rounds(probes, 20, 1), 0);
     ck_assert_int_eq(after_rounds(probes, 30, SYNC_PROBE_MS) >= SYNC_PROBES, _i == FALLS_SILENT);
     view.pg.primary.waiters = 0;
+    view.dcs.sync.standbys.n = 0;
+    (void)after_rounds(probes, 2, SYNC_PROBE_MS);
+    ck_assert_int_eq(sync_may_join(&view, peer), _i != FALLS_SILENT);
+    view_edit_walsender(&view, "b")->flush++;
     ck_assert_uint_eq(after_rounds(probes, 1, 1), 0);
     node_probes_free(probes);
 }
