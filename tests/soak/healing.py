@@ -22,7 +22,7 @@ from .workload import Workload, read_ledger
 BOUND_S = 120  # from the end of the faults, or from the last remedy
 SLOT_RESTART_S = 300  # between two restarts for the copy of one logical slot (docs/replication/slots.md)
 PATIENCE_S = 20  # for which a message must stand before the operator acts on it
-PAUSED_PATIENCE_S = 3  # in a pause, little mends itself
+PAUSED_PATIENCE_S = 3  # a pause suspends most automatic repairs
 MAXIMUM_REMEDIES = 6  # in a pause, each member may also need a start and a restart
 CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
 

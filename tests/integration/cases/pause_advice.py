@@ -1,4 +1,4 @@
-"""In a pause, a command that cannot proceed says so at once, and the advice of members and doctor works."""
+"""In a pause, a command that cannot proceed fails immediately, and the advice of members and doctor works."""
 import json
 import re
 
