@@ -67,14 +67,18 @@ nav:
       - replication/slots.md
       - replication/standby-clusters.md
   - Back up:
+      - backup/repositories.md
       - backup/restore.md
+      - backup/restore-cases.md
       - backup/verification.md
       - backup/archiving.md
       - backup/own-archive.md
   - Operate:
       - operate/failover.md
       - operate/drill.md
+      - operate/logs.md
       - operate/major-upgrade.md
+      - operate/etcd-upgrade.md
       - operate/volumes.md
       - operate/compare.md
       - operate/recovery.md

@@ -68,7 +68,7 @@ static const struct option rows[] = {
     ENV_ROW(
         "log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
         .help =
-            "directory of the sidecar's [log file](../operate/monitoring.md#log-files); default: "
+            "directory of the sidecar's [log file](../operate/logs.md#log-files); default: "
             "log to standard error"),
     ENV_ROW("log.file_size", OPTION_BYTES, log_file.size_bytes, "LOG_FILE_SIZE",
             .fallback = "25000000", .help = "size at which the log file is rotated; 0: never"),

@@ -89,7 +89,8 @@ def test_examples_in_the_manual(release):
     for page in ("README.md", "charts/pgvigil/README.md", *(f"docs/{name}.md" for name in (
             "getting-started", "upgrading", "install/kubernetes", "configure/passwords", "configure/tls",
             "configure/roles", "configure/pooler", "backup/backup", "backup/restore", "replication/standbys",
-            "backup/verification", "operate/maintenance", "operate/volumes", "operate/major-upgrade"))):
+            "backup/repositories", "backup/verification", "operate/maintenance", "operate/volumes",
+            "operate/major-upgrade"))):
         text = re.sub(r"(?msi)^(#+) [^\n]*plain machines\n.*?(?=^(?!\1#)#+ |\Z)", "", (ROOT / page).read_text())
         for block in re.findall(r"(?ms)^```yaml\n(.*?)^```", text):
             values = yaml.load(block, Strict)

@@ -21,7 +21,7 @@ ZONE = "topology.kubernetes.io/zone"
 def back_up_and_restore(context, kind, emulator):
     release, login = context.release, f"{kind}-login"
     backup, = (yaml.safe_load(block)["backup"] for block in re.findall(
-        r"(?ms)^```yaml\n(.*?)^```", text_of("docs/backup/backup.md")) if f"repo1-type: {kind}" in block)
+        r"(?ms)^```yaml\n(.*?)^```", text_of("docs/backup/repositories.md")) if f"repo1-type: {kind}" in block)
     with emulator(backup["options"]) as (credentials, endpoint):
         backup["options"] |= endpoint
         backup.setdefault("secretFiles", {})["repo1-storage-ca-file"] = {"name": login, "key": "ca.crt"}

@@ -21,8 +21,8 @@ def wait_statement_metrics(release):
 @case("monitoring-recipes")
 def monitoring(context):
     """Statement metrics and the JSON log across a failover, a failed start, and a wrong option of the exporter."""
-    log, statements = (yaml.safe_load(block_of("operate/monitoring.md", f"# {name}.yaml"))
-                       for name in ("json-log", "statements"))
+    log, statements = (yaml.safe_load(block_of(f"operate/{page}.md", f"# {name}.yaml"))
+                       for page, name in (("logs", "json-log"), ("monitoring", "statements")))
     statements["postgresql"]["parameters"] |= log["postgresql"]["parameters"]
     context.values = log | statements
     release, former = context.up()

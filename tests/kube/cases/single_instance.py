@@ -58,7 +58,7 @@ def everyday(context):
     output(release, "restore", "--finish", "--force")
     paste(release, block_of("runbook.md", "etcdctl defrag;"))
     oldest = backup_labels(release)[0]
-    paste(release, f"label={oldest}\n" + block_of("backup/backup.md", "${label:?}"))
+    paste(release, f"label={oldest}\n" + block_of("backup/repositories.md", "${label:?}"))
     output(release, "backup")
     assert oldest not in backup_labels(release)
     assert "/controller " in output(release, "logs", "--tail=1")
