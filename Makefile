@@ -270,7 +270,7 @@ help:
 ## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing, PGBOUNCER_SOURCE, PGBOUNCER_SHA256)
 ## push: build them on fresh base layers, and push them to REGISTRY=host/folder (NEWER_PGBACKREST=none)
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
-## manifests: regenerate deploy/kubernetes/pgvigil.yaml from the chart
+## manifests: regenerate deploy/kubernetes/pgvigil.yaml, and the descriptions of the chart's values
 
 # These use this machine's registry login.
 push release:
@@ -300,6 +300,7 @@ images: all
 
 manifests:
 	@cp deploy/prometheus/pgvigil.rules.yml charts/pgvigil/files/
+	@python3 scripts/docs/chart_values.py
 	@echo '# The chart with its defaults, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
 	@echo '---' >>deploy/kubernetes/pgvigil.yaml
 	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests | \

@@ -47,6 +47,7 @@ nav:
       - operate/maintenance.md
       - upgrading.md
   - Install:
+      - install/kubernetes-options.md
       - install/compose.md
       - install/single-instance.md
       - install/argo-cd.md
@@ -57,6 +58,8 @@ nav:
       - upgrading-earlier.md
   - Configure:
       - configure/settings.md
+      - configure/drivers.md
+      - configure/reads.md
       - configure/roles.md
       - configure/passwords.md
       - configure/tls.md

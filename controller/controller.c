@@ -74,7 +74,7 @@ static void patch_role_labels(struct controller *controller, const struct cluste
         struct pod *pod = &pods->pod[op->pod];
         log_debug("label: pod %s: %s (label: %s)", pod->name, op->reason,
                   op->value != NULL ? op->value : "none");
-        labeller_patch_role_label(controller->labeller, pod, op->value);
+        labeller_patch_labels(controller->labeller, pod, op->value, op->reads);
     }
 }
 
@@ -161,6 +161,7 @@ static void on_reconcile(void *arg)
     bool pods_known = kube_watch_is_current(controller->pods_watch);
     if (pods_known)
         secrets_update_from_pods(controller->secrets);
+    controller_logins_set_cluster(controller, cluster);
     secrets_set_active(controller->secrets, holds_lease && pods_known);
     roles_set_has_data(controller->roles, cluster->known && cluster->configured && primary != NULL);
     roles_set_active(controller->roles, holds_lease);
@@ -345,6 +346,7 @@ static void on_own_credentials_changed(void *arg, const struct secrets_own *own)
     struct controller *controller = arg;
     rest_set_password(controller->rest, own->rest_password);
     controller_check_user_certificates(controller, own);
+    controller_logins_set_certificate(controller, &own->server);
     roles_set_ca(controller->roles, own->server.ca);
     /* Keep the working certificate if its Secret was deleted or spoiled. */
     if (own->cert == NULL || (controller->tls.problem[0] != '\0' && controller->tls.seen.any_on &&
@@ -363,11 +365,13 @@ static void create_secrets_manager(struct controller *controller)
                                        .ns = controller->ns,
                                        .options = controller->options,
                                        .pods = &controller->pods.pods,
+                                       .logins = &controller->logins,
                                        .fn = on_own_credentials_changed,
                                        .warnings = &controller->warnings,
                                        .write_event = controller_write_event,
                                        .arg = controller };
     controller->secrets = secrets_new(&spec);
+    controller_logins_set_certificate(controller, NULL);
 }
 
 static void watch_pods(struct controller *controller)
@@ -385,6 +389,26 @@ static void watch_pods(struct controller *controller)
                                           .fn = on_pod_watch_event,
                                           .arg = controller };
     controller->pods_watch = kube_watch_new(&spec);
+}
+
+static void on_service(void *arg, const json_t *object)
+{
+    struct controller *controller = arg;
+    slices_set_service(controller->slices, object);
+    controller_logins_set_service(controller, object);
+}
+
+static void watch_service(struct controller *controller)
+{
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/services", controller->ns);
+    controller->primary_service = (struct kube_object){ .fn = on_service, .arg = controller };
+    kube_object_watch(&controller->primary_service,
+                      (struct kube_watch_spec){ .loop = controller->loop,
+                                                .kube = controller->kube,
+                                                .what = "services",
+                                                .path = text_str(&path),
+                                                .name = text_str(&controller->service) });
 }
 
 static void create_lease(struct controller *controller)
@@ -477,6 +501,7 @@ static void create_optional_components(struct controller *controller)
                                                             .ns = controller->ns,
                                                             .options = options,
                                                             .warnings = &controller->warnings,
+                                                            .logins = &controller->logins,
                                                             .pods = &controller->pods.pods });
     if (options->manages_rollout || options->manages_scale || options->watch_nodes)
         create_rollout_runner(controller);
@@ -527,6 +552,8 @@ enum err_code controller_new(struct loop *loop, const struct options *options,
     create_optional_components(controller);
     create_secrets_manager(controller);
     watch_pods(controller);
+    if (options->slice || options->manages_secrets)
+        watch_service(controller);
     source_arm_in(controller->tick, TICK_MS);
     *ret_controller = controller;
     return ERR_OK;
@@ -547,6 +574,7 @@ struct controller *controller_free(struct controller *controller)
         return NULL;
     status_server_free(controller->status);
     kube_watch_free(controller->pods_watch);
+    kube_watch_free(controller->primary_service.watch);
     pooler_probes_free(controller->pooler_probes);
     kube_events_free(controller->events);
     values_free(controller->values);

@@ -47,6 +47,8 @@ struct controller {
     struct labeller *labeller;
     struct slices *slices;
     struct text service; /* name of the Service that `slices` belong to */
+    struct kube_object primary_service;
+    struct login_facts logins;
     struct kube_lease *lease;
     struct pooler_probes *pooler_probes; /* NULL without a pooler */
     struct status_server *status;
@@ -81,6 +83,13 @@ void controller_write_event(void *arg, const char *reason, bool warning, const c
 /* Detects changes, and writes Events for them if `holds_lease` is set (controller_events.c). */
 void controller_report_changes(struct controller *controller, const struct cluster_view *cluster,
                                bool holds_lease);
+
+/* These keep the login Secrets current (controller_logins.c). `service` and `server` may be NULL. */
+void controller_logins_set_service(struct controller *controller, const json_t *service);
+void controller_logins_set_cluster(struct controller *controller,
+                                   const struct cluster_view *cluster);
+void controller_logins_set_certificate(struct controller *controller,
+                                       const struct http_tls_pem *server);
 
 /* Validates the user-provided certificates (controller_tls.c). */
 void controller_check_user_certificates(struct controller *controller,

@@ -244,6 +244,7 @@ static const struct variable {
     { "PGVIGIL_ACCEPT_SLOT_LOSS", FIELD(accept_slot_loss), read_bool, "false" },
     { "PGVIGIL_SPREAD_OVER", STRING(spread_over), read_text, "" },
     { "PGVIGIL_POOLER", FIELD(pooler), read_bool, "false" },
+    { "PGVIGIL_READ_SERVICE", FIELD(read_service), read_bool, "false" },
     { "PGVIGIL_ROLES", FIELD(roles), read_bool, "false" },
     { "PGVIGIL_POSTGRES_PORT", FIELD(postgres_port), read_port, "5432" },
     { "PGVIGIL_LOG_LEVEL", FIELD(log_level), read_log_level, "info" },

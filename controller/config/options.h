@@ -42,7 +42,8 @@ struct options {
     bool accept_slot_loss;
     char *spread_over; /* the label that has a node's zone; "": none */
     bool pooler;
-    bool roles; /* there is a ConfigMap <release>-roles */
+    bool read_service; /* new login Secrets may name <release>-reads */
+    bool roles;        /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_rollout, manages_scale;
     enum log_level log_level;
     bool log_json;

@@ -167,7 +167,7 @@ static void find_shared_zone(struct diagnosis *diagnosis, const struct rollout_v
                       a->name, b->name, a->zone);
         problem_write(
             problem->remedy,
-            "Provide nodes in three zones, and see \"Zones\" in docs/install/kubernetes.md");
+            "Provide nodes in three zones, and see \"Zones\" in docs/install/kubernetes-options.md");
         diagnosis->n++;
         return;
     }
@@ -197,7 +197,7 @@ static void find_copies_in_one_zone(struct diagnosis *diagnosis, const struct ro
     if ((int)beside.n + 1 < view->replicas)
         problem_write(problem->remedy, ", or raise settings.synchronous_node_count to %zu",
                       beside.n + 1);
-    problem_write(problem->remedy, "; see \"Zones\" in docs/install/kubernetes.md");
+    problem_write(problem->remedy, "; see \"Zones\" in docs/install/kubernetes-options.md");
     diagnosis->n++;
 }
 

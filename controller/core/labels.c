@@ -98,9 +98,39 @@ static bool may_have_primary_label(const struct pod *pod, const struct label_nam
     return strcmp(pod->label, names->primary) == 0 || pod->maybe_primary;
 }
 
-static void add_label_op(struct label_plan *plan, size_t pod, const char *value, const char *reason)
+static const char *role_label(const struct cluster_view *cluster, const struct pod *pod,
+                              const struct pod *primary, const struct label_names *names)
 {
-    plan->op[plan->n++] = (struct label_op){ .pod = pod, .value = value, .reason = reason };
+    if (pod == primary)
+        return names->primary;
+    bool keeps_label = primary == NULL && strcmp(pod->label, names->replica) == 0;
+    return deserves_replica_label(cluster, pod, keeps_label) ? names->replica : NULL;
+}
+
+/* Fills `ret_reads`, by the index in `pods`, with whether the pod should have the label for reads. */
+static void choose_readers(const struct cluster_view *cluster, const struct pods *pods,
+                           const struct label_names *names, bool ret_reads[LIMIT_PODS])
+{
+    const struct pod *primary = labels_primary(cluster, pods);
+    bool any = false, labelled = false;
+    for (size_t i = 0; i < pods->n; i++) {
+        const struct pod *pod = &pods->pod[i];
+        bool ready = pod->ready || (primary == NULL && pod->reads);
+        ret_reads[i] = ready && role_label(cluster, pod, primary, names) == names->replica;
+        any |= ret_reads[i];
+        labelled |= ret_reads[i] && pod->reads;
+    }
+    if (!any && primary != NULL) {
+        ret_reads[primary - pods->pod] = any = true;
+        labelled = primary->reads;
+    }
+    for (size_t i = 0; any && !labelled && i < pods->n; i++)
+        ret_reads[i] |= pods->pod[i].reads;
+}
+
+static bool has_labels(const struct pod *pod, const char *value, bool reads)
+{
+    return strcmp(pod->label, value != NULL ? value : "") == 0 && pod->reads == reads;
 }
 
 struct label_plan labels_plan(const struct cluster_view *cluster, const struct pods *pods,
@@ -110,27 +140,28 @@ struct label_plan labels_plan(const struct cluster_view *cluster, const struct p
     if (!cluster->known)
         return plan;
     const struct pod *primary = labels_primary(cluster, pods);
+    bool reads[LIMIT_PODS] = { false };
+    choose_readers(cluster, pods, names, reads);
     bool elsewhere = false;
     for (size_t i = 0; i < pods->n; i++) {
         const struct pod *pod = &pods->pod[i];
         if (pod == primary)
             continue;
-        bool keeps_label = primary == NULL && strcmp(pod->label, names->replica) == 0;
-        const char *value =
-            deserves_replica_label(cluster, pod, keeps_label) ? names->replica : NULL;
+        const char *value = role_label(cluster, pod, primary, names);
         bool was_primary = may_have_primary_label(pod, names);
         elsewhere |= was_primary;
-        if (pod->patching ||
-            (!pod->maybe_primary && strcmp(pod->label, value != NULL ? value : "") == 0))
+        if (pod->patching || (!pod->maybe_primary && has_labels(pod, value, reads[i])))
             continue;
-        add_label_op(&plan, i, value,
-                     was_primary     ? "no longer primary"
-                     : value != NULL ? "streams"
-                                     : "neither primary nor streaming");
+        plan.op[plan.n++] = (struct label_op){ i, value, reads[i],
+                                               was_primary     ? "no longer primary"
+                                               : value != NULL ? "streams"
+                                                               : "neither primary nor streaming" };
     }
-    if (primary != NULL && !elsewhere && !primary->patching &&
-        strcmp(primary->label, names->primary) != 0)
-        add_label_op(&plan, (size_t)(primary - pods->pod), names->primary,
-                     "holds the leader key and is read-write");
+    if (primary == NULL || elsewhere || primary->patching)
+        return plan;
+    size_t at = (size_t)(primary - pods->pod);
+    if (!has_labels(primary, names->primary, reads[at]))
+        plan.op[plan.n++] = (struct label_op){ at, names->primary, reads[at],
+                                               "holds the leader key and is read-write" };
     return plan;
 }

@@ -5,7 +5,11 @@
  * primary. It is removed from all other pods before it is added. The replica label goes to members
  * that stream, have no noloadbalance tag, and are within maximum_lag of the leader's position of
  * half a ttl ago (positions are published that often). While there is no primary to stream from,
- * replicas keep their label. All other pods have no label. */
+ * replicas keep their labels. All other pods have no label.
+ *
+ * The label for reads goes to the ready pods among those replicas, or to the primary if there is
+ * none. It is added to such a pod before it is removed from others, because a Service without
+ * endpoints can leave a connection unanswered. */
 #include "controller/core/view.h"
 
 struct label_names {
@@ -20,6 +24,7 @@ bool label_preset(const char *name, struct label_names *ret_names);
 struct label_op {
     size_t pod;         /* index in pods */
     const char *value;  /* borrowed from label_names; NULL removes the label */
+    bool reads;         /* the pod gets or keeps the label for reads */
     const char *reason; /* a static string, for the log */
 };
 

@@ -38,6 +38,7 @@ struct pod {
     char pending[LIMIT_PENDING]; /* the scheduler's message if it is unschedulable, else "" */
     bool mounts_certificate;     /* it has a volume for <release>-server */
     bool pooler;                 /* a kind of COMPONENT_OTHER */
+    bool reads;                  /* it has the label that the Service for reads selects */
     bool gated;                  /* the controller has not lifted its scheduling gate yet */
     bool budget_exempt;          /* a label takes it out of the disruption budget */
     bool detached;  /* the controller has taken it out of the StatefulSet (core/scale_in.h) */
@@ -89,8 +90,9 @@ struct cluster_view {
     lsn_t optime;        /* the leader's WAL position half a ttl ago, or LSN_NONE */
     int64_t maximum_lag; /* maximum_lag_on_failover, bytes */
     int64_t ttl_ms;
-    int64_t sync_count; /* synchronous_node_count */
-    bool strict;        /* synchronous_mode_strict */
+    int64_t short_lease_ms; /* 0 unless the setting short_lease names a length */
+    int64_t sync_count;     /* synchronous_node_count */
+    bool strict;            /* synchronous_mode_strict */
     bool paused;
     bool pause_unknown; /* `paused` is set because /config or its pause is invalid */
     bool configured;    /* /config exists: the bootstrap has completed */

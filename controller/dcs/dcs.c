@@ -132,6 +132,9 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
         return;
     struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
+    int64_t short_lease_s = read_int_setting(config, "short_lease", "s", 0);
+    view->short_lease_ms =
+        short_lease_s > 0 && short_lease_s <= INT32_MAX ? short_lease_s * 1000 : 0;
     view->maximum_lag = read_int_setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
     const json_t *strict = json_object_get(config, "synchronous_mode_strict");

@@ -132,8 +132,8 @@ static void patch_succeeded(struct patch *patch, const struct pod *answer)
     struct pod *pod = pod_table_find(labeller->spec.table, patch->name, patch->uid);
     if (pod != NULL)
         pod->maybe_primary = false;
-    log_info("label: pod %s: %s=%s written in %d ms", patch->name, labeller->spec.key,
-             answer->label, (int)took_ms);
+    log_info("label: pod %s: %s=%s%s written in %d ms", patch->name, labeller->spec.key,
+             answer->label, answer->reads ? " and " POD_READS_LABEL : "", (int)took_ms);
     finish_patch(patch);
 }
 
@@ -156,7 +156,8 @@ static void on_patched(void *arg, const struct http_result *result)
         patch_failed(patch, result, err.text);
 }
 
-void labeller_patch_role_label(struct labeller *labeller, struct pod *pod, const char *value)
+void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const char *value,
+                           bool reads)
 {
     struct patch *patch = mem_struct(struct patch);
     patch->labeller = labeller;
@@ -167,8 +168,9 @@ void labeller_patch_role_label(struct labeller *labeller, struct pod *pod, const
     patch->timer = loop_timer(labeller->spec.loop, finish_patch, patch);
     pod->patching = true;
     pod->maybe_primary |= text_equal(value, labeller->spec.primary);
-    auto_json json_t *body = json_pack("{s:{s:s,s:{s:s?}}}", "metadata", "uid", patch->uid,
-                                       "labels", labeller->spec.key, value);
+    auto_json json_t *body =
+        json_pack("{s:{s:s,s:{s:s?,s:s?}}}", "metadata", "uid", patch->uid, "labels",
+                  labeller->spec.key, value, POD_READS_LABEL, reads ? "true" : NULL);
     int64_t timeout_ms = kube_lease_write_timeout_ms(labeller->spec.lease, PATCH_MS);
     auto_text struct text path =
         text_newf(LIMIT_PATH,

@@ -24,8 +24,10 @@ struct labeller_spec {
 struct labeller *labeller_new(const struct labeller_spec *spec);
 struct labeller *labeller_free(struct labeller *labeller);
 
-/* Sets the pod's label, or removes it if `value` is NULL. The pod must not be `patching`. */
-void labeller_patch_role_label(struct labeller *labeller, struct pod *pod, const char *value);
+/* Sets the pod's role label, or removes it if `value` is NULL, and likewise the label for reads. The
+ * pod must not be `patching`. */
+void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const char *value,
+                           bool reads);
 
 /* Counters for /metrics. */
 struct labeller_counts {

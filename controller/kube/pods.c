@@ -226,6 +226,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     (void)text_copy(pod.node, sizeof(pod.node), json_string_or_empty(spec, "nodeName"));
     pod.gated = has_scheduling_gate(spec);
     pod.budget_exempt = json_object_get(labels, POD_BUDGET_EXEMPT_LABEL) != NULL;
+    pod.reads = text_equal(json_string_at(labels, POD_READS_LABEL), "true");
     pod.detached = json_object_get(labels, POD_DETACHED_LABEL) != NULL;
     read_finalizers(metadata, &pod);
     if (pod.component == COMPONENT_DATA)

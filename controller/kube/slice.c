@@ -7,7 +7,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "controller/kube/watch.h"
 
 enum {
     FAMILIES = 2,
@@ -42,8 +41,7 @@ struct slice {
 struct slices {
     struct slices_spec spec;
     struct slice slice[FAMILIES];
-    struct kube_object service;  /* owns the slices, so that an uninstall removes them */
-    char service_uid[LIMIT_UID]; /* "" until it has been seen */
+    char service_uid[LIMIT_UID]; /* of the owner, which an uninstall removes; "" until it is seen */
     bool on; /* slices_route_to_primary has been called since slices_discard_cached_state */
     struct mono no_primary_since; /* since when there has been no primary, or MONO_NEVER */
 };
@@ -156,27 +154,14 @@ static void on_resend_timer(void *arg)
         send_slice(slice);
 }
 
-static void on_service(void *arg, const json_t *object)
+void slices_set_service(struct slices *slices, const json_t *object)
 {
-    struct slices *slices = arg;
     const char *uid = json_text_at_path(object, "metadata.uid");
     if (object == NULL || text_equal(uid, slices->service_uid))
         return;
     (void)text_copy(slices->service_uid, sizeof(slices->service_uid), uid);
-    for (int i = 0; i < FAMILIES; i++)
+    for (int i = 0; slices->on && i < FAMILIES; i++)
         source_arm_at(slices->slice[i].timer, mono_max(clock_mono(), slices->slice[i].not_before));
-}
-
-static void watch_service(struct slices *slices)
-{
-    const struct slices_spec *spec = &slices->spec;
-    auto_text struct text path = text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/services", spec->ns);
-    slices->service = (struct kube_object){ .fn = on_service, .arg = slices };
-    kube_object_watch(&slices->service, (struct kube_watch_spec){ .loop = spec->loop,
-                                                                  .kube = spec->kube,
-                                                                  .what = "services",
-                                                                  .path = text_str(&path),
-                                                                  .name = spec->service });
 }
 
 struct slices *slices_new(const struct slices_spec *spec)
@@ -205,7 +190,6 @@ struct slices *slices_free(struct slices *slices)
         http_call_free(slices->slice[i].call);
         source_free(slices->slice[i].timer);
     }
-    kube_watch_free(slices->service.watch);
     free(slices);
     return NULL;
 }
@@ -223,8 +207,6 @@ static bool within_failover_grace(struct slices *slices, const struct pod *prima
 
 void slices_route_to_primary(struct slices *slices, const struct pod *primary)
 {
-    if (slices->service.watch == NULL)
-        watch_service(slices);
     if (within_failover_grace(slices, primary))
         return;
     slices->on = true;

@@ -20,6 +20,8 @@ struct slices_spec {
 struct slices *slices_new(const struct slices_spec *spec);
 struct slices *slices_free(struct slices *slices);
 
+/* Makes the Service, which may be NULL, the owner of the slices. */
+void slices_set_service(struct slices *slices, const json_t *object);
 /* Routes the Service to `primary`. NULL empties the slices, but only after three seconds without a
  * primary, so call this every second. An endpoint that the API recently confirmed is not sent
  * again. */

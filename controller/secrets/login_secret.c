@@ -1,14 +1,18 @@
 #include "controller/secrets/login_secret.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/url.h"
+#include "controller/core/client_timeout.h"
 #include "settings/password.h"
 
 #define CA_KEY "ca.crt"
+#define PRIMARY_HOST "%s-primary.%s.svc"
+#define LIBPQ_KEY "libpq-uri"
 
 enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
 
@@ -82,7 +86,8 @@ struct route {
 
 /* A Service without endpoints can leave a connection unanswered, hence the timeout. */
 #define READ_ONLY "=3&options=-c%20default_transaction_read_only%3Don"
-static const struct route direct = { "uri", "jdbc-uri", "", "" };
+static const struct route direct = { "uri", "jdbc-uri", "",
+                                     "&connectTimeout=3&loginTimeout=10&tcpKeepAlive=true" };
 static const struct route pooled = { "pooler-uri", "pooler-jdbc-uri", "", "" };
 static const struct route reading = { "read-uri", "read-jdbc-uri", "?connect_timeout" READ_ONLY,
                                       "&connectTimeout" READ_ONLY };
@@ -102,14 +107,79 @@ static void update_uris(json_t *updates, const json_t *data, const struct route 
     update_uri_password(updates, route->jdbc_key, jdbc, login->user, login->password);
 }
 
-/* Drivers try the standbys' Service first. A host of the user's own has no known counterpart. */
-static struct text read_hosts(const char *host, const char *port, const char *release)
+static bool is_default_host(const char *host, const struct login_defaults *defaults)
 {
+    auto_text struct text own =
+        text_newf(LIMIT_PATH, PRIMARY_HOST, defaults->release, defaults->ns);
+    return text_equal(host, text_str(&own));
+}
+
+/* Of two hosts, drivers try the standbys' Service first. A host of the user's own has no known
+ * counterpart. */
+static struct text read_hosts(const char *host, const char *port,
+                              const struct login_defaults *defaults)
+{
+    const char *release = defaults->release;
+    if (defaults->facts.reads == LOGIN_READS_SERVICE && is_default_host(host, defaults))
+        return text_newf(LIMIT_PATH, LOGIN_READS_HOST, release, defaults->ns);
     auto_text struct text service = text_newf(LIMIT_PATH, "%s-primary", release);
     if (!text_starts_with(host, text_str(&service)) ||
         (host[service.len] != '.' && host[service.len] != '\0'))
         return text_newf(LIMIT_PATH, "%s", host);
     return text_newf(LIMIT_PATH, "%s-replicas%s:%s,%s", release, host + service.len, port, host);
+}
+
+/* An export has no `uri`. If an older filter made it, it still has other URIs, which lead to the
+ * original cluster. */
+static bool is_new_or_exported(const json_t *data)
+{
+    return json_string_at(data, direct.uri_key) == NULL;
+}
+
+static void update_read_uris(json_t *updates, const json_t *data, const char *host,
+                             const struct login *login, const struct login_defaults *defaults)
+{
+    if (defaults->facts.reads == LOGIN_READS_UNKNOWN &&
+        json_object_get(data, reading.uri_key) == NULL &&
+        json_object_get(data, reading.jdbc_key) == NULL)
+        return;
+    auto_text struct text hosts = read_hosts(host, login->port, defaults);
+    update_uris(updates, is_new_or_exported(data) ? NULL : data, &reading, text_str(&hosts), login);
+}
+
+/* Fills in unknown facts from the present URI, so that a controller's start does not change it. */
+static struct login_facts complete_facts(struct login_facts facts, const char *uri)
+{
+    static const char timeout[] = "&tcp_user_timeout=", address[] = "&hostaddr=";
+    const char *at = strstr(uri, timeout);
+    if (facts.timeout_ms == 0)
+        facts.timeout_ms =
+            at != NULL ? strtoll(at + strlen(timeout), NULL, 10) : CLIENT_TIMEOUT_DEFAULT_MS;
+    at = strstr(uri, address);
+    if (!facts.address_known && at != NULL)
+        (void)text_copy(facts.address, sizeof(facts.address), at + strlen(address));
+    return facts;
+}
+
+static void update_libpq_uri(json_t *updates, const json_t *data, const char *host,
+                             const struct login *login, const struct login_defaults *defaults)
+{
+    const char *present = json_string_at(data, LIBPQ_KEY);
+    struct login_facts facts = defaults->facts;
+    bool direct_address = is_default_host(host, defaults);
+    if (present == NULL && (facts.timeout_ms == 0 || (direct_address && !facts.address_known)))
+        return;
+    facts = complete_facts(facts, present == NULL || is_new_or_exported(data) ? "" : present);
+    bool quick = facts.timeout_ms <= CLIENT_TIMEOUT_MIN_MS;
+    direct_address &= text_is_address(facts.address);
+    auto_json json_t *uri = json_sprintf(
+        "postgresql://%s:%s@%s:%s/%s?connect_timeout=%d&tcp_user_timeout=%lld&keepalives_idle=%d"
+        "&keepalives_interval=1%s%s",
+        login->user, login->password, host, login->port, login->database, quick ? 2 : 3,
+        (long long)facts.timeout_ms, quick ? 1 : 2, direct_address ? "&hostaddr=" : "",
+        direct_address ? facts.address : "");
+    if (!text_equal(json_string_value(uri), present))
+        json_object_set(updates, LIBPQ_KEY, uri);
 }
 
 static size_t count_keys(const json_t *data, const char *const *keys)
@@ -140,7 +210,7 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
 {
     json_t *updates = json_object();
     const char *host = value_or_default(
-        updates, data, "host", json_sprintf("%s-primary.%s.svc", defaults->release, defaults->ns));
+        updates, data, "host", json_sprintf(PRIMARY_HOST, defaults->release, defaults->ns));
     const char *port = value_or_default(updates, data, "port", json_sprintf("%d", defaults->port));
     auto_text struct text user = text_new(LIMIT_PATH);
     auto_text struct text database = text_new(LIMIT_PATH);
@@ -155,16 +225,21 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     else if (!text_equal(given, json_string_at(data, "password")))
         json_object_set_new(updates, "password", json_string(given));
     auto_free char *clean = NULL;
-    if (password_trim_and_validate(given, &clean, NULL) != ERR_OK)
-        return updates; /* the role keeps its password, so the URIs do too */
     auto_text struct text password = text_new(ENCODED_MAX);
-    url_add_encoded(&password, clean);
+    bool valid = password_trim_and_validate(given, &clean, NULL) == ERR_OK;
+    size_t len = 0;
+    const char *former =
+        find_password(json_string_or_empty(data, LIBPQ_KEY), text_str(&user), &len);
+    if (valid)
+        url_add_encoded(&password, clean);
+    else if (former != NULL) /* the role keeps its password, so the URIs do too */
+        text_addf(&password, "%.*s", (int)len, former);
+    else
+        return updates;
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
-    auto_text struct text hosts = read_hosts(host, port, defaults->release);
     update_uris(updates, data, &direct, host, &login);
-    /* An export that was filtered for 1.0.0 keeps these, and would read from the original cluster. */
-    update_uris(updates, json_string_at(data, direct.uri_key) != NULL ? data : NULL, &reading,
-                text_str(&hosts), &login);
+    update_libpq_uri(updates, data, host, &login, defaults);
+    update_read_uris(updates, data, host, &login, defaults);
     if (!defaults->pooler)
         return updates;
     host = value_or_default(updates, data, "pooler-host",

@@ -10,7 +10,6 @@
 #include "controller/kube/refresh.h"
 #include "controller/kube/secret.h"
 #include "controller/kube/watch.h"
-#include "controller/secrets/login_secret.h"
 #include "controller/secrets/roles_file.h"
 #include "etcd/table.h"
 
@@ -46,6 +45,7 @@ struct roles {
     size_t at;
     json_t *secrets;
     bool incomplete, written;
+    bool outdated; /* what the generated Secrets should say has changed since the pass began */
     unsigned incomplete_rounds;
 };
 
@@ -118,7 +118,8 @@ static void on_roles_secret_done(void *arg, const json_t *data, const struct err
     (void)text_copy(roles->last_error, sizeof(roles->last_error), err != NULL ? err->text : "");
     if (err == NULL && roles->written)
         kube_refresh_request(roles->refresh);
-    int64_t delay_ms = err != NULL ? RETRY_MS : ROUND_MS + (int64_t)roles->at * PER_SECRET_MS;
+    int64_t delay_ms =
+        err != NULL || roles->outdated ? RETRY_MS : ROUND_MS + (int64_t)roles->at * PER_SECRET_MS;
     source_arm_in(roles->timer, delay_ms + finish_secret_update(roles));
 }
 
@@ -131,6 +132,7 @@ static json_t *password_secret_updates(void *arg, const json_t *data)
                                              .port = roles->spec.options->postgres_port,
                                              .pooler = roles->spec.options->pooler,
                                              .ca = roles->ca,
+                                             .facts = *roles->spec.logins,
                                              .user = json_string_at(reference, "user"),
                                              .dbname = json_string_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)
@@ -197,6 +199,7 @@ static void start_secrets_pass(void *arg)
     roles->at = 0;
     roles->incomplete = false;
     roles->written = false;
+    roles->outdated = false;
     process_next_secret(roles);
 }
 
@@ -250,14 +253,22 @@ void roles_set_active(struct roles *roles, bool active)
     restart_secrets_pass(roles);
 }
 
+void roles_refresh(struct roles *roles)
+{
+    if (roles == NULL)
+        return;
+    roles->outdated = true;
+    if (source_armed(roles->timer))
+        source_arm_in(roles->timer, 0);
+}
+
 void roles_set_ca(struct roles *roles, const char *ca)
 {
     if (roles == NULL || ca == NULL || text_equal(roles->ca, ca))
         return;
     free(roles->ca);
     roles->ca = mem_strdup(ca);
-    if (source_armed(roles->timer))
-        source_arm_in(roles->timer, 0);
+    roles_refresh(roles);
 }
 
 void roles_set_has_data(struct roles *roles, bool has_data)

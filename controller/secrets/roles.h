@@ -7,6 +7,7 @@
 #include "controller/core/view.h"
 #include "controller/dcs/dcs.h"
 #include "controller/kube/kube.h"
+#include "controller/secrets/login_secret.h"
 #include "controller/status/warnings.h"
 
 struct roles;
@@ -18,6 +19,7 @@ struct roles_spec { /* everything is borrowed */
     const struct options *options;
     struct warnings *warnings;
     const struct pods *pods;
+    const struct login_facts *logins;
 };
 
 struct roles *roles_new(const struct roles_spec *spec);
@@ -25,6 +27,8 @@ struct roles *roles_free(struct roles *roles);
 /* Sets whether this controller holds the Lease. Secrets are read and written only while it does.
  * `roles` may be NULL. */
 void roles_set_active(struct roles *roles, bool active);
+/* Checks the generated Secrets again, because `logins` has changed. `roles` may be NULL. */
+void roles_refresh(struct roles *roles);
 /* Sets the CA of the servers' certificates, for the generated Secrets. Both may be NULL. */
 void roles_set_ca(struct roles *roles, const char *ca);
 /* Once a release has data, the Secret gets the key "had-data". It outlasts the volumes, and keeps

@@ -11,7 +11,6 @@
 #include "controller/kube/secret.h"
 #include "controller/kube/watch.h"
 #include "controller/secrets/credentials.h"
-#include "controller/secrets/login_secret.h"
 #include "controller/secrets/tls_secrets.h"
 #include "pki/pki.h"
 #include "status/prometheus.h"
@@ -153,6 +152,7 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     const char *ca = json_string_at(secrets->data[KIND_SERVER], "ca.crt");
     return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
                                                                 .ca = ca,
+                                                                .facts = *secrets->spec.logins,
                                                                 .ns = secrets->spec.ns,
                                                                 .port = options->postgres_port,
                                                                 .pooler = options->pooler,
@@ -483,9 +483,8 @@ static void start_secrets_pass(void *arg)
     process_next_secret(secrets);
 }
 
-static void schedule_secrets_pass(void *arg)
+void secrets_refresh(struct secrets *secrets)
 {
-    struct secrets *secrets = arg;
     secrets->changed = true;
     if (!secrets->throttled)
         source_arm_in(secrets->timer, 0);
@@ -495,7 +494,7 @@ static void on_watch_event(void *arg, enum kube_change change, const json_t *obj
 {
     (void)object;
     if (change != KUBE_CHANGE_LIST_BEGIN)
-        schedule_secrets_pass(arg);
+        secrets_refresh(arg);
 }
 
 static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)

@@ -6,6 +6,7 @@
 #include "base/instant.h"
 #include "controller/config/options.h"
 #include "controller/core/view.h"
+#include "controller/secrets/login_secret.h"
 #include "controller/status/warnings.h"
 #include "http/http.h"
 #include "loop/loop.h"
@@ -32,6 +33,7 @@ struct secrets_spec {
     const char *ns; /* borrowed, as the options are */
     const struct options *options;
     const struct pods *pods;
+    const struct login_facts *logins;
     struct warnings *warnings;
     secrets_fn *fn;
     secrets_event_fn *write_event;
@@ -42,6 +44,8 @@ struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
 /* Updates what the running pods can accept. Call whenever the pod list is current. */
 void secrets_update_from_pods(struct secrets *secrets);
+/* Starts a round of checks, because `logins` has changed. */
+void secrets_refresh(struct secrets *secrets);
 /* Appends the expiry of the certificates that no member reports. */
 void secrets_add_metrics(const struct secrets *secrets, struct text *to);
 /* Sets whether this controller may write. Becoming active starts a round of checks at once. */

@@ -144,7 +144,7 @@ static void add_configured_alt_names(const struct tls_secrets *tls, struct text 
 static void add_server_alt_names(const struct tls_secrets *tls, struct text *to)
 {
     const char *release = tls->options->release;
-    static const char *const suffixes[] = { "", "-primary", "-replicas" };
+    static const char *const suffixes[] = { "", "-primary", "-replicas", "-reads" };
     text_add(to, "DNS:localhost,IP:127.0.0.1,IP:::1");
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
         auto_text struct text host = text_newf(LIMIT_PATH, "%s%s", release, suffixes[i]);

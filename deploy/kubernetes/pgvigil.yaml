@@ -539,6 +539,10 @@ rules:
     resources: [leases]
     resourceNames: [db-controller]
     verbs: [get, update]
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [db-primary]
+    verbs: [list, watch]
   # With `label`, too: a controller of before the change goes on, the next one takes the slices away.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
@@ -657,6 +661,29 @@ spec:
     role: "replica"
   ports:
     - {name: postgres, port: 5432, targetPort: 5432}
+---
+# Source: pgvigil/templates/services.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: db-reads
+  labels: 
+    app.kubernetes.io/instance: db
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/version: 1.2.0
+    helm.sh/chart: pgvigil-1.2.0
+spec:
+  type: ClusterIP
+  ipFamilyPolicy: PreferDualStack
+  # The controller labels the ready standbys, or else the primary, whether that is ready or not.
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/instance: db
+    pgvigil/reads: "true"
+  ports:
+    - {name: postgres, port: 5432, targetPort: 5432}
 
 ---
 # Source: pgvigil/templates/controller.yaml
@@ -758,6 +785,7 @@ spec:
             
             - {name: PGVIGIL_APP_DATABASE, value: "app"}
             - {name: PGVIGIL_APP_USER, value: "app"}
+            - {name: PGVIGIL_READ_SERVICE, value: "true"}
             - {name: PGVIGIL_ROLES, value: "true"}
             - {name: PGVIGIL_WATCH_NODES, value: "false"}
             - {name: PGVIGIL_LOG_LEVEL, value: info}

@@ -33,7 +33,7 @@ VOLUME = {
 NAME_LIMITS = {"CronJob": 52, "StatefulSet": 52, "ClusterRole": 253, "ClusterRoleBinding": 253}
 MEMBERS = {"data", "witness"}
 # The components that an object may select, by the suffix of its name.
-SELECTS = {"": MEMBERS, "-primary": {"data"}, "-replicas": {"data"}, "-witness": {"witness"},
+SELECTS = {"": MEMBERS, "-primary": {"data"}, "-replicas": {"data"}, "-reads": {"data"}, "-witness": {"witness"},
            "-controller": {"controller"}, "-pooler": {"pooler"}, "-ready": {"ready"},
            "-jobs": {"test", "rollout", "verify", "ready"}}
 
@@ -98,7 +98,7 @@ def assert_pod(owner, pod, objects):
 
 def assert_selectors(objects, name):
     labels = [pod["metadata"]["labels"] for _, pod in workloads(objects)]
-    labels = [{**pod, "role": role} if pod[COMPONENT] == "data" else pod
+    labels = [{**pod, "role": role, "pgvigil/reads": "true"} if pod[COMPONENT] == "data" else pod
               for pod in labels for role in ("primary", "replica")]
     covered = set()
     for o in objects:

@@ -1,8 +1,11 @@
 """Checks of the chart as a whole: lint, variants, refused values and the generated files."""
+import subprocess
+import sys
+
 import yaml
 
 from cases import Context, changes, chart
-from kubelab.checkout import text_of
+from kubelab.checkout import ROOT, text_of
 from kubelab.release import CHART
 
 
@@ -21,6 +24,12 @@ def test_generated_files():
     # Versions of Helm differ in the blank lines between documents.
     assert list(yaml.safe_load_all(text_of(chart.PLAIN))) == list(yaml.safe_load_all(chart.rendered())), \
         f"{chart.PLAIN} is stale; run make manifests"
+
+
+def test_descriptions_of_the_values_are_current():
+    done = subprocess.run([sys.executable, ROOT / "scripts/docs/chart_values.py", "--check"],
+                          capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
 
 
 def test_variants(release):

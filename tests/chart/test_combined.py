@@ -87,7 +87,8 @@ def test_examples_in_the_manual(release):
     known = set(yaml.safe_load((pathlib.Path(CHART) / "values.yaml").read_text()))
     count = 0
     for page in ("README.md", "charts/pgvigil/README.md", *(f"docs/{name}.md" for name in (
-            "getting-started", "upgrading", "install/kubernetes", "configure/passwords", "configure/tls",
+            "getting-started", "upgrading", "install/kubernetes", "install/kubernetes-options",
+            "configure/passwords", "configure/tls",
             "configure/roles", "configure/pooler", "backup/backup", "backup/restore", "replication/standbys",
             "backup/repositories", "backup/verification", "operate/maintenance", "operate/volumes",
             "operate/major-upgrade"))):

@@ -92,6 +92,13 @@ def test_only_voters_count_for_the_required_spread(release):
         assert required["labelSelector"]["matchExpressions"][1]["values"] == [f"shop-{n}" for n in range(2, 9)]
 
 
+def test_ttl_presets(release):
+    for values, expected in (({"ttl": "quick"}, (10, 2)), ({"ttl": "fast"}, (3, None)), ({}, (10, None)),
+                             ({"ttl": "quick", "settings": {"short_lease": 3}}, (10, 3))):
+        found = settings(render(release, values))
+        assert (found["ttl"], found.get("short_lease")) == expected
+
+
 def test_witness_knows_the_ttl(release):
     objects = render(release, {"ttl": "fast"})
     assert f'{{"ttl":{settings(objects)["ttl"]}}}' in one(objects, "ConfigMap", "shop-config")["data"]["witness.yml"]

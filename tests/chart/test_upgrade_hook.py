@@ -3,7 +3,7 @@ import subprocess
 
 import pytest
 
-from rendering import one, render
+from rendering import chart_copy, mock_lookup, one, render
 
 PROGRAMS = {
     "pgvigilctl": 'echo "$ANSWER"; [ -z "$ANSWER" ]',
@@ -44,3 +44,17 @@ def test_the_hook_passes_its_findings_to_the_check(release, tmp_path, state, sai
     assert run(pod["initContainers"][-1]).returncode == 0
     result = run(pod["containers"][0])
     assert result.returncode == 0 and said in result.stdout, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(("superseded", "change", "rehearses"), [
+    ("postgres:17.10-trixie", {}, False),
+    ("", {}, True),
+    ("postgres:17.10-trixie", {"postgres": {"image": "postgres:18.7-trixie"}}, True),
+])
+def test_a_finished_upgrade_is_not_rehearsed_again(release, superseded, change, rehearses):
+    values = {"postgres": {"image": "postgres:18.6-trixie"}, "upgrade": {"from": "docker.io/postgres:17.10-trixie"}}
+    installed = render(release, values)
+    one(installed, "StatefulSet", "shop")["metadata"]["annotations"]["pgvigil/superseded-image"] = superseded
+    with chart_copy() as chart:
+        mock_lookup(chart, installed)
+        assert any(o["kind"] == "Job" for o in render(release, values | change, chart)) == rehearses

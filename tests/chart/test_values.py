@@ -222,6 +222,20 @@ def test_source_ranges(release):
         ] == [ranges, expected, None]
 
 
+def test_the_service_for_reads_is_exposed_only_on_request(release):
+    exposed = {"type": "LoadBalancer", "loadBalancerSourceRanges": ["10.0.0.0/8"], "loadBalancerClass": "internal"}
+    for reads, expected in (({}, {"type": "ClusterIP"}), (None, {"type": "ClusterIP"}),
+                            ({"type": "LoadBalancer"}, exposed)):
+        spec = one(render(release, {"service": {**exposed, "reads": reads}}), "Service", "shop-reads")["spec"]
+        assert {key: spec[key] for key in exposed if key in spec} == expected
+
+
+def test_secrets_do_not_name_the_service_for_reads_with_an_unknown_certificate(release):
+    for parameters, named in (({}, True), ({"ssl_cert_file": "/own/tls.crt"}, False)):
+        objects = render(release, {"postgresql": {"parameters": parameters}})
+        assert ("PGVIGIL_READ_SERVICE" in json.dumps(objects)) == named
+
+
 def test_registry(release):
     images = {
         "busybox:1": "busybox:1",
@@ -332,6 +346,7 @@ def test_bad_values(release):
         "global": [{"imageRegistry": "https://r.example"}, {"imageRegistry": "r.example", "imagePullSecrets": "a"}],
         "service": [
             {"loadBalancerSourceRanges": ["10.0.0.0/8"]},
+            {"reads": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}},
             {"replicas": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}},
             *({"type": "LoadBalancer", "loadBalancerSourceRanges": [r]} for r in ("10.0.0.1", "10.0.0.256/32")),
         ],

@@ -89,7 +89,7 @@ service/{{ .Release.Namespace }}
 {{- end }}
 
 {{- define "pgvigil.ttl" -}}
-{{ get (dict "fast" 3 "default" 10 "calm" 30) (toString .Values.ttl) | default .Values.ttl | int }}
+{{ get (dict "fast" 3 "quick" 10 "default" 10 "calm" 30) (toString .Values.ttl) | default .Values.ttl | int }}
 {{- end }}
 
 {{/* The role label: {key, primary, replica}. */}}
@@ -136,6 +136,7 @@ service/{{ .Release.Namespace }}
     "postgresql" (dict "use_pg_rewind" true "use_slots" true "parameters" $parameters "pg_hba" $hba) -}}
 {{- if include "pgvigil.pooler" . }}{{ $_ := set $own "pooler_pause_timeout" (.Values.pooler.pauseTimeout | default 2 | int) }}{{ end -}}
 {{- if include "pgvigil.standby" . }}{{ $_ := set $own "standby_cluster" (include "pgvigil.standbySection" . | fromJson) }}{{ end -}}
+{{- if eq (toString .Values.ttl) "quick" }}{{ $_ := set $own "short_lease" 2 }}{{ end -}}
 {{- if .Values.singleInstance }}{{ $_ := set $own "failsafe_mode" true }}{{ end -}}
 {{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
 {{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}

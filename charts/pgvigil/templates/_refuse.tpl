@@ -93,6 +93,9 @@
 {{- if and $replicas.loadBalancerSourceRanges (ne ($replicas.type | default .Values.service.type) "LoadBalancer") }}
 {{- fail "service.replicas.loadBalancerSourceRanges: requires service.replicas.type=LoadBalancer" }}
 {{- end }}
+{{- if and (.Values.service.reads).loadBalancerSourceRanges (ne (toString .Values.service.reads.type) "LoadBalancer") }}
+{{- fail "service.reads.loadBalancerSourceRanges: requires service.reads.type=LoadBalancer" }}
+{{- end }}
 {{- with and (include "pgvigil.pooler" .) .Values.pooler.service }}
 {{- if and .loadBalancerSourceRanges (ne (toString .type) "LoadBalancer") }}
 {{- fail "pooler.service.loadBalancerSourceRanges: requires pooler.service.type=LoadBalancer; for other types, restrict clients with networkPolicy.clients" }}

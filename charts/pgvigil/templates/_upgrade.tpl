@@ -39,6 +39,19 @@
 {{- end }}
 {{- end }}
 
+{{/* Is there anything to rehearse? Not if the controller has recorded that the data has left upgrade.from, and both
+     images are as installed. Without `lookup`, the hook finds that out by itself. */}}
+{{- define "pgvigil.rehearses" -}}
+{{- $wanted := include "pgvigil.rehearsedImages" . }}
+{{- if and $wanted (ne (toString ((.Values.upgrade).check).enabled) "false") }}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
+{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-config" (include "pgvigil.fullname" .)) }}
+{{- $old := include "pgvigil.image" (dict "root" . "image" (index (splitList " " $wanted) 1)) | include "pgvigil.shortImage" }}
+{{- $superseded := dig "metadata" "annotations" "pgvigil/superseded-image" "" $set | include "pgvigil.shortImage" }}
+{{- if or (ne $old $superseded) (ne $wanted (dig "data" "upgrade" "" $config)) }}true{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "pgvigil.shortImage" -}}
 {{ trimPrefix "docker.io/" . | trimPrefix "library/" }}
 {{- end }}

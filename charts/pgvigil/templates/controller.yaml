@@ -93,6 +93,10 @@ spec:
             - {name: PGVIGIL_APP_DATABASE, value: {{ .Values.postgresql.database | quote }}}
             - {name: PGVIGIL_APP_USER, value: {{ .Values.postgresql.owner | default .Values.postgresql.database | quote }}}
             {{- end }}
+            {{- /* The controller cannot see which names a certificate of the user's own has. */}}
+            {{- if not (or (.Values.postgresql.parameters).ssl_cert_file (((.Values.settings).postgresql).parameters).ssl_cert_file) }}
+            - {name: PGVIGIL_READ_SERVICE, value: "true"}
+            {{- end }}
             - {name: PGVIGIL_ROLES, value: "true"}
             {{- with .Values.existingSecret }}
             - {name: PGVIGIL_EXISTING_SECRET, value: {{ quote . }}}

@@ -60,11 +60,11 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices, endpointslices/restricted]
     verbs: [create]
+  {{- end }}
   - apiGroups: [""]
     resources: [services]
     resourceNames: [{{ include "pgvigil.fullname" . }}-primary]
     verbs: [list, watch]
-  {{- end }}
   # With `label`, too: a controller of before the change goes on, the next one takes the slices away.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]

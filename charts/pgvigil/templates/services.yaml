@@ -76,4 +76,32 @@ spec:
     {{ include "pgvigil.role" (dict "root" . "role" (ternary "replica" "primary" (empty .Values.singleInstance))) }}
   ports:
     - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432{{ with $replicas.nodePort }}, nodePort: {{ . }}{{ end }}}
+---
+{{- /* It does not inherit the type, so that an upgrade opens no further load balancer. */}}
+{{- $reads := .Values.service.reads | default dict }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "pgvigil.fullname" . }}-reads
+  labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" (default dict $reads.labels)) | nindent 4 }}
+  {{- with $reads.annotations }}
+  annotations: {{ toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $reads.type | default "ClusterIP" }}
+  {{- if eq (toString $reads.type) "LoadBalancer" }}
+  {{- with $reads.loadBalancerSourceRanges | default .Values.service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  {{- $reads = merge (deepCopy $reads) (pick .Values.service "loadBalancerClass") }}
+  {{- end }}
+  {{- include "pgvigil.serviceFields" $reads }}
+  ipFamilyPolicy: PreferDualStack
+  # The controller labels the ready standbys, or else the primary, whether that is ready or not.
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "pgvigil.selector" . | nindent 4 }}
+    pgvigil/reads: "true"
+  ports:
+    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432{{ with $reads.nodePort }}, nodePort: {{ . }}{{ end }}}
 {{ end -}}

@@ -1,4 +1,4 @@
-{{- if and (include "pgvigil.enabled" .) (include "pgvigil.rehearsedImages" .) (ne (toString ((.Values.upgrade).check).enabled) "false") }}
+{{- if and (include "pgvigil.enabled" .) (include "pgvigil.rehearses" .) }}
 {{- $wanted := include "pgvigil.rehearsedImages" . }}
 {{- $images := splitList " " $wanted | rest }}
 {{- $name := include "pgvigil.fullname" . }}

@@ -20,10 +20,7 @@ def deploy(release):
     """Fills in what the manual leaves to its reader, and publishes the port. Returns the application's address."""
     page = (ROOT / "docs/configure/applications.md").read_text()
     manifest = re.findall(r"```yaml\n(apiVersion: apps/v1\n.*?)```", page, re.DOTALL)[0]
-    for placeholder, value in (("SERVICE_IP", release.get("service/db-primary")["spec"]["clusterIP"]),
-                               ("NAMESPACE", release.namespace), ("IMAGE", f"{Wagtail.image}:1")):
-        manifest = manifest.replace(placeholder, value)
-    deployment = yaml.safe_load(manifest)
+    deployment = yaml.safe_load(manifest.replace("IMAGE", f"{Wagtail.image}:1"))
     pod = deployment["spec"]["template"]["spec"]
     pod.update(nodeName=release.free_node(), terminationGracePeriodSeconds=1)
     pod["containers"][0]["securityContext"] = {

@@ -61,11 +61,11 @@ def node_lost(context):
     context.installed = None
     node = release.node_of(primary)
     put_dns_on(release, node)
-    uri, address = release.secret("db-app", "uri"), release.get("service/db-primary")["spec"]["clusterIP"]
+    uri = release.secret("db-app", "uri")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         by_name = pool.submit(plugin, release, "drill", "--key=uri", "--duration=75", "-f", "json")
         advised = {
-            "hostaddr": pool.submit(drill_in_witness, release, uri, f"PGHOSTADDR={address}"),
+            "libpq-uri": pool.submit(drill_in_witness, release, release.secret("db-app", "libpq-uri")),
             "short name": pool.submit(drill_in_witness, release, uri.replace(f".{release.namespace}.svc", ""),
                                       "RES_OPTIONS=timeout:1 attempts:1")}
         wait_for("the drills' rows", lambda: len(release.sql(TABLES, primary, "app")) == 3, 60, 0.5)

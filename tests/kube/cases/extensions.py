@@ -19,7 +19,8 @@ NEAREST = """set enable_seqscan = off; select (select id from places order by em
 
 
 def build_image():
-    recipe = re.search(r"```dockerfile\n(.*?)```", (ROOT / "docs/install/kubernetes.md").read_text(), re.DOTALL)[1]
+    page = (ROOT / "docs/install/kubernetes-options.md").read_text()
+    recipe = re.search(r"```dockerfile\n(.*?)```", page, re.DOTALL)[1]
     image = f"{postgres_image()}-extensions1"
     docker("build", "-t", image, "-", stdin=recipe, timeout=900)
     return image

@@ -27,6 +27,7 @@ def certificates_given(context):
     """Certificates of the user's own CA: helm test, takeover, rejoin. A change to make does not replace them."""
     release, _ = context.up(bring_certificates)
     release.test()
+    assert "@db-replicas." in release.secret("db-app", "read-uri"), "the certificate lacks db-reads"
     result = postmaster_killed(context)
     context.installed = None
     before, began = release.secret("db-server", "tls.crt"), time.time()

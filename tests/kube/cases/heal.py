@@ -2,6 +2,7 @@
 from kubelab.tls import assert_secure
 from kubelab.failovers import postmaster_killed
 from kubelab.cluster import wait_for
+from kubelab.credentials import user_of
 from kubelab.release import container_status
 
 from . import case
@@ -14,6 +15,8 @@ def install(context):
     release, primary = context.up()
     release.test()
     wait_for("a pod with the role of a replica", lambda: release.labelled("replica"), 20)
+    for key in ("libpq-uri", "read-uri"):
+        wait_for(f"a login with {key}", lambda k=key: user_of(release, release.secret("db-app", k)) == "app", 60, 1)
     assert_secure(release)
     assert release.event("Plaintext") is None
     release.in_container(f"{release.name}-0", "sidecar", "pgvigilctl", "list")

@@ -26,7 +26,7 @@ def gain_keys_and_password(release):
     wait_for("a login", lambda: user_of(release, release.secret("db-app", "read-uri")) == "app", 120, 1)
 
 
-@case("read-uri", own=True)
+@case("read-uri", own=True, both=True)
 def read_uri(context):
     """Reads go to the standby, or to the primary while that lags, is cloned or is replaced. Neither takes a write."""
     release, primary = context.up()

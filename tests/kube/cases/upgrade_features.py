@@ -135,7 +135,7 @@ def upgrade_with_features(context, version, roll_back=False):
     release.kill_postmaster(primary)
     release.wait_primary(other_than=primary)
     wait_steady(release)
-    check_rotation(release, ["pooler-uri"] if roll_back else ["pooler-uri", "read-uri"])
+    check_rotation(release, ["pooler-uri"] if roll_back else ["pooler-uri", "read-uri", "libpq-uri"])
     acknowledged |= {(line[2], line[3]) for line in context.writer.lines() if line[0] == "A"}
     archive_all(release)
     assert not acknowledged - received - consume(release), "the logical slot has skipped rows"

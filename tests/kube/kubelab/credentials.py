@@ -11,9 +11,13 @@ READ_KEYS = ("read-uri", "read-jdbc-uri")
 
 
 def earlier_keys(release, name):
-    """A Secret's data, without the keys that a login's Secret gains in an upgrade from 1.1.0 or earlier."""
+    """A Secret's data, without what an upgrade from 1.1.0 or earlier changes: a login gains keys, and the servers'
+    certificate gains the name of db-reads."""
     data = release.get("secret", name)["data"]
-    return {key: value for key, value in data.items() if "uri" not in data or key not in (*READ_KEYS, "ca.crt")}
+    changed = ("tls.crt", "tls.key") if name.endswith("-server") else ()
+    if "uri" in data:
+        changed = (*READ_KEYS, "libpq-uri", "ca.crt")
+    return {key: value for key, value in data.items() if key not in changed}
 
 
 def secret(release, name, **data):

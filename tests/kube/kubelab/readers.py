@@ -1,9 +1,8 @@
 """Applications that read with a login Secret's read-uri and read-jdbc-uri, and verify the server's name.
 
-Each has two routes, whose URIs are in the variables of their names: READ is the Secret's, and REPLICAS lacks its second
-host. A line of output is a letter, the route, and "standby", "primary" or an error: A for a read, R for a refused
-insert, W for an accepted one, and E for a failure."""
-import re
+Each has two routes, whose URIs are in the variables of their names: READ is the Secret's, and REPLICAS has db-replicas
+as its host. A line of output is a letter, the route, and "standby", "primary" or an error: A for a read, R for a
+refused insert, W for an accepted one, and E for a failure."""
 import time
 from datetime import datetime
 from itertools import pairwise
@@ -17,7 +16,7 @@ from .cluster import wait_for
 from .poolers import CLIENT_NODE
 
 ROUTES = ("READ", "REPLICAS")
-GAP_S = 4
+GAP_S = 1.5
 VERIFIED = "&sslmode=verify-full&sslrootcert=/tmp/ca.crt"
 PREPARE = 'echo "$CA" >/tmp/ca.crt; echo "$HOSTS" >/tmp/hosts; exec "$@"'
 
@@ -32,17 +31,18 @@ class Readers:
         release = self.release
         release.sql(f"set role app; drop table if exists driven; {TABLE}", database="app")
         hosts = {f"{name}.{release.namespace}.svc": release.get("service", name)["spec"]["clusterIP"]
-                 for name in ("db-replicas", "db-primary")}
+                 for name in ("db-replicas", "db-reads")}
         common = {"CA": release.secret("db-app", "ca.crt"),
                   "HOSTS": "\n".join(f"{address} {name}" for name, address in hosts.items())}
 
         def start(driver, key, options, *argv):
-            both = release.secret("db-app", key) + VERIFIED
-            uris = zip(ROUTES, (both, re.sub(",db-primary[^/]*", "", both)), strict=True)
+            given = release.secret("db-app", key) + VERIFIED
+            assert "db-reads." in given and "," not in given, given
+            uris = zip(ROUTES, (given, given.replace("db-reads.", "db-replicas.")), strict=True)
             environment = common | {route: uri + options(uri) for route, uri in uris}
             self.containers[driver] = run_application(machine.container(CLIENT_NODE), environment,
                                                       "sh", "-ec", PREPARE, "sh", *argv, mode="-d")
-        start("psycopg", "read-uri", lambda uri: "&hostaddr=" + ",".join(hosts[name] for name in hosts if name in uri),
+        start("psycopg", "read-uri", lambda uri: "&hostaddr=" + next(hosts[name] for name in hosts if name in uri),
               "python3", "reads.py")
         start("JDBC", "read-jdbc-uri", lambda _: "",
               "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djdk.net.hosts.file=/tmp/hosts", "Reads")

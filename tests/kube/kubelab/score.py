@@ -29,6 +29,8 @@ EXCUSED = {
         "the witness is one vote",
     ("service-targets-pod", "Service/v1//db-primary", "The services selector does not match any pods"):
         "the controller sets the role label",
+    ("service-targets-pod", "Service/v1//db-reads", "The services selector does not match any pods"):
+        "the controller sets the label for reads",
     ("service-targets-pod", "Service/v1//db-replicas", "The services selector does not match any pods"):
         "the controller sets the role label",
 }

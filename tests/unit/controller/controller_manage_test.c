@@ -458,9 +458,43 @@ START_TEST(a_secret_that_was_made_beforehand)
     auto_free char *password = secret("app", "password");
     ck_assert_str_eq(uri,
                      "postgresql://till:a%2Fb%40c%3Ad%25%2B%20%3F%26@db-primary.x.svc:6432/shop");
-    ck_assert_str_eq(jdbc, "jdbc:postgresql://db-primary.x.svc:6432/shop?user=till&password="
-                           "a%2Fb%40c%3Ad%25%2B%20%3F%26");
+    ck_assert_str_eq(
+        jdbc, "jdbc:postgresql://db-primary.x.svc:6432/shop?user=till&password="
+              "a%2Fb%40c%3Ad%25%2B%20%3F%26&connectTimeout=3&loginTimeout=10&tcpKeepAlive=true");
     ck_assert_str_eq(password, "a/b@c:d%+ ?&");
+}
+END_TEST
+
+static bool libpq_uri_contains(void *arg)
+{
+    auto_free char *uri = secret("app", "libpq-uri");
+    return uri != NULL && strstr(uri, arg) != NULL;
+}
+
+static void put_service(const char *address)
+{
+    kube_api_put(world.api, "/api/v1/namespaces/x/services/db-primary",
+                 json_pack("{s:{s:s}}", "spec", "clusterIP", address));
+}
+
+START_TEST(the_uris_follow_the_service_the_settings_and_the_certificate)
+{
+    setenv("PGVIGIL_MANAGE", "secrets", 1);
+    setenv("PGVIGIL_CERTIFICATES", "make", 1);
+    setenv("PGVIGIL_APP_DATABASE", "shop", 1);
+    setenv("PGVIGIL_ETCD3_PROTOCOL", "http", 1);
+    setenv("PGVIGIL_READ_SERVICE", "true", 1);
+    put_service("10.96.0.1");
+    (void)world_begin(&world, 0, "c-0");
+    ck_assert(until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"timeout=3000&", 10000));
+    put_service("10.96.0.2");
+    ck_assert(
+        until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"hostaddr=10.96.0.2", 10000));
+    world_key(&world, "config", "{\"ttl\":10,\"short_lease\":\"2s\"}");
+    ck_assert(until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"timeout=2500&", 10000));
+    ck_assert(until(world.loop, has_uri, (void *)(uintptr_t)"read-uri", 10000));
+    auto_free char *reads = secret("app", "read-uri");
+    ck_assert_ptr_nonnull(strstr(reads, "@db-reads.x.svc:5432/"));
 }
 END_TEST
 
@@ -581,6 +615,7 @@ int main(void)
     tcase_add_test(tcase, alarm_event_without_a_leader);
     tcase_add_test(tcase, secrets_are_made_once);
     tcase_add_test(tcase, a_secret_that_was_made_beforehand);
+    tcase_add_test(tcase, the_uris_follow_the_service_the_settings_and_the_certificate);
     tcase_add_test(tcase, the_next_ca_is_prepared);
     tcase_add_test(tcase, the_next_ca_signs);
     tcase_add_test(tcase, a_deleted_ca_is_restored);

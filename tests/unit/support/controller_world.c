@@ -143,6 +143,7 @@ void world_setup(struct controller_world *world)
     setenv("PGVIGIL_ROUTING", "label", 1);
     setenv("PGVIGIL_RESTAPI_LISTEN", "127.0.0.1:0", 1);
     unsetenv("PGVIGIL_CERTIFICATES");
+    unsetenv("PGVIGIL_READ_SERVICE");
     unsetenv("PGVIGIL_APP_DATABASE");
     unsetenv("PGVIGIL_ETCD3_PROTOCOL");
     world_key(world, "config", "{\"ttl\":5}");

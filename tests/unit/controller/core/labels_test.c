@@ -41,25 +41,89 @@ static void setup(void)
     pods = (struct pods){ 0 };
     ck_assert(label_preset("patroni", &names));
     (void)add_pod("db-0", "primary");
-    (void)add_pod("db-1", "replica");
+    add_pod("db-1", "replica")->reads = true;
     (void)add_member("db-0", MEMBER_ROLE_PRIMARY);
     (void)add_member("db-1", MEMBER_ROLE_REPLICA);
     cluster.optime = 1000;
 }
 
-/* "db-1=primary db-0=" in the plan's order. */
+/* The changes of the role label, as "db-1=primary db-0=" in the plan's order. */
 static const char *plan_text(void)
 {
     static char text[1024];
     struct label_plan plan = labels_plan(&cluster, &pods, &names);
     size_t len = 0;
     text[0] = '\0';
-    for (size_t i = 0; i < plan.n; i++)
-        len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s=%s", i > 0 ? " " : "",
-                                pods.pod[plan.op[i].pod].name,
-                                plan.op[i].value != NULL ? plan.op[i].value : "");
+    for (size_t i = 0; i < plan.n; i++) {
+        const struct pod *pod = &pods.pod[plan.op[i].pod];
+        const char *value = plan.op[i].value != NULL ? plan.op[i].value : "";
+        if (plan.op[i].reads == pod->reads || strcmp(value, pod->label) != 0)
+            len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s=%s", len > 0 ? " " : "",
+                                    pod->name, value);
+    }
     return text;
 }
+
+/* Applies one plan, and returns the ordinals of the pods that then have the label for reads. */
+static const char *readers_after_a_round(void)
+{
+    static char text[LIMIT_PODS + 1];
+    struct label_plan plan = labels_plan(&cluster, &pods, &names);
+    for (size_t i = 0; i < plan.n; i++) {
+        struct pod *pod = &pods.pod[plan.op[i].pod];
+        (void)text_copy(pod->label, LIMIT_LABEL, plan.op[i].value != NULL ? plan.op[i].value : "");
+        pod->reads = plan.op[i].reads;
+    }
+    size_t len = 0;
+    for (size_t i = 0; i < pods.n; i++)
+        if (pods.pod[i].reads)
+            text[len++] = (char)('0' + i);
+    text[len] = '\0';
+    return text;
+}
+
+START_TEST(reads_fall_back_and_return_without_an_empty_service)
+{
+    setup();
+    bool *faults[] = { &pods.pod[1].deleting, &cluster.members[1].tags.noloadbalance,
+                       &pods.pod[1].ready, &cluster.members[1].streaming };
+    pods.pod[0].ready = false;
+    ck_assert_str_eq(readers_after_a_round(), "1");
+    *faults[_i] = !*faults[_i];
+    ck_assert_str_eq(readers_after_a_round(), "01");
+    ck_assert_str_eq(readers_after_a_round(), "0");
+    ck_assert_uint_eq(labels_plan(&cluster, &pods, &names).n, 0);
+    *faults[_i] = !*faults[_i];
+    ck_assert_str_eq(readers_after_a_round(), "01");
+    ck_assert_str_eq(readers_after_a_round(), "1");
+}
+END_TEST
+
+START_TEST(the_primary_serves_no_reads_while_another_standby_does)
+{
+    setup();
+    (void)add_pod("db-2", "");
+    (void)add_member("db-2", MEMBER_ROLE_REPLICA);
+    ck_assert_str_eq(readers_after_a_round(), "12");
+    pods.pod[1].deleting = true;
+    ck_assert_str_eq(readers_after_a_round(), "2");
+}
+END_TEST
+
+START_TEST(a_failover_to_the_only_standby_does_not_move_reads)
+{
+    setup();
+    cluster.leader[0] = '\0';
+    cluster.members[0].state = MEMBER_STOPPED;
+    cluster.members[1].streaming = pods.pod[1].ready = false;
+    ck_assert_str_eq(readers_after_a_round(), "1");
+    (void)text_copy(cluster.leader, sizeof(cluster.leader), "db-1");
+    cluster.members[1].role = MEMBER_ROLE_PRIMARY;
+    ck_assert_str_eq(readers_after_a_round(), "1");
+    cluster.members[1].state = MEMBER_STARTING; /* as in a restore, whose data must not be read */
+    ck_assert_str_eq(readers_after_a_round(), "");
+}
+END_TEST
 
 START_TEST(settled_is_settled)
 {
@@ -298,6 +362,9 @@ int main(void)
     tcase_add_test(labels, nobody_else);
     tcase_add_test(labels, foreign_values);
     tcase_add_test(labels, presets);
+    tcase_add_loop_test(labels, reads_fall_back_and_return_without_an_empty_service, 0, 4);
+    tcase_add_test(labels, the_primary_serves_no_reads_while_another_standby_does);
+    tcase_add_test(labels, a_failover_to_the_only_standby_does_not_move_reads);
     tcase_add_loop_test(labels, never_two_primaries, 0, 20);
     suite_add_tcase(suite, labels);
     return suite_run(suite);

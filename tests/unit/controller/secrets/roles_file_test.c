@@ -3,7 +3,6 @@
 #include <check.h>
 #include <string.h>
 
-#include "controller/secrets/login_secret.h"
 #include "settings/yaml.h"
 #include "tests/unit/support/suite.h"
 
@@ -94,71 +93,6 @@ START_TEST(a_rollout_waits_for_the_primary_only_if_something_is_declared)
 }
 END_TEST
 
-START_TEST(uris_follow_the_password_and_keep_their_options)
-{
-    const struct login_defaults defaults = { "db", "ns", 5432, "a b", "d/e", NULL };
-    auto_json json_t *data = login_secret_updates(NULL, &defaults);
-    auto_json json_t *again = login_secret_updates(data, &defaults);
-    ck_assert_uint_eq(json_object_size(data), 9);
-    ck_assert_uint_eq(json_object_size(again), 0);
-    json_object_set_new(data, "password", json_string("p@&\n"));
-    json_object_set_new(data, "uri", json_string("postgresql://a%20b:old@h/d?sslmode=require"));
-    auto_json json_t *news = login_secret_updates(data, &defaults);
-    auto_json json_t *expected = parse(
-        "{uri: 'postgresql://a%20b:p%40%26@h/d?sslmode=require', jdbc-uri:"
-        " 'jdbc:postgresql://db-primary.ns.svc:5432/d%2Fe?user=a%20b&password=p%40%26',"
-        " read-uri: 'postgresql://a%20b:p%40%26@db-replicas.ns.svc:5432,db-primary.ns.svc:5432/d%2Fe"
-        "?connect_timeout=3&options=-c%20default_transaction_read_only%3Don',"
-        " read-jdbc-uri: 'jdbc:postgresql://db-replicas.ns.svc:5432,db-primary.ns.svc:5432/d%2Fe"
-        "?user=a%20b&password=p%40%26&connectTimeout=3&options=-c%20default_transaction_read_only%3Don'}");
-    ck_assert(json_equal(news, expected));
-}
-END_TEST
-
-START_TEST(reads_use_a_supplied_host)
-{
-    const struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "p" };
-    auto_json json_t *data =
-        parse("{host: db-primary-lb.example.org, read-uri: 'of the original'}");
-    auto_json json_t *news = login_secret_updates(data, &defaults);
-    ck_assert(text_starts_with(json_string_at(news, "read-uri"),
-                               "postgresql://app:p@db-primary-lb.example.org:5432/app?"));
-}
-END_TEST
-
-START_TEST(an_existing_secret_gets_the_pooler_uris)
-{
-    struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "old" };
-    auto_json json_t *data = login_secret_updates(NULL, &defaults);
-    defaults.pooler = true;
-    auto_json json_t *news = login_secret_updates(data, &defaults);
-    ck_assert_uint_eq(json_object_size(news), 3);
-    json_object_update(data, news);
-    defaults.password = "new";
-    auto_json json_t *rotated = login_secret_updates(data, &defaults);
-    ck_assert_str_eq(json_string_value(json_object_get(rotated, "pooler-uri")),
-                     "postgresql://app:new@db-pooler.ns.svc:5432/app");
-}
-END_TEST
-
-START_TEST(the_ca_follows_the_servers_and_stays_while_that_is_unknown)
-{
-    struct login_defaults defaults = {
-        .release = "db", .ns = "n", .user = "u", .dbname = "d", .ca = "first"
-    };
-    auto_json json_t *data = login_secret_updates(NULL, &defaults);
-    ck_assert_str_eq(json_string_or_empty(data, "ca.crt"), "first");
-    ck_assert_ptr_null(strchr(json_string_or_empty(data, "uri"), '?'));
-    auto_json json_t *same = login_secret_updates(data, &defaults);
-    defaults.ca = NULL;
-    auto_json json_t *unknown = login_secret_updates(data, &defaults);
-    ck_assert_uint_eq(json_object_size(same) + json_object_size(unknown), 0);
-    defaults.ca = "first and next";
-    auto_json json_t *renewed = login_secret_updates(data, &defaults);
-    ck_assert_str_eq(json_string_or_empty(renewed, "ca.crt"), "first and next");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("roles_file");
@@ -168,10 +102,6 @@ int main(void)
     tcase_add_loop_test(tcase, the_application_role_keeps_its_password_until_one_is_chosen, 0,
                         sizeof(adoptions) / sizeof(adoptions[0]));
     tcase_add_test(tcase, a_rollout_waits_for_the_primary_only_if_something_is_declared);
-    tcase_add_test(tcase, uris_follow_the_password_and_keep_their_options);
-    tcase_add_test(tcase, an_existing_secret_gets_the_pooler_uris);
-    tcase_add_test(tcase, reads_use_a_supplied_host);
-    tcase_add_test(tcase, the_ca_follows_the_servers_and_stays_while_that_is_unknown);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
