@@ -9,7 +9,7 @@
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
 
-enum { ASK_MS = 5000, POLL_MS = 1000 };
+enum { ASK_MS = 5000, POLL_MS = 250 };
 
 struct rollout {
     struct ctl *ctl;

@@ -46,6 +46,7 @@ struct values {
     struct mono written_at;     /* when `call` or `write` last ended */
     char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
     struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
+    bool patched;               /* a patch for `now` has succeeded */
     struct wall modified;
     json_t *owner;
     enum tls_mode tls_mode;
@@ -222,6 +223,7 @@ static void on_config_map(void *arg, const json_t *object)
         give_up_patch(values);
     if (!json_equal(values->now, tree)) {
         source_disarm(values->timer);
+        values->patched = false;
         values->since = (struct mono){ 0 };
     }
     (void)text_copy(values->revision, sizeof(values->revision),
@@ -281,7 +283,10 @@ static void on_config_patched(void *arg, const struct http_result *result)
                       values->spec.release, err.text);
         add_warning_event(values, "SettingsRefused", text_str(&text));
     }
-    source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
+    /* The pause limits the rate if the patch has no lasting effect. A rollout waits for the first. */
+    if (code != ERR_OK || values->patched)
+        source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
+    values->patched |= code == ERR_OK;
 }
 
 static void end_write(struct values *values)

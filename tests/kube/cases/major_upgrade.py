@@ -85,9 +85,9 @@ def major_upgrade(context):
     release.helm("test", release.name, timeout=180)
     with pytest.raises(CommandFailed, match="the data is upgraded"):  # the values that an interrupted command leaves
         upgrade(release, f"--set=postgres.image={OLD},upgrade.from=")
-    before = release.uids()
+    before = release.uids(), release.get("job/db-upgrade-check")["metadata"]["uid"]
     upgrade(release, UPGRADE)
-    assert "already runs" in rehearsal(release) and release.uids() == before
+    assert (release.uids(), release.get("job/db-upgrade-check")["metadata"]["uid"]) == before
     roll_back_and_forward(context)
     return f"{len(pools.acknowledged)} transactions, none failed, pause {gap} s; failover: {check_failover(context)}"
 
