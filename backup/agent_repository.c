@@ -248,6 +248,24 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     return ERR_OK;
 }
 
+/* The window before an upgrade ends when its last WAL file was stored. After a failure that is unknown. */
+static void find_end_of_earlier_window(struct agent *agent, json_t *catalog)
+{
+    json_t *window = json_object_get(catalog, "earlier_window"), *file;
+    const char *name, *last_wal = json_string_or_empty(window, "last_wal");
+    auto_text struct text filter = text_newf(LIMIT_PATH, "--filter=^%s-", last_wal);
+    auto_text struct text directory =
+        text_newf(LIMIT_PATH, "archive/%s/%s/%.16s", agent->config->backup.stanza,
+                  json_string_or_empty(window, "archive_id"), last_wal);
+    const char *const args[] = { "repo-ls", "--output=json", text_str(&filter),
+                                 text_str(&directory), NULL };
+    auto_json json_t *listing = NULL;
+    struct err ignored;
+    if (window != NULL && agent_query_json(agent, args, &listing, &ignored) == ERR_OK)
+        json_object_foreach (listing, name, file)
+            json_object_set(window, "until", json_object_get(file, "time"));
+}
+
 /* Records the cluster's promotions in the repository, so that a restore can tell them from those of
  * a copy. After a failure, the next read of the repository tries again. */
 static void record_promotions(struct agent *agent, const json_t *catalog)
@@ -328,6 +346,7 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
             last_backup_stop_time(json_at_path(agent->status, "catalog")) &&
         backup_type_parse(json_text_at_path(agent->status, "interrupted")) == BACKUP_NONE)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));
+    find_end_of_earlier_window(agent, catalog);
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));
     json_object_set(agent->status, "catalog", catalog);
     return ERR_OK;

@@ -105,6 +105,25 @@ static void note_origin(json_t *entry, const json_t *backup)
                             truncated_string(extra + strlen(BACKUP_EXTRA_OF_TRY), LIMIT_NAME));
 }
 
+/* Keeps "earlier_window", that of the last generation before an upgrade. Its end is not in `info`. */
+static void note_earlier_window(json_t *catalog, const json_t *backup,
+                                const struct generation *generation)
+{
+    const char *id = json_string_or_empty(generation->archive, "id");
+    bool same = text_equal(json_text_at_path(catalog, "earlier_window.archive_id"), id);
+    int64_t from_s = window_add_backup(same ? json_int_at_path(catalog, "earlier_window.from") : 0,
+                                       backup, generation, true);
+    json_object_del(catalog, "earlier_window");
+    if (from_s != 0)
+        json_object_set_new(
+            catalog, "earlier_window",
+            json_pack(
+                "{s:I,s:I,s:o,s:o}", "version", (json_int_t)strtol(generation->version, NULL, 10),
+                "from", (json_int_t)from_s, "archive_id", truncated_string(id, LIMIT_NAME),
+                "last_wal",
+                truncated_string(json_string_or_empty(generation->archive, "max"), WAL_NAME_MAX)));
+}
+
 /* Of the first repository only. The list, the damage and a failed verification cover every backup,
  * and the other keys only the current generation. */
 static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
@@ -128,6 +147,7 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
         note_origin(entry, item);
         if (!generation.current) {
             earlier++;
+            note_earlier_window(catalog, item, &generation);
             verified_earlier = json_int_at_path(catalog, "verification.time");
             continue;
         }

@@ -61,6 +61,14 @@ static void print_summary(json_t *report)
     if (json_int_at_path(report, "count") > BACKUP_LISTED_MAX)
         printf("The newest %d of %lld backups are listed.\n", BACKUP_LISTED_MAX,
                (long long)json_int_at_path(report, "count"));
+    const json_t *earlier = json_object_get(report, "earlier_window");
+    if (earlier != NULL)
+        printf("Recoverable into a new cluster of PostgreSQL %d: %s to %s\n",
+               (int)json_int_at(earlier, "version"),
+               ctl_format_utc(json_int_at(earlier, "from"), from),
+               json_int_at(earlier, "until") != 0
+                   ? ctl_format_utc(json_int_at(earlier, "until"), until)
+                   : "the upgrade");
     if (json_object_get(report, "recoverable_from") != NULL)
         printf("Recoverable: %s to %s\n",
                ctl_format_utc(json_int_at_path(report, "recoverable_from"), from),

@@ -110,6 +110,8 @@ static void read_generation(const struct stanza *stanza, struct generation chose
             (void)text_copy(catalog->earlier_version, sizeof(catalog->earlier_version),
                             generation.version);
         }
+        if (generation.id > chosen.id && catalog->later_from_s == 0)
+            catalog->later_from_s = window_backup_end_s(item);
         if (generation.id != chosen.id)
             continue;
         auto_json json_t *record =
@@ -185,6 +187,19 @@ uint64_t catalog_segment_size(const struct catalog *catalog)
         if (segment_size_fits(catalog, size))
             return size;
     return usual;
+}
+
+bool catalog_target_follows_upgrade(const struct catalog *catalog, const struct target *target)
+{
+    uint64_t size = catalog_segment_size(catalog);
+    struct wal_file last;
+    if (!catalog->outdated || target->backup != NULL)
+        return false;
+    if (target->kind == TARGET_LSN)
+        return wal_file_parse(catalog->last_segment, size, &last) &&
+               target->lsn / size > last.segment;
+    return target->kind == TARGET_TIME && catalog->last_archived.ms != 0 &&
+           target->time.ms > catalog->last_archived.ms;
 }
 
 bool catalog_records_promotion(const struct catalog *catalog, const struct timeline *timeline)

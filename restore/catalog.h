@@ -27,6 +27,7 @@ struct catalog {
     char version[16];
     /* The newest backup of an earlier generation, and its version; "": none. */
     char earlier_label[LIMIT_NAME], earlier_version[16];
+    int64_t later_from_s; /* the end of the first backup of a later generation; 0: none */
     char archive_id[32];
     uint64_t system_id;
     char last_segment
@@ -56,6 +57,10 @@ void catalog_done(struct catalog *catalog);
 
 /* Infers the WAL segment size from the backups' end LSNs and WAL file names. */
 uint64_t catalog_segment_size(const struct catalog *catalog);
+
+/* True if the target lies after the last WAL of an outdated generation. Since it has selected that
+ * generation, no backup of a later one leads to it either. */
+bool catalog_target_follows_upgrade(const struct catalog *catalog, const struct target *target);
 
 /* True if the cluster has recorded that it was promoted to this timeline. */
 bool catalog_records_promotion(const struct catalog *catalog, const struct timeline *timeline);

@@ -136,6 +136,18 @@ static enum err_code list_archive_timelines(const struct repository *repository,
 
 /* ---- choosing and restoring a backup ---- */
 
+static enum err_code refuse_target_after_upgrade(const struct catalog *catalog, struct err *err)
+{
+    auto_text struct text text = text_newf(
+        ERR_TEXT_MAX,
+        "the target lies between a major upgrade and the end of the first backup after it, so it cannot be restored. "
+        "The last state before the upgrade is \"latest\" with backup %s, in a new cluster of PostgreSQL %s",
+        catalog->backups[catalog->n - 1].label, catalog->version);
+    if (catalog->later_from_s != 0)
+        window_add_time(&text, ". The later data is recoverable from ", catalog->later_from_s);
+    return err_set(err, ERR_INVALID, "%s", text_str(&text));
+}
+
 /* The window is the cluster's, also if the target has led to an abandoned timeline. */
 enum err_code recovery_append_window_to_error(const struct recovery *recovery, struct err *err)
 {
@@ -145,6 +157,8 @@ enum err_code recovery_append_window_to_error(const struct recovery *recovery, s
     bool replayed = recovery->server.log.not_reached &&
                     recovery->timeline == recovery->own_timeline &&
                     iso_parse(recovery->server.log.committed, &until) == ISO_OK;
+    if (catalog_target_follows_upgrade(catalog, &recovery->options->target))
+        return refuse_target_after_upgrade(catalog, err);
     if (catalog->window_from_s == 0)
         return err->code = ERR_INVALID;
     auto_text struct text text = text_newf(ERR_TEXT_MAX, "%s. ", err->text);
@@ -251,6 +265,18 @@ static enum err_code find_timeline(struct recovery *recovery, struct err *err)
     return code;
 }
 
+static enum err_code refuse_earlier_generation(struct recovery *recovery, struct err *err)
+{
+    const struct catalog *catalog = &recovery->catalog;
+    if (find_timeline(recovery, err) == ERR_OK &&
+        catalog_target_follows_upgrade(catalog, &recovery->options->target))
+        return refuse_target_after_upgrade(catalog, err);
+    return err_set(
+        err, ERR_REFUSED,
+        "the target is from before a major upgrade; restore it into a new cluster of PostgreSQL %s (docs/backup/restore.md)",
+        catalog->version);
+}
+
 static enum err_code choose_backup(struct recovery *recovery, struct err *err)
 {
     const struct options *options = recovery->options;
@@ -273,10 +299,7 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
                        "the repository has no %s \"%s\"; check its bucket, path and stanza",
                        catalog->exists ? "backup of stanza" : "stanza", options->source.stanza);
     if (catalog->outdated && options->command == COMMAND_IN_PLACE)
-        return err_set(
-            err, ERR_REFUSED,
-            "the target is from before a major upgrade; restore it into a new cluster of PostgreSQL %s (docs/backup/restore.md)",
-            catalog->version);
+        return refuse_earlier_generation(recovery, err);
     code = repository_check_program(&options->source, (int)strtol(catalog->version, NULL, 10), err);
     if (code != ERR_OK || (code = find_timeline(recovery, err)) != ERR_OK)
         return code;
@@ -323,8 +346,12 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
 {
     recovery_init(recovery, options);
     enum err_code code = choose_backup(recovery, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK) {
         code = server_find_programs(&recovery->server, recovery->catalog.version, err);
+        /* The old programs are no remedy. With them, recovery decides, since clocks may differ. */
+        if (code != ERR_OK && catalog_target_follows_upgrade(&recovery->catalog, &options->target))
+            return refuse_target_after_upgrade(&recovery->catalog, err);
+    }
     if (code != ERR_OK && options->command == COMMAND_RESTORE)
         mention_earlier_generation(&recovery->catalog, err);
     return code == ERR_OK ? recovery_make_work_dir(recovery, err) : code;

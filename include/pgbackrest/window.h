@@ -12,4 +12,6 @@ int64_t window_backup_end_s(const json_t *backup);
  * this one. `usable` is false if the caller knows that WAL does not lead on from this backup. */
 int64_t window_add_backup(int64_t from_s, const json_t *backup, const struct generation *generation,
                           bool usable);
+/* Appends the words and the time, in the form of a target. */
+void window_add_time(struct text *to, const char *words, int64_t time_s);
 void window_describe(int64_t from_s, int64_t until_s, struct text *to);

@@ -22,7 +22,7 @@ int64_t window_add_backup(int64_t from_s, const json_t *backup, const struct gen
     return from_s == 0 && usable && has_wal ? window_backup_end_s(backup) : from_s;
 }
 
-static void add_time(struct text *to, const char *words, int64_t time_s)
+void window_add_time(struct text *to, const char *words, int64_t time_s)
 {
     char iso[CLOCK_ISO_MAX];
     (void)clock_iso((struct wall){ time_s * 1000 }, iso);
@@ -31,6 +31,6 @@ static void add_time(struct text *to, const char *words, int64_t time_s)
 
 void window_describe(int64_t from_s, int64_t until_s, struct text *to)
 {
-    add_time(to, WINDOW_WORDS, from_s);
-    add_time(to, " to ", until_s > from_s ? until_s : from_s);
+    window_add_time(to, WINDOW_WORDS, from_s);
+    window_add_time(to, " to ", until_s > from_s ? until_s : from_s);
 }

@@ -132,6 +132,7 @@ static void make_report(struct backups *backups)
     copy_field(report, "count", status, "catalog.count");
     copy_field(report, "last_full", status, "catalog.newest.full");
     copy_field(report, "recoverable_from", status, "catalog.recoverable_from");
+    copy_field(report, "earlier_window", status, "catalog.earlier_window");
     copy_field(report, "damaged", status, "catalog.damaged");
     copy_field(report, "last_sound", status, "catalog.last_sound");
     copy_field(report, "verification", status, "verification");

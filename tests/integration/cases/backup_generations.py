@@ -50,7 +50,16 @@ def across_upgrade(context, pair):
     assert report["recoverable_from"] == report["backups"][1]["stop"] + 1, report
     primary.sql("insert into steps values ('c')")
     backup.take(cluster)
-    assert old in primary.ctl("backup", "list")
+    listed = primary.ctl("backup", "list")
+    assert old in listed and f"new cluster of PostgreSQL {pair.old}" in listed, listed
+    earlier = report["earlier_window"]
+    assert earlier["from"] == report["backups"][0]["stop"] + 1 <= earlier["until"] < report["recoverable_from"], report
+    between = primary.sql("select to_timestamp(%s - 0.1)::text", report["recoverable_from"])[0][0]
+    refusals = [primary.ctl("restore", f"--time={between}", "--check", ok=False)] + [
+        program(spare, "restore", "--datadir=/tmp/between", f"--time={between}", f"--bin-dir={majors.bin_dir(major)}",
+                check=False) for major in (pair.new, pair.old)]
+    assert all("between a major upgrade" in said and old in said for said in refusals), refusals
+    assert "from before a major upgrade" in primary.ctl("restore", f"--time={moment}", "--check", ok=False)
     context.settle()
 
     now = primary.sql("select extract(epoch from now())::bigint")[0][0]

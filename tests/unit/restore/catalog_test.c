@@ -118,6 +118,29 @@ START_TEST(the_target_selects_the_generation)
 }
 END_TEST
 
+START_TEST(a_target_after_an_upgrade_is_told_from_one_before_it)
+{
+    struct target target = { .kind = TARGET_TIME, .time = { 70000 } };
+    struct catalog catalog;
+    ck_assert_int_eq(catalog_parse(info, &(struct generation_wish){ &target, 0 }, &catalog, NULL),
+                     ERR_OK);
+    ck_assert_int_eq(catalog.later_from_s, 101);
+    ck_assert(!catalog_target_follows_upgrade(&catalog, &target)); /* the end is not known */
+    catalog.last_archived.ms = 70000;
+    ck_assert(!catalog_target_follows_upgrade(&catalog, &target));
+    target.time.ms++;
+    ck_assert(catalog_target_follows_upgrade(&catalog, &target));
+    (void)text_copy(catalog.last_segment, WAL_NAME_MAX, "000000010000000000000001");
+    target = (struct target){ .kind = TARGET_LSN, .lsn = 0x1FFFFFF };
+    ck_assert(!catalog_target_follows_upgrade(&catalog, &target));
+    target.lsn++;
+    ck_assert(catalog_target_follows_upgrade(&catalog, &target));
+    catalog.outdated = false;
+    ck_assert(!catalog_target_follows_upgrade(&catalog, &target));
+    catalog_done(&catalog);
+}
+END_TEST
+
 START_TEST(an_unreadable_repository_is_not_an_unused_one)
 {
     struct catalog catalog;
@@ -145,6 +168,7 @@ int main(void)
     tcase_add_test(tc, the_window_names_both_ends);
     tcase_add_test(tc, the_search_for_a_restore_point_ends_at_the_oldest_backup);
     tcase_add_test(tc, the_target_selects_the_generation);
+    tcase_add_test(tc, a_target_after_an_upgrade_is_told_from_one_before_it);
     tcase_add_test(tc, an_unreadable_repository_is_not_an_unused_one);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
