@@ -28,16 +28,6 @@ static void to_camel_case(const char *kind, char *to, size_t size)
     to[len] = '\0';
 }
 
-static bool is_warning_event(const char *kind)
-{
-    static const char *const good[] = { "two-copies", "switchover", "promoted", "standby-back",
-                                        "backup-completed" };
-    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
-        if (strcmp(good[i], kind) == 0)
-            return false;
-    return true;
-}
-
 /* Derives the Event reason from the event's kind or, for an alarm ("<code>: <message>"), its
  * code. */
 static void format_event_reason(const char *kind, const char *text, char ret_reason[LIMIT_NAME])
@@ -61,6 +51,8 @@ static void copy_sidecar_event(struct controller *controller, const struct etcd_
         return;
     if (clock_wall().ms - wall.ms > MAX_AGE_MS)
         return;
+    bool warning =
+        changes_note_sidecar_event(&controller->changes, kind, loop_now(controller->loop));
     char reason[LIMIT_NAME];
     format_event_reason(kind, text, reason);
     auto_text struct text name =
@@ -69,7 +61,7 @@ static void copy_sidecar_event(struct controller *controller, const struct etcd_
     const struct kube_event_text event = { .name = text_str(&name),
                                            .reason = reason,
                                            .message = text,
-                                           .warning = is_warning_event(kind),
+                                           .warning = warning,
                                            .pod = pods_named(&controller->pods.pods, member) };
     kube_events_add(controller->events, &event);
 }

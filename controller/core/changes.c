@@ -10,6 +10,7 @@
 enum {
     /* How long a pod may be unreachable or past its grace period before NodeLost. */
     LOST_MS = 10000,
+    EVENT_DELAY_MS = 5000, /* a sidecar's event can arrive after the step has ended */
 };
 
 static struct change *add_change(struct change_list *list, const char *reason, bool warning,
@@ -56,6 +57,68 @@ static bool is_streaming(const struct cluster_view *cluster, const char *name)
            member->role == MEMBER_ROLE_REPLICA && member->streaming;
 }
 
+static bool lacks_sync_standby(const struct cluster_view *cluster)
+{
+    return sync_mode_is_active(&cluster->sync) && cluster->sync.standbys.n == 0;
+}
+
+/* A standby that is about to restart first asks to leave /sync. */
+static void track_planned_step(struct watched_pod *watch, const struct pod *pod,
+                               const struct cluster_view *cluster, struct mono now)
+{
+    const struct member *member = cluster_member(cluster, pod->name);
+    bool restarts = member != NULL && (member->state == MEMBER_RESTARTING ||
+                                       (member->pending_restart && member->tags.nosync));
+    bool leaving = restarts || (pod->deleting && !pod->node_unreachable);
+    bool serves = strcmp(cluster->leader, pod->name) == 0 || is_streaming(cluster, pod->name);
+    if (leaving && !watch->leaving)
+        watch->planned_until = mono_add(now, CHANGES_PLANNED_MS);
+    else if (!leaving && serves && !lacks_sync_standby(cluster))
+        watch->planned_until = mono_min(watch->planned_until, mono_add(now, EVENT_DELAY_MS));
+    watch->leaving = leaving;
+}
+
+static bool planned_step_is_running(const struct changes *changes, struct mono now)
+{
+    for (size_t i = 0; i < changes->n; i++)
+        if (mono_before(now, changes->pods[i].planned_until))
+            return true;
+    return false;
+}
+
+static void detect_lasting_one_copy(struct changes *changes, const struct changes_view *view,
+                                    struct change_list *list)
+{
+    changes->one_copy_excused &= lacks_sync_standby(view->cluster);
+    if (!changes->one_copy_excused || planned_step_is_running(changes, view->now))
+        return;
+    changes->one_copy_excused = false;
+    set_change_text(
+        add_change(list, "OneCopy", true, view->cluster->sync.leader),
+        "no synchronous standby has returned after a planned step; new commits can be lost if this primary is lost");
+}
+
+bool changes_note_sidecar_event(struct changes *changes, const char *kind, struct mono now)
+{
+    static const char *const good[] = { "two-copies", "switchover", "promoted", "standby-back",
+                                        "backup-completed" };
+    for (size_t i = 0; i < changes->n; i++) {
+        struct watched_pod *pod = &changes->pods[i];
+        if (text_equal(kind, "switchover") && pod->streamed)
+            pod->planned_until = mono_add(now, CHANGES_PLANNED_MS);
+        if (text_equal(kind, "failover"))
+            pod->planned_until = (struct mono){ 0 };
+    }
+    if (text_equal(kind, "one-copy")) {
+        changes->one_copy_excused = planned_step_is_running(changes, now);
+        return !changes->one_copy_excused;
+    }
+    for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
+        if (text_equal(good[i], kind))
+            return false;
+    return true;
+}
+
 /* Reports a standby that has stopped streaming for one ttl, and its return. Nothing is reported as
  * lost while there is no primary to stream from, or while an upgrade clones it. */
 static void detect_standby_change(struct watched_pod *pod, const struct cluster_view *cluster,
@@ -78,13 +141,13 @@ static void detect_standby_change(struct watched_pod *pod, const struct cluster_
     if (!pod->streamed || primary == NULL || upgrading)
         return;
     mono_track_since(&pod->not_streaming_since, true, now);
-    if (pod->standby_lost_reported ||
+    if (pod->standby_lost_reported || mono_before(now, pod->planned_until) ||
         !mono_true_for(pod->not_streaming_since, now, cluster->ttl_ms))
         return;
     pod->standby_lost_reported = true;
     set_change_text(add_change(list, "StandbyLost", true, pod->name),
                     "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
-                    (int)(cluster->ttl_ms / 1000), pod->name);
+                    (int)(mono_diff(now, pod->not_streaming_since) / 1000), pod->name);
 }
 
 /* A node is presumed lost if it stays unreachable or its pod is stuck terminating. */
@@ -209,9 +272,12 @@ struct change_list changes_detect(struct changes *changes, const struct changes_
             continue;
         watch->seen = true;
         detect_lost_node(watch, pod, view->now, &list);
-        if (pod->component == COMPONENT_DATA)
-            detect_standby_change(watch, cluster, primary, view->now, &list);
+        if (pod->component != COMPONENT_DATA)
+            continue;
+        track_planned_step(watch, pod, cluster, view->now);
+        detect_standby_change(watch, cluster, primary, view->now, &list);
     }
+    detect_lasting_one_copy(changes, view, &list);
     forget_deleted_pods(changes);
     return list;
 }

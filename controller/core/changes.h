@@ -4,7 +4,11 @@
  * pgvigil/events/ are not repeated here. No I/O. */
 #include "controller/core/view.h"
 
-enum { CHANGES_MAX = 16, CHANGE_TEXT = 1000 };
+enum {
+    CHANGES_MAX = 16,
+    CHANGE_TEXT = 1000,
+    CHANGES_PLANNED_MS = 120000, /* a planned step that ends within this time is no warning */
+};
 
 struct change {
     const char *reason; /* Event reason such as "StandbyLost"; a static string */
@@ -23,6 +27,8 @@ struct watched_pod {
     bool streamed;                   /* the pod has been seen streaming, or as the leader */
     struct mono not_streaming_since; /* when it stopped streaming; 0 if it streams or never has */
     bool standby_lost_reported;
+    bool leaving;                  /* it is being deleted or restarted */
+    struct mono planned_until;     /* it may be absent until then, for that or for a switchover */
     struct mono unreachable_since; /* when its node became unreachable; 0 if it is reachable */
     bool node_lost_reported;
     bool seen; /* the pod is in the current pod list */
@@ -37,13 +43,18 @@ struct changes_view {
 /* State kept between comparisons. Start with a zeroed struct, which has no history. */
 struct changes {
     char witness[LIMIT_UID];
-    bool compared; /* the next two are known */
+    bool one_copy_excused; /* the primary has had no synchronous standby since a planned step */
+    bool compared;         /* the next two are known */
     enum upgrade_phase upgrade_phase;
     int64_t upgrade_requested_ms;
     size_t n;
     struct watched_pod pods[LIMIT_PODS];
 };
 
-/* Returns the new StandbyLost, StandbyBack, WitnessReplaced, NodeLost and Upgrade* events. Returns
- * none while the cluster state is unknown. */
+/* Returns the new StandbyLost, StandbyBack, OneCopy, WitnessReplaced, NodeLost and Upgrade* events.
+ * Returns none while the cluster state is unknown. */
 struct change_list changes_detect(struct changes *changes, const struct changes_view *view);
+
+/* Call for each event of a sidecar, in their order. Returns true if it is a warning. A "one-copy"
+ * during a planned step is not; changes_detect() repeats it as one if it outlasts that step. */
+bool changes_note_sidecar_event(struct changes *changes, const char *kind, struct mono now);

@@ -21,12 +21,21 @@ def change_template(context):
     return began, before
 
 
+def standby_warnings(release):
+    events = release.get("events", "--field-selector", "type=Warning")["items"]
+    return {event["metadata"]["name"]: event["message"] for event in events
+            if event["reason"] in ("OneCopy", "StandbyLost")}
+
+
 @case("rolling-restart-slice", routing="slice")
 def rolling_restart(context):
     """A changed pod template: standby and witness first, then the primary after a switchover."""
     began, before = change_template(context)
+    warned = standby_warnings(context.release)
     wait_for("every pod to be another one", lambda: not context.release.uids() & before, 240, pause=1)
-    return context.settle(began, timeout=240)
+    words = context.settle(began, timeout=240)
+    assert standby_warnings(context.release) == warned, standby_warnings(context.release)
+    return words
 
 
 @case("rollout-hook", **{"rolloutHook.enabled": True, "extraVolumes": [{"name": "tls", "emptyDir": {}}]})
@@ -71,6 +80,7 @@ def upgrade_parameter(context):
     writer = context.load()
     before = release.uids()
     began = writer.now()
+    warned = standby_warnings(release)
     release.upgrade(**{"postgresql.parameters.max_connections": 120})
 
     def taken():
@@ -78,6 +88,7 @@ def upgrade_parameter(context):
     wait_for("max_connections 120 on every data pod", taken, 240, pause=1)
     words = context.settle(began, timeout=240, moves=0)
     assert release.uids() == before, "a pod was made anew for a parameter"
+    assert standby_warnings(release) == warned, standby_warnings(release)
     return words
 
 

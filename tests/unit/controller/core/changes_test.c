@@ -78,6 +78,65 @@ START_TEST(standby_lost_and_back)
 }
 END_TEST
 
+static bool warns(const char *kind)
+{
+    return changes_note_sidecar_event(&changes, kind, now);
+}
+
+static void set_standby(bool synchronous)
+{
+    cluster.members[1].streaming = synchronous;
+    cluster.sync = (struct sync_state){ .exists = true, .leader = "db-0" };
+    if (synchronous)
+        names_add(&cluster.sync.standbys, "db-1");
+}
+
+/* A deletion, a restart or a switchover takes the standby away. */
+static void begin_planned_step(int kind)
+{
+    set_standby(true);
+    pods.pod[1].deleting = kind == 0;
+    cluster.members[1].pending_restart = cluster.members[1].tags.nosync = kind == 1;
+    ck_assert(kind != 2 || !warns("switchover"));
+    set_standby(false);
+    ck_assert_str_eq(look_after(0), "");
+    ck_assert(!warns("one-copy"));
+    pods.pod[1].deleting = cluster.members[1].pending_restart = false;
+    ck_assert_str_eq(look_after(CHANGES_PLANNED_MS - 1), "");
+}
+
+START_TEST(a_planned_step_that_ends_in_time_is_no_warning)
+{
+    begin_planned_step(_i);
+    set_standby(true);
+    ck_assert_str_eq(look_after(0), "");
+    ck_assert_str_eq(look_after(CHANGES_PLANNED_MS), "");
+}
+END_TEST
+
+START_TEST(a_planned_step_that_does_not_end_is_a_warning)
+{
+    begin_planned_step(_i);
+    ck_assert_str_eq(look_after(1), "StandbyLost:db-1 OneCopy:db-0");
+    ck_assert_str_eq(look_after(1000), "");
+}
+END_TEST
+
+START_TEST(a_loss_after_a_planned_step_is_a_warning_at_once)
+{
+    set_standby(true);
+    ck_assert(warns("one-copy"));
+    ck_assert(!warns("switchover"));
+    ck_assert_str_eq(look_after(0), "");
+    ck_assert_str_eq(look_after(5000), "");
+    ck_assert(warns("one-copy"));
+    ck_assert(!warns("switchover") && warns("failover") && warns("one-copy"));
+    pods.pod[1].deleting = pods.pod[1].node_unreachable = true;
+    ck_assert_str_eq(look_after(0), "");
+    ck_assert(warns("one-copy"));
+}
+END_TEST
+
 START_TEST(witness_and_node)
 {
     (void)text_copy(pods.pod[2].name, LIMIT_KUBE_NAME, "db-witness-b");
@@ -146,6 +205,9 @@ int main(void)
     TCase *tcase = tcase_create("changes");
     tcase_add_checked_fixture(tcase, setup, NULL);
     tcase_add_test(tcase, standby_lost_and_back);
+    tcase_add_loop_test(tcase, a_planned_step_that_ends_in_time_is_no_warning, 0, 3);
+    tcase_add_loop_test(tcase, a_planned_step_that_does_not_end_is_a_warning, 0, 3);
+    tcase_add_test(tcase, a_loss_after_a_planned_step_is_a_warning_at_once);
     tcase_add_test(tcase, witness_and_node);
     tcase_add_test(tcase, no_command_is_cut_off);
     tcase_add_test(tcase, node_that_is_not_heard_of);
