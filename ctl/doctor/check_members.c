@@ -41,7 +41,7 @@ static void check_data_member(struct check *check, const json_t *member)
                           "PostgreSQL on %s is not ready (state: %s): %s", name,
                           json_text_at_path(member, "status.state"), reason_of(member));
     const char *unchecked = json_text_at_path(member, "status.pgvigil.unchecked");
-    if (unchecked[0] != '\0')
+    if (unchecked[0] != '\0' && is_running(member))
         check_add_finding(
             check,
             (struct finding){
@@ -228,6 +228,29 @@ static void check_poolers(struct check *check, const char *name)
             json_string_at(risks, "search_path"));
 }
 
+/* The promotion is needed when the remote is lost, and then waits for each member's WAL (R2). */
+static void check_promotion_waits(struct check *check)
+{
+    size_t i;
+    json_t *member;
+    json_array_foreach (check->members, i, member) {
+        const char *name = name_of(member);
+        if (json_true_at(member, "witness") || is_running(member) ||
+            text_equal(json_text_at_path(member, "status.role"), "uninitialized") ||
+            text_equal(json_text_at_path(member, "status.state"), "creating replica"))
+            continue;
+        auto_text struct text remedy = text_newf(
+            LIMIT_LOG_LINE,
+            "Start %s, or remove it if it is gone. During a promotion, \"pgvigilctl dismiss member %s\" ends the wait; see docs/replication/standby-clusters.md#a-member-is-down.",
+            name, name);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "promotion-would-wait", name, text_str(&remedy) },
+            "if the remote is lost, a promotion of this standby cluster waits for %s, which is down",
+            name);
+    }
+}
+
 static void check_primary(struct check *check)
 {
     const char *name = name_of(check->primary);
@@ -248,6 +271,8 @@ static void check_primary(struct check *check)
             (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
                               "Add a standby, or remove the nofailover tag from one." },
             "no standby is eligible for failover");
+    if (is_standby_leader(check->primary))
+        check_promotion_waits(check);
     check_poolers(check, name);
     text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
               is_standby_leader(check->primary) ? "standby leader" : "primary");
