@@ -44,7 +44,7 @@ struct ctl_args {
     const char *config, *endpoints, *rest, *scope;
     enum ctl_format format;
     bool extended, timestamp, insecure, force, wait, any, pending, from_leader, accept_loss,
-        revert_upgrade, help;
+        accept_delay, revert_upgrade, help;
     const char *role, *leader, *candidate, *scheduled, *pg_version, *timeout;
     const char *host, *port, *restore_command, *primary_slot_name;
     const char *apply, *replace, *member, *type;

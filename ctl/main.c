@@ -43,7 +43,7 @@ static const struct {
     { "operations", ctl_cmd_operations, "[ID [--wait] [--timeout S]] [-f FORMAT]",
       "Show requested restarts, switchovers and the like, with their outcomes", true },
     { "switchover", ctl_cmd_switchover,
-      "[--leader NAME] [--candidate NAME] [--scheduled TIME] [--accept-loss]",
+      "[--leader NAME] [--candidate NAME] [--scheduled TIME] [--accept-loss] [--accept-delay]",
       "Switch the primary role to a standby" },
     { "failover", ctl_cmd_failover, "--candidate NAME",
       "Promote a standby, even if the cluster has no leader" },

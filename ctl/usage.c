@@ -148,6 +148,7 @@ static const struct ctl_option {
     { "pending", "restart", FLAG(pending) },
     { "from-leader", "reinit", FLAG(from_leader) },
     { "accept-loss", "switchover promote-cluster demote-cluster", FLAG(accept_loss) },
+    { "accept-delay", "switchover", FLAG(accept_delay) },
     { "to", "upgrade", TEXT(to) },
     { "check", "upgrade restore", FLAG(check) },
     { "cluster-only", "upgrade", FLAG(cluster_only) },

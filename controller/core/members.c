@@ -17,6 +17,8 @@
 
 enum { CORDON_MS = 60000 }; /* minimum interval between switchovers from cordoned nodes */
 
+static const char replay_event[] = "SuccessorLagging";
+
 void members_track(struct rollout_view *view)
 {
     struct mono now = view->now;
@@ -39,6 +41,10 @@ void members_track(struct rollout_view *view)
     const struct pod *witness = quorum_witness_pod(view->pods);
     if (witness != NULL && witness->node[0] != '\0')
         memcpy(view->witness_node, witness->node, sizeof(view->witness_node));
+    const struct pod *leader = pods_named(view->pods, view->cluster->leader);
+    if (leader != NULL && !rollout_is_outdated(view, leader))
+        view->replay_awaited_since = (struct mono){ 0 };
+    stops_track(view);
     quorum_track(view);
     removal_track(view);
 }
@@ -57,6 +63,8 @@ void members_note_step(struct rollout_view *view, const struct rollout_decision 
     }
     if (step->action == ROLLOUT_SWITCHOVER)
         view->switchovers++;
+    if (step->event == replay_event)
+        mono_track_since(&view->replay_awaited_since, true, view->now);
     if (step->action == ROLLOUT_REPLACE)
         view->switchovers = 0;
     if (step->action == ROLLOUT_RESTART) {
@@ -141,13 +149,31 @@ static struct rollout_decision unless_successor_is_warming(const struct rollout_
                                       .reason = "the next primary is warming its cache" };
 }
 
+/* The primary itself waits for a shorter replay. A standby leader has no writes to interrupt. */
+static struct rollout_decision unless_successor_lags(const struct rollout_view *view,
+                                                     struct rollout_decision step)
+{
+    const struct cluster_view *cluster = view->cluster;
+    if (step.action != ROLLOUT_SWITCHOVER || !primary_can_wait(view) ||
+        cluster_member(cluster, cluster->leader)->role != MEMBER_ROLE_PRIMARY ||
+        cluster_member(cluster, step.pod->name)->replay_ms <= REPLAY_LONG_MS ||
+        mono_true_for(view->replay_awaited_since, view->now, REPLAY_ROLLOUT_MS))
+        return step;
+    return (struct rollout_decision){
+        .action = ROLLOUT_WAIT,
+        .event = replay_event,
+        .reason =
+            "the next primary needs more than 5 s to replay its WAL, and writes would stop for that long. The switchover waits for up to two minutes; less write load helps"
+    };
+}
+
 static struct rollout_decision decide_step(const struct rollout_view *view)
 {
     struct rollout_decision decision;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
         if (rules[i](view, &decision))
             return decision;
-    return unless_successor_is_warming(view, rollout_decide(view));
+    return unless_successor_lags(view, unless_successor_is_warming(view, rollout_decide(view)));
 }
 
 /* A deleted claim lasts only as long as its pod, and no new pod can mount it. */

@@ -5,6 +5,7 @@
  *
  * The primary is restarted in place, without a switchover. A standby keeps its primary's higher
  * max_connections and similar limits, and would carry the old values over if it were promoted. */
+#include "cluster/replay_time.h"
 #include "controller/core/storage.h"
 #include "controller/core/view.h"
 
@@ -53,8 +54,10 @@ struct rollout_view {
     struct mono scale_in_unsafe_since;     /* see scale_in_removes_needed_member */
     struct mono replacement_blocked_since; /* see replacement_is_blocked */
     struct mono replacement_wanted_since;
-    struct mono refit_stopped_since; /* see refit_holds_stopped_pod */
-    unsigned switchovers;            /* attempts since the last step of a replacement */
+    struct mono refit_stopped_since;      /* see refit_holds_stopped_pod */
+    struct mono replay_awaited_since;     /* by the switchover from this outdated primary, or 0 */
+    struct replay_trend successor_replay; /* while the primary's pod is terminating */
+    unsigned switchovers;                 /* attempts since the last step of a replacement */
     /* since when the terminating witness has waited for a data pod to vote, or 0 */
     struct mono witness_waiting_since;
     /* The chart's settings for this revision have been in /config long enough for the members to

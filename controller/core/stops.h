@@ -17,6 +17,8 @@ struct stop_plan {
     const struct pod *held; /* a terminating pod among them, or NULL */
     const char *reason;     /* what `held` is waiting for; a static string */
 };
+/* Call before each decision. */
+void stops_track(struct rollout_view *view);
 struct stop_plan stops_decide(const struct rollout_view *view);
 
 /* Returns true if the pod has ended, or is terminating and not in `waiting`. */

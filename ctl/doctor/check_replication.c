@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/clean.h"
+#include "cluster/replay_time.h"
 #include "cluster/roster_json.h"
 #include "ctl/alarms.h"
 #include "ctl/doctor/check.h"
@@ -113,6 +114,7 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
     const json_t *link = roster_find(json_at_path(details, "replication"), name);
     int64_t replay = json_int_at_path(link, "replay_lag"),
             flush = json_int_at_path(link, "flush_lag");
+    int64_t replay_ms = json_int_at_path(standby, "status.pgvigil.replay_ms");
     int64_t failover_limit = json_int_at_path(details, "settings.maximum_lag_on_failover");
     auto_text struct text own = text_new(LIMIT_LOG_LINE), remedy = text_new(LIMIT_LOG_LINE);
     const char *named = remedy_named_by(standby, &own);
@@ -142,6 +144,15 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
             check, lagging,
             "%s is %s behind, which exceeds maximum_lag_on_failover and prevents its promotion",
             name, size_text(flush, size));
+    else if (replay_ms > REPLAY_LONG_MS)
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "slow-failover", name,
+                "Lower the write load, or give the standby faster reads; see docs/runbook.md#pgvigilslowfailover." },
+            "a failover to %s would take about %" PRId64
+            " s, because it has to replay its WAL first",
+            name, replay_ms / 1000);
     else if (replay > LAG_BYTES || !json_true_at(link, "streaming"))
         check_add_finding(check, lagging, "replay on %s is %s behind the primary", name,
                           size_text(replay, size));

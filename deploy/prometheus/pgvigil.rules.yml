@@ -150,6 +150,15 @@ groups:
           summary: "Standby {{ $labels.name }} ({{ $labels.scope }}) lags by {{ $value | humanize1024 }}B"
           description: "Replay is more than 64 MB behind the primary, which delays a failover. Check its disk, network and long queries."
           runbook_url: "docs/runbook.md#pgvigilreplicationlag"
+      - alert: PgvigilSlowFailover
+        expr: pgvigil_promotion_replay_seconds > 5
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A failover to {{ $labels.name }} ({{ $labels.scope }}) would take about {{ $value | humanizeDuration }}"
+          description: "The standby has to replay its WAL before a promotion. Lower the write load, or give it faster reads."
+          runbook_url: "docs/runbook.md#pgvigilslowfailover"
       - alert: PgvigilNotStreaming
         expr: >-
           (patroni_replica == 1 or (patroni_standby_leader == 1 unless on (cluster, namespace, scope, name)

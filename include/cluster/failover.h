@@ -17,6 +17,7 @@ struct failover {
     char leader[LIMIT_NAME];    /* "" when not named */
     char candidate[LIMIT_NAME]; /* "" when not named; the JSON key is `member` */
     bool accepts_slot_loss; /* pgvigil_accept_slot_loss: the candidate may lack a logical slot */
+    bool accepts_delay;     /* pgvigil_accept_delay: it may have much WAL to replay */
     bool scheduled;
     struct wall scheduled_at;
     char scheduled_text[CLOCK_ISO_MAX]; /* scheduled_at as written in the key */

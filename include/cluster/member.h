@@ -74,6 +74,7 @@ struct member {
      * a base backup that is not consistent yet (S10) */
     bool unproven;
     bool replay_waits; /* pgvigil_replay_waits: its replay is delayed, paused or blocked (S10) */
+    int64_t replay_ms; /* pgvigil_replay_ms (cluster/replay_time.h); 0: short or unknown */
     /* pgvigil_lacks_slot: a logical slot that the primary can use, and this standby could not.
      * pgvigil_saves_slot: one that only this standby could use. "": none, or not reported */
     char lacks_slot[LIMIT_NAME], saves_slot[LIMIT_NAME];

@@ -44,6 +44,7 @@ static enum err_code read_failover_object(const json_t *object, struct failover 
     if (code == ERR_OK)
         code = read_schedule(failover, scheduled, err);
     failover->accepts_slot_loss = json_true_at(object, "pgvigil_accept_slot_loss");
+    failover->accepts_delay = json_true_at(object, "pgvigil_accept_delay");
     return code;
 }
 
@@ -92,6 +93,8 @@ void failover_write(struct text *to, const struct failover *failover)
                           failover->scheduled ? failover->scheduled_text : "");
         if (failover->accepts_slot_loss)
             json_object_set_new(object, "pgvigil_accept_slot_loss", json_true());
+        if (failover->accepts_delay)
+            json_object_set_new(object, "pgvigil_accept_delay", json_true());
     }
     json_write(to, object);
 }

@@ -138,6 +138,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
                     json_string_or_empty(reader.object, "pgvigil_backup"));
     member->takes_https = tls_key_takes_https(reader.object);
     member->warming = json_true_at(reader.object, "pgvigil_warming");
+    member->replay_ms = json_int_at(reader.object, "pgvigil_replay_ms");
     member->searched = json_int_at(reader.object, "pgvigil_searched");
     member->checked = json_int_at(reader.object, "pgvigil_checked");
     member->upgrade = upgrade_report_from_json(reader.object);
@@ -229,6 +230,8 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_disputes", member->disputes);
     put_flag_if_true(object, "pgvigil_unproven", member->unproven);
     put_flag_if_true(object, "pgvigil_replay_waits", member->replay_waits);
+    if (member->replay_ms != 0)
+        json_object_set_new(object, "pgvigil_replay_ms", json_integer(member->replay_ms));
     put_flag_if_true(object, "pgvigil_closed", member->closed);
     json_set_nonempty(object, "pgvigil_lacks_slot", member->lacks_slot);
     json_set_nonempty(object, "pgvigil_saves_slot", member->saves_slot);

@@ -358,8 +358,8 @@ static struct reply validate_switchover(const struct api_state *state,
         .forced = field_is_truthy(body, "force"),
         .scheduled = field_is_truthy(body, "scheduled_at")
     };
-    static const char *const known[] = { "leader", "candidate",   "member", "scheduled_at",
-                                         "force",  "accept_loss", NULL };
+    static const char *const known[] = { "leader", "candidate",   "member",       "scheduled_at",
+                                         "force",  "accept_loss", "accept_delay", NULL };
     struct reply reply = check_switchover_fields(state, request, &switchover);
     if (reply.status != 0 || has_unknown_key(request, known, &reply))
         return reply;
@@ -381,6 +381,7 @@ static struct reply validate_switchover(const struct api_state *state,
     struct api_control_request *control = &reply.control;
     control->failover = switchover.failover;
     control->force = switchover.forced || json_true_at(body, "accept_loss");
+    control->accepts_delay = switchover.forced || json_true_at(body, "accept_delay");
     if (switchover.scheduled)
         (void)iso_normalize(json_string_or_empty(body, "scheduled_at"), control->schedule);
     if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||

@@ -72,7 +72,8 @@ struct api_control_request {
     struct restart_options restart;
     bool async; /* reply with the record, and do not wait for the outcome */
     bool force; /* REINITIALIZE: cancel the running action. SWITCHOVER: even if it loses a slot */
-    bool from_leader; /* REINITIALIZE */
+    bool accepts_delay; /* SWITCHOVER: even if the candidate has much WAL to replay */
+    bool from_leader;   /* REINITIALIZE */
     /* CONFIG_PATCH: the mod revisions that these keys must have, 0 if absent; or ANY_REVISION */
     int64_t values_revision, config_revision;
     struct api_pooler_poll pooler;

@@ -41,7 +41,7 @@ struct dcs_op {
     struct upgrade request; /* of an upgrade or a restore */
 
     /* switchover and failover */
-    bool failover, async, accepts_slot_loss;
+    bool failover, async, accepts_slot_loss, accepts_delay;
     char candidate[LIMIT_NAME]; /* also the member to remove */
     char leader[LIMIT_NAME];    /* as named in the request */
     char id[OPERATION_ID_MAX];

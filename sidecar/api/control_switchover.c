@@ -129,6 +129,7 @@ static void write_failover_key(struct dcs_op *op)
 {
     struct failover failover = { .exists = true,
                                  .accepts_slot_loss = op->accepts_slot_loss,
+                                 .accepts_delay = op->accepts_delay,
                                  .scheduled = op->schedule[0] != '\0' };
     text_copy(failover.leader, sizeof(failover.leader), op->leader);
     text_copy(failover.candidate, sizeof(failover.candidate), op->candidate);
@@ -228,6 +229,7 @@ void control_switchover(void *arg, const struct api_control_request *request,
 {
     struct dcs_op *op = dcs_op_new(arg, request, pending);
     op->accepts_slot_loss = request->force;
+    op->accepts_delay = request->accepts_delay;
     if (op->schedule[0] != '\0') {
         write_failover_key(op);
         return;

@@ -313,6 +313,9 @@ static void add_data_member_metrics(struct metrics *to, const struct api_state *
     add_duration(to, "pgvigil_sync_wait_seconds",
                  "For how long the oldest commit has waited for a synchronous standby.",
                  current_postgres_facts(state)->sync_wait_ms);
+    add_duration(to, "pgvigil_promotion_replay_seconds",
+                 "Estimated time that a promotion would spend on replay, 0 if short or unknown.",
+                 state->view != NULL ? state->view->pg.standby.replay_ms : 0);
 }
 
 static void add_pgvigil_metrics(struct metrics *to, const struct api_state *state, struct mono now)

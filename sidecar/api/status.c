@@ -268,6 +268,9 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
     if (state->view != NULL) {
         add_text(object, "reinit_canceled", state->view->requests.reinit_canceled);
         add_flag(object, "replay_delayed", state->view->pg.standby.replay_wait == REPLAY_DELAYED);
+        if (state->view->pg.standby.replay_ms > 0)
+            json_object_set_new(object, "replay_ms",
+                                json_integer(state->view->pg.standby.replay_ms));
         add_failover_vote(object, state->view);
     }
     return object;

@@ -18,6 +18,7 @@
 #include "sidecar/core/operations/restart.h"
 #include "sidecar/core/operations/switchover.h"
 #include "sidecar/core/operations/unmanaged.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/admission.h"
@@ -94,6 +95,7 @@ static void update_memory(struct machine *machine)
     catch_up_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
+    await_replay_update_memory(view, &machine->run);
     upgrade_update_memory(view, run_current_action(&machine->run));
     if (view->guard.tree_alive) {
         view->memory.may_resume = FACT_UNKNOWN;
@@ -171,6 +173,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
                                                : view->pg.in_backup;
     member->replay_waits =
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
+    member->replay_ms = view->pg.standby.replay_ms;
     member->resumes = machine->decision.resumes;
     member->disputes = machine->decision.disputes && !history_of_leader_is_confirmed(view);
     member->pause = view->policy.pause;

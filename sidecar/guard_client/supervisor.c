@@ -177,6 +177,7 @@ void supervisor_update_view(struct supervisor *supervisor, struct guard_view *re
         .lease_id = status->cookie.lease_id,
         .create_revision = status->cookie.create_revision,
         .stop_requested = status->stop_requested,
+        .stop_by = status->stop_by,
         .log_blocked = status->connected && status->log_blocked,
         .log_lines_dropped = (int64_t)status->log_lines_dropped,
     };

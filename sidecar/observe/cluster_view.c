@@ -109,6 +109,7 @@ static void read_failover(const struct etcd_table *table, struct parsed_cluster_
     struct failover_request *request = &parsed->view.failover;
     request->exists = parsed->failover.exists;
     request->accepts_slot_loss = parsed->failover.accepts_slot_loss;
+    request->accepts_delay = parsed->failover.accepts_delay;
     request->mod_revision = entry->mod_revision;
     memcpy(request->leader, parsed->failover.leader, sizeof(request->leader));
     memcpy(request->candidate, parsed->failover.candidate, sizeof(request->candidate));

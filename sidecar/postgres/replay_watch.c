@@ -12,6 +12,7 @@ enum {
     SAMPLE_MS = 2000,
     CANCEL_MS = 300, /* for PostgreSQL's own cancellation, which lets a session live */
     TIMEOUT_MS = 5000,
+    DELAYED_MS = 60000, /* a delayed standby under load is not always seen waiting */
 };
 
 /* A backend that waits for its client in the middle of a message ignores a cancellation. PostgreSQL
@@ -40,6 +41,8 @@ struct replay_watch {
     lsn_t replayed;
     struct mono sample_at, terminate_at, active_at;
     unsigned long checksum; /* of the last sample at this replay position; 0: none */
+    struct replay_meter meter;
+    struct mono delayed_until;
 };
 
 static void on_sampled(void *arg, const struct tool_result *result)
@@ -93,6 +96,21 @@ static void end_blockers_if_due(struct replay_watch *watch, const struct view *v
                     on_terminated, watch);
 }
 
+static int64_t estimate_replay_ms(struct replay_watch *watch, const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->standby.replay_wait == REPLAY_DELAYED)
+        watch->delayed_until = mono_add(view->now, DELAYED_MS);
+    if (pg->state != PG_UP || !pg->in_recovery || pg->standby.replay_wait != REPLAY_UNKNOWN ||
+        view->tags.nofailover || mono_before(view->now, watch->delayed_until)) {
+        watch->meter = (struct replay_meter){ .n_samples = 0 };
+        return 0;
+    }
+    const struct replay_sample sample = { probe_state(watch->server->probe)->viewed_at,
+                                          pg->position, pg->standby.replayed };
+    return replay_meter_add(&watch->meter, sample);
+}
+
 void replay_watch_update(struct replay_watch *watch, struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -110,6 +128,7 @@ void replay_watch_update(struct replay_watch *watch, struct view *view)
     }
     end_blockers_if_due(watch, view, stands);
     view->pg.stall.startup_active_at = watch->active_at;
+    view->pg.standby.replay_ms = estimate_replay_ms(watch, view);
 }
 
 struct replay_watch *replay_watch_new(const struct pg_server *server, const struct conf_role *role)

@@ -138,6 +138,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, disputes)                                                                          \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
+    FIELD(int64_t, replay_ms)                                                                      \
     FIELD(bool, log_blocked)                                                                       \
     TEXT(backup, LIMIT_NAME)                                                                       \
     TEXT(lacks_slot, LIMIT_NAME)                                                                   \
@@ -218,6 +219,9 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, moved_back)                                                                        \
     TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
     FIELD(int, newest_major)
+#define REPLAY_TREND_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(int64_t, lowest_ms)                                                                      \
+    FIELD(struct mono, fell_at)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \
@@ -333,6 +337,12 @@ DESCRIBE_STRUCT(ADMIN_REQUESTS_FIELDS);
 #undef PARENT
 #define PARENT sync_backoff
 DESCRIBE_STRUCT(SYNC_BACKOFF_FIELDS);
+#undef PARENT
+#define PARENT replay_trend
+DESCRIBE_STRUCT(REPLAY_TREND_FIELDS);
+#undef PARENT
+#define PARENT replay_wait_memory
+DESCRIBE_STRUCT(REPLAY_WAIT_MEMORY_FIELDS);
 #undef PARENT
 #define PARENT catch_up_memory
 DESCRIBE_STRUCT(CATCH_UP_MEMORY_FIELDS);

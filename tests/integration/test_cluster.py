@@ -42,6 +42,7 @@ WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standb
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
 # The rows of "Time bounds" in docs/operate/failover.md, and the pooler's bounds.
 TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-replay", "switchover", "container-stop",
+         "slow-replay-awaited", "slow-replay-remedy",
          "switchover-archiver-hung", "switchover-consumers-stalled", "restore-command-hung", "node-killed-ttl3",
          "node-killed-ttl10", "node-killed-with-raft-leader-ttl3", "node-killed-with-raft-leader-ttl10",
          "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",

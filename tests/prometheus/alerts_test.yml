@@ -134,6 +134,19 @@ tests:
           - {labels: '{alertname="PgvigilNotStreaming", name="n2"}', value: 1}
           - {labels: '{alertname="PgvigilReplicationLag", name="n2"}', value: 1}
 
+  - name: a replay that stays long, and one after a burst
+    interval: 30s
+    input_series:
+      - series: 'pgvigil_promotion_replay_seconds{scope="demo", name="cold"}'
+        values: '12x10'
+      - series: 'pgvigil_promotion_replay_seconds{scope="demo", name="burst"}'
+        values: '0 0 0 0 40 20 8 0'
+    promql_expr_test:
+      - expr: count by (alertname, name) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="PgvigilSlowFailover", name="cold"}', value: 1}
+
   - name: standby clusters that stream, read an archive, or receive nothing
     interval: 1m
     input_series:

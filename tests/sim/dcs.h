@@ -26,6 +26,7 @@ struct kv_member {
     bool pause;
     bool votes;
     bool stalled, verified, resumes, closed, unproven, replay_waits;
+    int64_t replay_ms;
     bool superseded, unfinished;
     uint32_t timeline;
     lsn_t location; /* primary */

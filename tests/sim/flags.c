@@ -49,6 +49,7 @@ static const char *const excused[] = {
     "guard.log_blocked",
     "guard.watchdog_unarmed",
     "dcs.failover.accepts_slot_loss",
+    "dcs.failover.accepts_delay",
     "dcs.failover.scheduled",
     "dcs.failover.stale",
     "dcs.history.targeted",

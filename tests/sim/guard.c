@@ -34,6 +34,7 @@ void guard_heard(struct sim *sim, int i)
         .lease_id = guard->deadline.cookie.lease_id,
         .create_revision = guard->deadline.cookie.create_revision,
         .stop_requested = guard->stop.requested,
+        .stop_by = guard->stop.fast_at,
     };
     node->guard_seen_dying = !gone && (guard->killing || !pg->postmaster);
     node_wake(sim, i);

@@ -218,6 +218,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.resumes = member->resumes;
     peer->member.unproven = member->unproven;
     peer->member.replay_waits = member->replay_waits;
+    peer->member.replay_ms = member->replay_ms;
     peer->member.closed = member->closed;
     peer->member.upgrade =
         (struct upgrade_report){ 0, UPGRADE_FOUND_NOTHING, member->exists && member->superseded,

@@ -172,6 +172,9 @@ static void fill_replay(struct sim *sim, int i, struct pg_view *view)
     view->standby.needs_higher_limits = standby && pg->awaits_limits;
     view->standby.replayed = standby ? pg_replayed(pg) : LSN_NONE;
     view->standby.replay_wait = standby ? replay_wait(pg) : REPLAY_UNKNOWN;
+    bool replays = standby && view->standby.replay_wait == REPLAY_UNKNOWN;
+    view->standby.replay_ms =
+        replays ? (int64_t)(pg->backlog / RECORD) * 1000 : 0; /* any figure must be safe */
     view->standby.wal_exhausted = view->standby.replay_wait == REPLAY_AWAITS_WAL;
     view->standby.starved = view->standby.follow_stuck && view->standby.wal_exhausted;
     enum reading reading =

@@ -45,6 +45,7 @@ static struct kv_member member_now(const struct sim *sim, int i)
     member.resumes = shown.resumes;
     member.unproven = shown.unproven;
     member.replay_waits = shown.replay_waits;
+    member.replay_ms = shown.replay_ms;
     member.closed = shown.closed;
     member.received = shown.receive_lsn;
     member.votes = shown.votes && !sim_cannot_vote(sim, i);
@@ -66,7 +67,7 @@ static bool differs(const struct kv_member *a, const struct kv_member *b)
     return a->exists != b->exists || a->lease != b->lease || a->state != b->state ||
            a->role != b->role || a->nosync != b->nosync || a->nofailover != b->nofailover ||
            a->stalled != b->stalled || a->verified != b->verified || a->pause != b->pause ||
-           a->closed != b->closed || a->unproven != b->unproven ||
+           a->closed != b->closed || a->replay_ms != b->replay_ms || a->unproven != b->unproven ||
            a->replay_waits != b->replay_waits || a->resumes != b->resumes || a->votes != b->votes ||
            a->timeline != b->timeline || a->streaming != b->streaming ||
            a->superseded != b->superseded || a->unfinished != b->unfinished ||

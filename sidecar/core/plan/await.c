@@ -4,10 +4,9 @@
 
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/catch_up.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
-
-enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
 
 static enum await done_if(bool condition)
 {
@@ -94,13 +93,6 @@ static bool has_shutdown_record(const struct view *view, const char *name)
            peer->position > record;
 }
 
-bool standby_replay_lags(const struct view *view, const char *name)
-{
-    const struct walsender *sender = view_walsender(view, name);
-    return view->pg.state == PG_UP && sender != NULL && sender->replay != LSN_NONE &&
-           sender->replay + REPLAY_LAG_BYTES < sender->flush;
-}
-
 static bool is_shut_down(const struct view *view)
 {
     return view_cannot_commit(view) && view->pg.primary.shutdown_at != LSN_NONE;
@@ -141,7 +133,7 @@ static enum await check_server_stopped(const struct view *view, const struct ste
 static enum await check_successor_has_wal(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_AWAIT_REPLAY)
-        return done_if(!standby_replay_lags(view, step->name));
+        return done_if(!await_replay_is_useful(view, step->name));
     if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
     if (!view->guard.tree_alive && !view->pg.down.clean_stop)

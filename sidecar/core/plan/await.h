@@ -36,9 +36,6 @@ struct plan_memory {
 enum await step_check_condition(const struct view *view, const struct step *step,
                                 const struct plan_memory *memory);
 
-/* Has this standby of the running primary received much more WAL than it has replayed? */
-bool standby_replay_lags(const struct view *view, const char *name);
-
 /* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
  * therefore all of its WAL. */
 struct names standbys_with_shutdown_record(const struct view *view);

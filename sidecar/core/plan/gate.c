@@ -7,6 +7,7 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/archive_start.h"
@@ -191,6 +192,8 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return gate_for_giving_up_data(view, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
         return gate_for_standby_restart(view);
+    if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY && await_replay_ends_handover(view))
+        return (struct gate){ GATE_YIELDS, "the switchover is refused, withdrawn or replaced" };
     if (replaces_running_leader(view, plan, kind))
         return gate_for_survivor(view, plan->successor);
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;

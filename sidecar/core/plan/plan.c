@@ -4,6 +4,7 @@
 
 #include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/plan/await.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/plan/plan_build.h"
@@ -319,17 +320,6 @@ static void plan_abandon_lease(struct plan_builder *plan)
     add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
-/* Lets a lagging successor catch up while clients can still write, because its promotion first
- * replays all received WAL. */
-static void add_wait_for_successor_replay(struct plan_builder *plan, const char *successor)
-{
-    const struct view *view = plan->view;
-    if (!standby_replay_lags(view, successor))
-        return;
-    int64_t wait_ms = view->guard.stop_requested ? REPLAY_IN_GRACE_MS : REPLAY_MS;
-    add_step_for_member(plan, STEP_AWAIT_REPLAY, wait_ms, successor)->optional = true;
-}
-
 /* Returns the requested successor, or else the best one that is ready, or "". */
 static const char *choose_successor(const struct plan_builder *plan)
 {
@@ -356,7 +346,8 @@ static void plan_handover(struct plan_builder *plan)
     }
 
     copy_member_name(plan->result->successor, successor);
-    add_wait_for_successor_replay(plan, successor);
+    if (await_replay_is_useful(view, successor))
+        add_step_for_member(plan, STEP_AWAIT_REPLAY, AWAIT_REPLAY_MS, successor)->optional = true;
     if (view->pg.state == PG_UP)
         add_checkpoint_before_stop(plan, at_most_stop_timeout(view, CHECKPOINT_MS));
     add_before_stop_script(plan);

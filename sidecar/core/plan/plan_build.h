@@ -14,9 +14,6 @@ enum {
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
     UNSENT_WAL_MS = 500, /* clients are waiting for the promotion */
-    REPLAY_MS = 5000,
-    /* wait for replay while the node stops; the checkpoint needs the remaining time (G2) */
-    REPLAY_IN_GRACE_MS = 1000,
     SYNC_REMOVAL_MS = 2000,
     /* Limit for reaching the leader. Exceeds the 5 s connection timeout, so that error is
      * reported. */

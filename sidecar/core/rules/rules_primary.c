@@ -3,6 +3,7 @@
 
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/promotion.h"
@@ -115,13 +116,6 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
     return NULL;
 }
 
-/* False for a failover, and for the way out of a broken primary. Neither depends on slots or logs. */
-static bool handover_can_wait(const struct view *view)
-{
-    return view->dcs.failover.leader[0] != '\0' && view->pg.damage[0] == '\0' &&
-           !stall_leader_is_stalled(view);
-}
-
 /* Would a requested switchover lose a logical slot, without consent? */
 static bool loses_slot(const struct view *view, const struct peer *successor)
 {
@@ -184,7 +178,8 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
     if (loses_slot(view, chosen))
         /* A former primary needs a moment for its copy. */
         return request->age_ms >= CONNECT_MS && refuse_loss_of_slot(view, chosen, decision);
-    return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
+    return await_replay_refuse(view, decision) ||
+           set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
 bool rule_switchover(const struct view *view, struct decision *decision)

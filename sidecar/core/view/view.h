@@ -12,6 +12,7 @@
 #include "base/instant.h"
 #include "base/limits.h"
 #include "cluster/lease.h"
+#include "cluster/replay_time.h"
 #include "cluster/tags.h"
 #include "sidecar/core/view/view_dcs.h"
 #include "sidecar/core/view/view_drain.h"
@@ -36,6 +37,7 @@
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(int64_t, create_revision)                                                                \
     FIELD(bool, stop_requested) /* G2, or SIGTERM to a sidecar that started its own guards */      \
+    FIELD(struct mono, stop_by) /* the guard then stops PostgreSQL by itself; 0: not known */      \
     FIELD(bool, log_blocked)    /* nothing reads PostgreSQL's output */                            \
     FIELD(int64_t, log_lines_dropped)                                                              \
     FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
@@ -215,9 +217,20 @@ struct catch_up_memory {
     VIEW_MEMBERS(CATCH_UP_MEMORY_FIELDS)
 };
 
+/* A handover's wait for its successor's replay (core/plan/await_replay.h). */
+#define REPLAY_WAIT_MEMORY_FIELDS(FIELD, TEXT, LIST)                                               \
+    FIELD(struct mono, since)        /* 0: none has begun */                                       \
+    FIELD(int64_t, request_revision) /* of /failover; 0 for a stop */                              \
+    TEXT(successor, LIMIT_NAME)                                                                    \
+    FIELD(struct replay_trend, trend)
+struct replay_wait_memory {
+    VIEW_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)
+};
+
 /* State that this process keeps between cycles, mostly the results of its own actions. */
 #define MEMORY_FIELDS(FIELD, TEXT, LIST)                                                           \
     FIELD(struct replay_memory, replay)                                                            \
+    FIELD(struct replay_wait_memory, replay_wait)                                                  \
     FIELD(unsigned, rewinds) /* rewinds since the leader changed or this member last streamed */   \
     FIELD(struct pause_memory, pause)                                                              \
     FIELD(struct promotion_memory, promotion)                                                      \

@@ -62,6 +62,7 @@ struct peer {
     TEXT(leader, LIMIT_NAME)    /* "" when not named */                                            \
     TEXT(candidate, LIMIT_NAME) /* "" when not named */                                            \
     FIELD(bool, accepts_slot_loss)                                                                 \
+    FIELD(bool, accepts_delay)                                                                     \
     FIELD(bool, scheduled)                                                                         \
     FIELD(int64_t, scheduled_at_ms) /* wall-clock time, for the record only */                     \
     FIELD(bool, due)                /* not scheduled, or its time has come */                      \

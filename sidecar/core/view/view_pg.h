@@ -146,6 +146,7 @@ struct pg_down_view {
     FIELD(bool, follow_stuck)                                                                      \
     FIELD(lsn_t, replayed) /* in PG_UP; LSN_NONE: not known */                                     \
     FIELD(enum replay_wait, replay_wait)                                                           \
+    FIELD(int64_t, replay_ms) /* as in struct member */                                            \
     /* the startup process was seen waiting for WAL at `replayed` */                               \
     FIELD(bool, wal_exhausted)                                                                     \
     FIELD(bool, starved) /* WAL is exhausted, and streaming has not worked for seconds */          \

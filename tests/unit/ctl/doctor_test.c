@@ -81,7 +81,13 @@ static const struct {
       "sync-standby=unknown(blocked) lag=unknown(blocked) disk=unknown(blocked) "
       "archive=unknown(blocked) backup=unknown(blocked) slots=unknown(blocked) installation=unknown(blocked) certificates=unknown(blocked) client-tls=unknown(blocked) "
       "pending-restart=unknown(blocked) alarms=unknown(blocked)" },
-    { STATUS("b", "state: stopped"), 3,
+    { STATUS("b", "pgvigil: {unchecked: d}"), 3, "members=warning(database-unchecked)" },
+    { STATUS("a", "role: standby_leader, replication_state: streaming"), 0,
+      "sync-standby=skipped() backup=skipped()" },
+    { "members: {a: {status: {role: standby_leader, replication_state: streaming}}, b: {status: {state: stopped}}}",
+      3,
+      "members=warning(postgres-down) leader=warning(promotion-would-wait) sync-standby=skipped() backup=skipped() slots=unknown(blocked) installation=unknown(blocked) pending-restart=unknown(blocked)" },
+    { STATUS("b", "state: stopped, pgvigil: {unchecked: d}"), 3,
       "members=warning(postgres-down) slots=unknown(blocked) installation=unknown(blocked) pending-restart=unknown(blocked)" },
     { STATUS("b", "pgvigil: {warming_error: e}"), 3, "members=warning(warming-failed)" },
     { DETAILS("a", "seconds_since_crash: 0"), 3, "members=warning(postgres-crashed)" },
@@ -146,6 +152,8 @@ static const struct {
     { DETAILS("a", "settings: {synchronous_mode: false}"), 0, "sync-standby=skipped()" },
     { DETAILS("a", LINK("sync: true, replay_lag: 16777216")), 0, "" },
     { DETAILS("a", LINK("sync: true, replay_lag: 16777217")), 3, "lag=warning(lagging)" },
+    { STATUS("b", "pgvigil: {replay_ms: 5000}"), 0, "" },
+    { STATUS("b", "pgvigil: {replay_ms: 5001}"), 3, "lag=warning(slow-failover)" },
     { DETAILS("a", LINK("sync: true")), 4, "lag=unknown(not-checked)" },
     { DETAILS("a", "settings: {synchronous_mode: false}, " LINK(
                        "flush_lag: 1048577, replay_lag: 1048577")),

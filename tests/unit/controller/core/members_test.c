@@ -376,6 +376,67 @@ START_TEST(a_rollout_waits_for_a_warming_standby_only_beside_a_sound_primary)
 }
 END_TEST
 
+static void roll_to_lagging_standby(void)
+{
+    install(2);
+    (void)text_copy(db[0].revision, sizeof(db[0].revision), "old");
+    cluster.members[1].replay_ms = REPLAY_LONG_MS;
+    ck_assert_int_eq(after(ROLLOUT_HEALTHY_MS).step.action, ROLLOUT_SWITCHOVER);
+    cluster.members[1].replay_ms++;
+    const struct rollout_decision step = after(0).step;
+    ck_assert_int_eq(step.action, ROLLOUT_WAIT);
+    ck_assert_str_eq(step.event, "SuccessorLagging");
+    members_note_step(&view, &step);
+}
+
+START_TEST(a_rollout_waits_for_replay_for_a_limited_time)
+{
+    roll_to_lagging_standby();
+    const struct rollout_decision step = after(REPLAY_ROLLOUT_MS - 1).step;
+    ck_assert_int_eq(step.action, ROLLOUT_WAIT);
+    members_note_step(&view, &step);
+    ck_assert_int_eq(after(1).step.action, ROLLOUT_SWITCHOVER);
+    (void)text_copy(db[0].revision, sizeof(db[0].revision), "r");
+    ck_assert_int_eq(action(), ROLLOUT_DONE);
+    (void)text_copy(db[0].revision, sizeof(db[0].revision), "old");
+    ck_assert_int_eq(action(), ROLLOUT_WAIT); /* the next rollout has the whole time again */
+}
+END_TEST
+
+START_TEST(only_a_sound_primary_that_may_stay_waits_for_replay)
+{
+    roll_to_lagging_standby();
+    bool *const changes[] = { &db[0].cordoned, &cluster.members[0].damaged,
+                              &cluster.members[0].stalled };
+    *changes[_i] = true;
+    ck_assert_int_eq(action(), ROLLOUT_SWITCHOVER);
+}
+END_TEST
+
+START_TEST(a_deleted_primary_is_held_while_the_replay_time_falls)
+{
+    install(2);
+    terminate(&db[0]);
+    cluster.members[1].replay_ms = 90000;
+    for (int s = 1; s < 60; s++, cluster.members[1].replay_ms -= 1000)
+        ck_assert_ptr_eq(after(1000).stops.held, &db[0]);
+    ck_assert_ptr_null(after(1000).stops.held); /* half of the grace period */
+}
+END_TEST
+
+START_TEST(a_deleted_primary_goes_when_waiting_gains_nothing)
+{
+    install(2);
+    terminate(&db[0]);
+    cluster.members[1].replay_ms = 9000;
+    ck_assert_ptr_eq(after(REPLAY_PATIENCE_MS - 1).stops.held, &db[0]);
+    cluster.members[1].replay_ms = _i == 0 ? 0 : 9000;
+    cluster.members[0].stalled = _i == 1;
+    cluster.members[0].damaged = _i == 2;
+    ck_assert_ptr_null(after(_i == 3).stops.held);
+}
+END_TEST
+
 START_TEST(nothing_else_waits_for_a_warming_standby)
 {
     install(2);
@@ -631,6 +692,10 @@ int main(void)
     tcase_add_loop_test(tcase, a_rollout_waits_for_the_copy_of_a_slot, 0, 3);
     tcase_add_loop_test(tcase, a_rollout_waits_for_a_warming_standby_only_beside_a_sound_primary, 0,
                         4);
+    tcase_add_test(tcase, a_rollout_waits_for_replay_for_a_limited_time);
+    tcase_add_loop_test(tcase, only_a_sound_primary_that_may_stay_waits_for_replay, 0, 3);
+    tcase_add_test(tcase, a_deleted_primary_is_held_while_the_replay_time_falls);
+    tcase_add_loop_test(tcase, a_deleted_primary_goes_when_waiting_gains_nothing, 0, 4);
     tcase_add_test(tcase, nothing_else_waits_for_a_warming_standby);
     tcase_add_test(tcase, a_rollout_prefers_a_standby_with_the_slots_and_then_a_warm_one);
     tcase_add_loop_test(tcase, a_rollout_waits_after_an_outage_of_etcd_but_not_after_a_late_reply,

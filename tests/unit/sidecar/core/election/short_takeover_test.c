@@ -159,25 +159,6 @@ START_TEST(a_former_primary_stays_for_the_takeover)
 }
 END_TEST
 
-START_TEST(a_successor_first_catches_up_with_replay)
-{
-    view_of_leader(&view);
-    view_ask_failover(&view, "a", "b");
-    struct walsender *sender = view_edit_walsender(&view, "b");
-    sender->replay = sender->flush - (9 << 20);
-    const struct plan plan = planned();
-    ck_assert(plan.steps[0].optional && plan.steps[1].urgent);
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_NOT_YET);
-    ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
-    view.guard.stop_requested = true;
-    ck_assert_int_eq(planned().steps[0].deadline_ms, 1000);
-    sender->replay = sender->flush - (7 << 20);
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_YES);
-    sender->replay = LSN_NONE;
-    expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_YES);
-}
-END_TEST
-
 START_TEST(a_stopping_primary_wakes_its_standby_but_keeps_it)
 {
     view_of_leader(&view);
@@ -260,7 +241,6 @@ int main(void)
     tcase_add_test(tests, the_control_file_of_a_starting_server_is_not_believed);
     tcase_add_test(tests, an_asynchronous_handover_waits_for_the_exit);
     tcase_add_test(tests, a_former_primary_stays_for_the_takeover);
-    tcase_add_test(tests, a_successor_first_catches_up_with_replay);
     tcase_add_test(tests, a_stopping_primary_wakes_its_standby_but_keeps_it);
     tcase_add_test(tests, checkpoints_repeat_while_they_shrink);
     tcase_add_test(tests, the_first_checkpoint_waits_for_a_standby);

@@ -44,6 +44,7 @@ static void vary(struct view *view, int bits)
         view->lease.owns_key = view->pg.down.clean_stop = false;
         view->pg.down.was_primary = view->pg.held = true;
         view->pg.walsenders[0].replay = 1;
+        view_ask_failover(view, "a", "b");
     }
 }
 

@@ -1,0 +1,19 @@
+#pragma once
+/* A promotion first replays all received WAL. A planned handover therefore waits while clients can
+ * still write, for as long as the successor's estimate (cluster/replay_time.h) falls. */
+#include "sidecar/core/decision.h"
+#include "sidecar/core/run.h"
+
+enum { AWAIT_REPLAY_MS = 60000 }; /* less than pgvigilctl waits for one phase of a switchover */
+
+/* False for a failover, and for the way out of a stalled or damaged primary. */
+bool handover_can_wait(const struct view *view);
+
+/* Should the handover to this member begin to wait, or go on waiting? */
+bool await_replay_is_useful(const struct view *view, const char *successor);
+/* Once per cycle, before the decision. */
+void await_replay_update_memory(struct view *view, const struct run *run);
+/* After the wait: is the request that it began for refused, withdrawn or replaced? */
+bool await_replay_ends_handover(const struct view *view);
+/* Returns true, with the decision, if the wait has left too much replay for the switchover. */
+bool await_replay_refuse(const struct view *view, struct decision *decision);

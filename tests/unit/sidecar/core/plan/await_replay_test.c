@@ -1,0 +1,191 @@
+/* A handover's wait for its successor's replay, with the real rules, plan and gate. */
+#include "sidecar/core/plan/await_replay.h"
+
+#include <check.h>
+
+#include "base/text.h"
+#include "sidecar/core/preempt.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+enum { TICK_MS = 100 };
+
+static struct view view;
+static struct run run;
+static struct member *successor;
+
+static void set_up(void)
+{
+    view_of_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    run = (struct run){ .running = false };
+    successor = &view_edit_peer(&view, "b")->member;
+    successor->replay_ms = 9000;
+}
+
+/* Returns true if the handover waits. */
+static bool begin(void)
+{
+    struct effects effects = { .cycle_now = false };
+    run.running = false;
+    await_replay_update_memory(&view, &run);
+    const struct decision decision = decide(&view);
+    ck_assert_int_eq(decision.action, ACT_HANDOVER);
+    run.plan = plan_for_decision(&view, &decision);
+    run_begin(&run, &view, &effects);
+    run_step_has_no_operation(&run, &effects);
+    await_replay_update_memory(&view, &run);
+    return run_current_step(&run)->kind == STEP_AWAIT_REPLAY;
+}
+
+/* Returns for how long the wait lasts, while the estimate changes so much in each tick. */
+static int64_t wait_ms(int64_t change_ms, int64_t limit_ms)
+{
+    int64_t ms = 0;
+    for (; run.running && run.at == 0 && ms < limit_ms; ms += TICK_MS) {
+        struct effects effects = { .cycle_now = false };
+        view.now.ms += TICK_MS;
+        view.lease.held_until.ms += TICK_MS;
+        view.guard.deadline.ms += TICK_MS;
+        view_edit_peer(&view, "b")->progress_at = view.now;
+        successor->replay_ms += change_ms;
+        await_replay_update_memory(&view, &run);
+        run_advance(&run, &view, &effects);
+    }
+    await_replay_update_memory(&view, &run);
+    return ms;
+}
+
+static void stop_with_grace(int64_t stop_in_ms)
+{
+    view.dcs.failover = (struct failover_request){ .exists = false };
+    view.guard.stop_requested = true;
+    view.guard.stop_by.ms = stop_in_ms != 0 ? view.now.ms + stop_in_ms : 0;
+}
+
+START_TEST(a_switchover_waits_until_replay_has_caught_up)
+{
+    ck_assert(begin());
+    ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
+    ck_assert_int_eq(wait_ms(-TICK_MS / 2, 99000), 18000);
+    ck_assert(run.running);
+    successor->replay_ms = 9000; /* the handover has begun */
+    view.now.ms += REPLAY_PATIENCE_MS;
+    struct decision decision = { .action = ACT_WAIT };
+    ck_assert(!await_replay_refuse(&view, &decision));
+}
+END_TEST
+
+START_TEST(a_long_replay_refuses_the_switchover)
+{
+    successor->replay_ms = 90000;
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(_i == 0 ? 1 : -1, 99000),
+                     _i == 0 ? REPLAY_PATIENCE_MS : AWAIT_REPLAY_MS);
+    ck_assert(!run.running);
+    const struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    SAYS(decision, "--accept-delay");
+    view.dcs.failover.mod_revision++;
+    ck_assert(begin()); /* the next request gets its own wait */
+}
+END_TEST
+
+START_TEST(a_short_or_accepted_replay_is_not_refused)
+{
+    successor->replay_ms = _i == 0 ? REPLAY_LONG_MS : 9000;
+    view.dcs.failover.accepts_delay = _i == 1;
+    view.policy.stopped = _i == 2;
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(0, 99000), (_i == 0 ? REPLAY_LONG_MS : 0) + REPLAY_PATIENCE_MS);
+    ck_assert(run.running);
+}
+END_TEST
+
+START_TEST(a_forced_or_scheduled_switchover_waits_less)
+{
+    view.dcs.failover.accepts_delay = _i == 0;
+    view.dcs.failover.scheduled = _i == 1;
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(-1, 99000), REPLAY_FORCED_MS);
+    ck_assert(run.running == (_i == 0));
+}
+END_TEST
+
+START_TEST(a_stop_waits_for_a_sixth_of_its_grace_period)
+{
+    static const int64_t stop_in_ms[] = { 5000, 20000, 110000, 0 },
+                         limit_ms[] = { 1700, 5000, 20000, 300 };
+    stop_with_grace(stop_in_ms[_i]);
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(-1, 99000), limit_ms[_i]);
+    ck_assert(run.running);
+}
+END_TEST
+
+START_TEST(neither_an_interruption_nor_a_stop_extends_the_wait)
+{
+    ck_assert(begin());
+    (void)wait_ms(-1, 1000);
+    stop_with_grace(5000);
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(-1, 99000), 1000);
+    ck_assert(run.running);
+    ck_assert(!begin());
+}
+END_TEST
+
+START_TEST(a_withdrawn_or_replaced_request_ends_the_plan)
+{
+    ck_assert(begin());
+    view.dcs.failover.exists = _i == 1;
+    view.dcs.failover.mod_revision++;
+    ck_assert_int_eq(wait_ms(-1, 99000), TICK_MS);
+    ck_assert(!run.running);
+}
+END_TEST
+
+START_TEST(a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait)
+{
+    if (_i == 0)
+        view_ask_failover(&view, "", "b");
+    if (_i == 1 || _i == 2)
+        (void)text_copy(view.pg.damage, sizeof(view.pg.damage), "a file is missing");
+    if (_i == 2)
+        stop_with_grace(20000);
+    if (_i == 3)
+        successor->replay_ms = 0;
+    ck_assert(!begin());
+}
+END_TEST
+
+START_TEST(a_burst_is_awaited_until_it_has_an_estimate)
+{
+    struct walsender *sender = view_edit_walsender(&view, "b");
+    sender->replay = sender->flush - (9 << 20);
+    successor->replay_ms = 0;
+    successor->replay_waits = true;
+    ck_assert(!begin());
+    successor->replay_waits = false;
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(0, 99000), 2500);
+    ck_assert(run.running);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/await_replay");
+    TCase *tests = tcase_create("await_replay");
+    tcase_add_checked_fixture(tests, set_up, NULL);
+    tcase_add_test(tests, a_switchover_waits_until_replay_has_caught_up);
+    tcase_add_loop_test(tests, a_long_replay_refuses_the_switchover, 0, 2);
+    tcase_add_loop_test(tests, a_short_or_accepted_replay_is_not_refused, 0, 3);
+    tcase_add_loop_test(tests, a_forced_or_scheduled_switchover_waits_less, 0, 2);
+    tcase_add_loop_test(tests, a_stop_waits_for_a_sixth_of_its_grace_period, 0, 4);
+    tcase_add_test(tests, neither_an_interruption_nor_a_stop_extends_the_wait);
+    tcase_add_loop_test(tests, a_withdrawn_or_replaced_request_ends_the_plan, 0, 2);
+    tcase_add_loop_test(tests, a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait, 0, 4);
+    tcase_add_test(tests, a_burst_is_awaited_until_it_has_an_estimate);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
