@@ -3,6 +3,7 @@ import signal
 
 from lab.cluster import BIN, wait_for
 from lab.proc import SIDECAR
+from scenarios.in_place import findings
 from scenarios.members import other_than, wait_alarm
 from scenarios.promotion import (
     ARCHIVE,
@@ -44,6 +45,17 @@ def slow_archive(context):
     said = leader.ctl("promote-cluster", "--force", timeout=300)
     assert_complete(context, leader)
     assert "the promotion waits" in said, said
+
+
+@case("promote-wait-announced")
+def wait_announced(context):
+    """While a member is down, doctor says that a promotion would wait for it."""
+    _, leader, other = follow_remote(context)
+    assert "promotion-would-wait" not in findings(leader)
+    other.stop()
+    assert "promotion-would-wait" in findings(leader)
+    other.start()
+    wait_for("the end of the warning", lambda: "promotion-would-wait" not in findings(leader), 60, 0.5)
 
 
 @case("promote-interrupted")
