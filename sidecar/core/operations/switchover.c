@@ -164,6 +164,8 @@ void switchover_advance(const struct operation_cycle *cycle, struct journal_entr
 {
     const struct dcs_view *dcs = &cycle->view->dcs;
     const struct operation *record = &entry->record;
+    bool is_restored_key =
+        view_distrusts_dcs(cycle->view) && dcs->leader_create_revision < record->revision;
     entry->acting =
         strcmp(dcs->leader_exists ? dcs->leader : record->target, cycle->view->self) == 0;
     if (dcs->leader_exists && strcmp(dcs->leader, record->old_leader) == 0) {
@@ -173,7 +175,7 @@ void switchover_advance(const struct operation_cycle *cycle, struct journal_entr
         if (dcs->leader_exists)
             journal_end(cycle->journal, entry, OPERATION_CANCELED,
                         "%s became the leader before the scheduled time", dcs->leader);
-    } else if (dcs->leader_exists && leader_has_taken_over(cycle)) {
+    } else if (dcs->leader_exists && !is_restored_key && leader_has_taken_over(cycle)) {
         end_with_new_leader(cycle, entry);
     } else {
         await_leader(cycle, entry);
