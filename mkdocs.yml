@@ -108,6 +108,7 @@ nav:
       - internals/design.md
       - internals/design/cycle.md
       - internals/design/fencing.md
+      - internals/design/short-lease.md
       - internals/design/guard.md
       - internals/design/election.md
       - internals/design/replication.md

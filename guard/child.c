@@ -119,18 +119,40 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
     return PROTO_OK;
 }
 
+static void schedule_sweep(struct child *child, struct mono now)
+{
+    child->sweep_at = mono_add(now, child->sweep_wait_ms);
+    child->sweep_wait_ms += 1 + child->sweep_wait_ms / 8;
+    if (child->sweep_wait_ms > SWEEP_LAST_MS)
+        child->sweep_wait_ms = SWEEP_LAST_MS;
+}
+
+void child_set_halted(struct child *child, bool halted, struct mono now)
+{
+    bool running = child->state == PROTO_CHILD_RUNNING, was_halted = child->halted;
+    child->halted = halted && running;
+    /* All of the guard's descendants, because one that exits meanwhile leaves it its children. */
+    if (running && was_halted && !halted)
+        (void)proc_signal_descendants((int)getpid(), SIGCONT);
+    if (!child->halted || (was_halted && mono_before(now, child->sweep_at)))
+        return;
+    if (!was_halted)
+        child->sweep_wait_ms = SWEEP_FIRST_MS;
+    (void)kill(child->pid, SIGSTOP);
+    proc_signal_children_fast(child->pid, SIGSTOP);
+    (void)proc_signal_descendants(child->pid, SIGSTOP);
+    schedule_sweep(child, os_now());
+}
+
 static void child_send_sigkills(struct child *child, struct mono now)
 {
     /* Kill the child first, so that the postmaster starts no more backends. */
     if (child->pid > 0) {
         (void)kill(child->pid, SIGKILL);
-        proc_kill_children_fast(child->pid);
+        proc_signal_children_fast(child->pid, SIGKILL);
     }
     (void)proc_kill_descendants();
-    child->sweep_at = mono_add(now, child->sweep_wait_ms);
-    child->sweep_wait_ms += 1 + child->sweep_wait_ms / 8;
-    if (child->sweep_wait_ms > SWEEP_LAST_MS)
-        child->sweep_wait_ms = SWEEP_LAST_MS;
+    schedule_sweep(child, now);
 }
 
 void child_kill(struct child *child, struct mono now)

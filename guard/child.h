@@ -19,9 +19,10 @@ struct child {
     uint32_t start_id;       /* id of that start request */
     int lock_fd;             /* the locked lock file (G3), or -1 */
     int directory_fd;        /* the locked --lock-dir directory, or -1 */
-    struct mono sweep_at;    /* when to repeat the SIGKILLs while processes remain */
+    struct mono sweep_at;    /* when to repeat the SIGKILLs or SIGSTOPs */
     int64_t sweep_wait_ms;
     bool exiting; /* dying, and neither the child nor a descendant can run code any more */
+    bool halted;  /* running, but stopped with SIGSTOP (N2) */
 };
 
 void child_init(struct child *child);
@@ -57,6 +58,9 @@ void child_kill(struct child *child, struct mono now);
 /* While the child and its descendants are being killed, repeats the SIGKILLs when due, and checks
  * whether all of them are exiting. */
 void child_continue_killing(struct child *child, struct mono now);
+/* Halts or continues a running child and its descendants (N2). While they are halted, call it again
+ * at `sweep_at`: a fork that was under way can add a process, and others can send SIGCONT. */
+void child_set_halted(struct child *child, bool halted, struct mono now);
 /* Call after reaping `pid`. Returns true if it was the child; the state is then DYING. */
 bool child_on_reaped(struct child *child, int pid, int status, struct mono now);
 /* Call when wait() reports ECHILD. Returns true if the state changed from DYING to NONE. */

@@ -56,6 +56,21 @@ enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now
     return DEADLINE_OK;
 }
 
+void deadline_set_halt(struct deadline *deadline, struct guard_halt halt)
+{
+    deadline->halt = halt;
+}
+
+struct mono deadline_halt_at(const struct deadline *deadline)
+{
+    return deadline->child && deadline->halt.revision != 0 ? deadline->halt.at : MONO_NEVER;
+}
+
+bool deadline_halts(const struct deadline *deadline, struct mono now)
+{
+    return !mono_before(now, deadline_halt_at(deadline));
+}
+
 enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
                                        struct guard_cookie cookie)
 {
@@ -65,6 +80,8 @@ enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono no
     if (named && is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
     deadline->is_set = false;
+    /* The record of the suspension has ended any short lease (N3). */
+    deadline->halt = (struct guard_halt){ 0 };
     if (!deadline->child) {
         deadline->cookie = (struct guard_cookie){ 0 };
         return DEADLINE_OK;

@@ -12,6 +12,7 @@
 
 #include "base/instant.h"
 #include "guard/cookie.h"
+#include "guard/halt.h"
 
 struct deadline {
     bool child;             /* the child or one of its descendants may be running */
@@ -21,6 +22,7 @@ struct deadline {
     bool cookie_presented;  /* the connected sidecar has presented `cookie` (L7) */
     struct mono at;
     struct guard_cookie cookie;
+    struct guard_halt halt;
 };
 
 #define DEADLINE_VERDICTS(X)                                                                       \
@@ -47,7 +49,13 @@ bool deadline_check_expiry(struct deadline *deadline, struct mono now);
 enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now, struct mono at,
                                       struct guard_cookie cookie);
 
-/* Suspends the deadline (L8), or just clears it if there is no child. `cookie` replaces the child's
+/* Replaces the short deadline (N2). Call it after deadline_extend has accepted the same request.
+ * Unlike the fencing deadline, this one can be moved or removed after it has passed. */
+void deadline_set_halt(struct deadline *deadline, struct guard_halt halt);
+/* Must the child's tree be halted now? */
+bool deadline_halts(const struct deadline *deadline, struct mono now);
+
+/* Suspends both deadlines (L8), or just clears them if there is no child. `cookie` replaces the child's
  * cookie on the same conditions as in deadline_extend, because the leader key may have been
  * reacquired. An all-zero cookie leaves the current one in place. */
 enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
@@ -68,3 +76,5 @@ void deadline_on_sidecar_change(struct deadline *deadline);
 
 /* Returns when deadline_check_expiry is next due, or MONO_NEVER if no deadline is set. */
 struct mono deadline_next_wakeup(const struct deadline *deadline);
+/* Returns when deadline_halts becomes true, or MONO_NEVER. */
+struct mono deadline_halt_at(const struct deadline *deadline);

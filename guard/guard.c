@@ -45,6 +45,7 @@ static struct proto_status guard_status_now(const struct guard *guard)
                      (guard->watchdog.armed ? PROTO_WATCHDOG_ARMED : 0U) |
                      (guard->options->has_commands ? PROTO_HAS_COMMANDS : 0U) |
                      (guard->relay.state.blocked ? PROTO_LOG_BLOCKED : 0U) |
+                     (guard->can_halt ? PROTO_CAN_HALT : 0U) | (child->halted ? PROTO_HALTED : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);
     return (struct proto_status){ .deadline_ms = deadline->is_set ? deadline->at.ms : 0,
                                   .lease_id = deadline->cookie.lease_id,
@@ -55,7 +56,8 @@ static struct proto_status guard_status_now(const struct guard *guard)
                                   .pid = child->state == PROTO_CHILD_RUNNING ? child->pid : 0,
                                   .exit_status = child->exit_status,
                                   .flags = flags,
-                                  .log_lines_dropped = guard->relay.state.dropped };
+                                  .log_lines_dropped = guard->relay.state.dropped,
+                                  .halt_revision = deadline->halt.revision };
 }
 
 static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono now)
@@ -152,7 +154,18 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
     }
 }
 
-/* Enforces the fencing deadline (L3), reaps and kills processes (G1), and advances a stop (G2).
+static void guard_enforce_halt(struct guard *guard, struct mono now)
+{
+    struct child *child = &guard->child;
+    bool was_halted = child->halted;
+    child_set_halted(child, deadline_halts(&guard->deadline, now), now);
+    if (child->halted && !was_halted)
+        os_log("the short lease has ended without a renewal; halting all child processes");
+    if (!child->halted && was_halted && child->state == PROTO_CHILD_RUNNING)
+        os_log("this member is still the leader; continuing all child processes");
+}
+
+/* Enforces both deadlines (L3, N2), reaps and kills processes (G1), and advances a stop (G2).
  * Call before handling each message. */
 static void guard_enforce_deadlines(struct guard *guard)
 {
@@ -164,6 +177,7 @@ static void guard_enforce_deadlines(struct guard *guard)
                (unsigned long long)guard->deadline.cookie.lease_id);
     }
     guard_reap(guard, now);
+    guard_enforce_halt(guard, now);
     if (guard->child.state == PROTO_CHILD_RUNNING && !mono_before(now, guard->etcd_kill_at)) {
         child_kill(&guard->child, now);
         os_log("etcd did not exit within %d ms; killing all child processes", ETCD_STOP_TIMEOUT_MS);
@@ -183,8 +197,10 @@ static struct mono guard_next_wakeup(const struct guard *guard)
     next = mono_min(next, stop_next_wakeup(&guard->stop, &facts));
     next = mono_min(next, tool_next_wakeup(&guard->tool));
     next = mono_min(next, watchdog_next_wakeup(&guard->watchdog));
-    if (guard->child.state == PROTO_CHILD_DYING)
+    if (guard->child.state == PROTO_CHILD_DYING || guard->child.halted)
         next = mono_min(next, guard->child.sweep_at);
+    else
+        next = mono_min(next, deadline_halt_at(&guard->deadline));
     if (guard->child.state == PROTO_CHILD_RUNNING)
         next = mono_min(next, guard->etcd_kill_at);
     if (guard->tool.active && guard->tool.pid == 0 && !guard->tool.tree_gone)
@@ -380,6 +396,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
 {
     guard->options = options;
     guard->etcd_kill_at = MONO_NEVER;
+    guard->can_halt = proc_in_own_pid_namespace();
     child_init(&guard->child);
     tool_init(&guard->tool);
     os_protect_from_starvation();

@@ -36,6 +36,7 @@ struct guard {
     int timer_fd;
     bool fast_stop_sent;      /* the current child was sent SIGINT (G2) */
     struct mono etcd_kill_at; /* when to kill an etcd that was told to stop, or MONO_NEVER */
+    bool can_halt;            /* /proc is usable, so it finds every descendant (N2) */
     bool done;
 };
 

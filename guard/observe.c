@@ -31,6 +31,7 @@ static void print_status(const struct proto_status *status)
                   { PROTO_STOP_REQUESTED, "a stop was requested" },
                   { PROTO_LOCK_HELD, "the lock is held" },
                   { PROTO_LOG_BLOCKED, "the log output is blocked" },
+                  { PROTO_HALTED, "halted at the end of the short lease" },
                   { PROTO_NO_DEADLINE, "this guard knows no deadline" } };
     for (unsigned index = 0; index < sizeof(facts) / sizeof(facts[0]); index++)
         if ((status->flags & facts[index].flag) != 0)

@@ -68,15 +68,21 @@ int proc_for_each(proc_visit_fn *visit, const void *arg)
     return os_list_directory("/proc", proc_visit_entry, &pass) && pass.seen > 0 ? pass.count : -1;
 }
 
-static bool proc_kill_if_descendant(int pid, const void *arg)
+struct proc_signal {
+    int parent;
+    int signum;
+};
+
+static bool proc_signal_descendant(int pid, const void *arg)
 {
-    const int *root = arg;
-    return pid != *root && proc_is_descendant(pid, *root) && kill(pid, SIGKILL) == 0;
+    const struct proc_signal *request = arg;
+    return pid != request->parent && proc_is_descendant(pid, request->parent) &&
+           kill(pid, request->signum) == 0;
 }
 
-/* Kills the children that the kernel lists for `parent`. The list can be incomplete while processes
+/* Signals the children that the kernel lists for `parent`. The list can be incomplete while processes
  * exit, so a full scan of /proc must follow. */
-static void proc_kill_listed_children(int parent)
+static void proc_signal_listed_children(int parent, int signum)
 {
     char text[PROC_BATCH];
     (void)snprintf(text, sizeof(text), "/proc/%d/task/%d/children", parent, parent);
@@ -92,7 +98,7 @@ static void proc_kill_listed_children(int parent)
                 continue;
             }
             if (pid > 1)
-                (void)kill((pid_t)pid, SIGKILL);
+                (void)kill((pid_t)pid, signum);
             pid = 0;
         }
     close(fd);
@@ -108,21 +114,24 @@ bool proc_in_own_pid_namespace(void)
     return (int)strtol(link, NULL, 10) == (int)getpid();
 }
 
-void proc_kill_children_fast(int child)
+void proc_signal_children_fast(int child, int signum)
 {
     if (proc_in_own_pid_namespace())
-        proc_kill_listed_children(child);
+        proc_signal_listed_children(child, signum);
+}
+
+int proc_signal_descendants(int root, int signum)
+{
+    const struct proc_signal request = { .parent = root, .signum = signum };
+    return proc_in_own_pid_namespace() ? proc_for_each(proc_signal_descendant, &request) : -1;
 }
 
 int proc_kill_descendants(void)
 {
     int self = (int)getpid();
-    int killed = -1;
-    if (proc_in_own_pid_namespace()) {
-        /* Orphans first: one that forks and exits repeatedly can outrun the scan of /proc. */
-        proc_kill_listed_children(self);
-        killed = proc_for_each(proc_kill_if_descendant, &self);
-    }
+    /* Orphans first: one that forks and exits repeatedly can outrun the scan of /proc. */
+    proc_signal_children_fast(self, SIGKILL);
+    int killed = proc_signal_descendants(self, SIGKILL);
     if (killed < 0 && self == 1)
         (void)kill(-1, SIGKILL);
     return killed;
@@ -130,16 +139,10 @@ int proc_kill_descendants(void)
 
 void proc_kill_tree(int root)
 {
-    if (proc_in_own_pid_namespace())
-        (void)proc_for_each(proc_kill_if_descendant, &root);
+    (void)proc_signal_descendants(root, SIGKILL);
     (void)kill(-root, SIGKILL);
     (void)kill(root, SIGKILL);
 }
-
-struct proc_signal {
-    int parent;
-    int signum;
-};
 
 static bool proc_signal_child(int pid, const void *arg)
 {

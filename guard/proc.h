@@ -7,9 +7,12 @@
 /* Returns false if /proc belongs to another PID namespace, whose PIDs are not valid for kill(). */
 bool proc_in_own_pid_namespace(void);
 
-/* Sends SIGKILL to the direct children of `child`, using the kernel's list of
- * children. This reaches a hundred backends in the time that a scan of /proc needs for a few. */
-void proc_kill_children_fast(int child);
+/* Signals the direct children of `child`, using the kernel's list of children. This reaches a
+ * hundred backends in the time that a scan of /proc needs for a few. */
+void proc_signal_children_fast(int child, int signum);
+
+/* Signals every descendant of `root`. Returns their number, or -1 if /proc is unusable. */
+int proc_signal_descendants(int root, int signum);
 
 /* Sends SIGKILL to every descendant of this process and returns their number. Returns -1 if /proc
  * is unusable; PID 1 then falls back to kill(-1). */

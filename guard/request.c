@@ -73,7 +73,7 @@ static void handle_deadline_request(struct guard *guard, struct frame *request,
                                     struct answer *answer)
 {
     struct proto_deadline offer;
-    if (!frame_read(request, &offer, sizeof(offer))) {
+    if (!frame_read_grown(request, &offer, sizeof(offer), PROTO_DEADLINE_MIN)) {
         answer_set(answer, PROTO_INVALID, "truncated deadline request");
         return;
     }
@@ -84,6 +84,9 @@ static void handle_deadline_request(struct guard *guard, struct frame *request,
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
     answer_set_verdict(
         answer, deadline_extend(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
+    if (answer->code == PROTO_OK)
+        deadline_set_halt(&guard->deadline,
+                          (struct guard_halt){ offer.halt_revision, { offer.halt_at_ms } });
     /* Turn the watchdog off if this sidecar has not configured it and so would never ping it. */
     if (!guard->watchdog.configured)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;

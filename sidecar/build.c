@@ -187,12 +187,12 @@ static const char *offer_wal(void *arg)
 
 /* Sends the guard a new fencing deadline. Called for each confirmed lease renewal (L3). */
 static void send_deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
-                                   int64_t create_revision)
+                                   int64_t create_revision, struct guard_halt halt)
 {
     struct sidecar *sidecar = arg;
     const struct guard_cookie cookie = { lease_id, create_revision };
     if (sidecar->guard != NULL)
-        guard_deadline(sidecar->guard, deadline, cookie, NULL, NULL);
+        guard_deadline(sidecar->guard, deadline, cookie, halt, NULL, NULL);
 }
 
 static void build_dcs_components(struct sidecar *sidecar)
@@ -300,8 +300,17 @@ static void build_hooks(struct sidecar *sidecar)
         watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_schedule_urgent_cycle, sidecar);
 }
 
-static void build_failsafe(struct sidecar *sidecar)
+static void build_rounds(struct sidecar *sidecar)
 {
+    sidecar->short_round = short_round_new(&(struct short_round_spec){
+        .loop = sidecar->loop,
+        .http = sidecar->http,
+        .tls = sidecar->peer_tls,
+        .etcd = sidecar->etcd,
+        .cluster = sidecar->cluster,
+        .keeper = sidecar->keeper,
+        .config = &sidecar->config,
+    });
     sidecar->failsafe = failsafe_round_new(&(struct failsafe_round_spec){
         .loop = sidecar->loop,
         .http = sidecar->http,
@@ -360,7 +369,7 @@ static enum err_code build_components(struct sidecar *sidecar, struct err *err)
     if (!sidecar->options.witness) {
         build_postgres_components(sidecar);
         build_hooks(sidecar);
-        build_failsafe(sidecar);
+        build_rounds(sidecar);
     }
     build_etcd_member(sidecar);
     build_etcd_health(sidecar);
@@ -417,6 +426,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     steps_dcs_free(sidecar->steps_dcs);
     peers_free(sidecar->peers);
     node_probes_free(sidecar->node_probes);
+    short_round_free(sidecar->short_round);
     failsafe_round_free(sidecar->failsafe);
     pooler_role_free(sidecar->pooler_role);
     postgres_free(sidecar->postgres);

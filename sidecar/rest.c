@@ -1,11 +1,13 @@
 /* Connects the REST server to the components that supply its state and execute its requests. */
 #include <string.h>
+#include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "cluster/keys.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
+#include "sidecar/api/control_short.h"
 #include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
@@ -96,6 +98,21 @@ static void answer_failsafe(void *arg, const struct api_control_request *request
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
 }
 
+static void answer_short_lease(void *arg, const struct api_control_request *request,
+                               struct api_pending *pending)
+{
+    struct sidecar *sidecar = arg;
+    uint64_t random;
+    if (sidecar->grantor_seed == 0 &&
+        getrandom(&random, sizeof(random), GRND_NONBLOCK) == (ssize_t)sizeof(random))
+        sidecar->grantor_seed = (int64_t)(random >> 2) + 1;
+    if (sidecar->grantor_seed == 0)
+        api_pending_reply(pending, 503, "the kernel has no random numbers yet");
+    else
+        control_short_answer(&sidecar->view, sidecar->grantor_seed, sidecar_send, sidecar, request,
+                             pending);
+}
+
 static void on_etcd_cluster_accepted(void *arg)
 {
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_ACCEPT });
@@ -152,6 +169,7 @@ static void create_control_handlers(struct sidecar *sidecar)
     sidecar->wal_offer = wal_offer_new(sidecar->postgres, &sidecar->control);
     backups_register_api(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
+    sidecar->control.ops[API_SHORT_LEASE] = (struct api_op){ answer_short_lease, sidecar };
     const struct control_accept_spec accept = {
         .loop = sidecar->loop,
         .http = sidecar->http,

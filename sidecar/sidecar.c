@@ -127,6 +127,7 @@ static void decide_on_view(struct sidecar *sidecar)
     };
     sidecar_send(sidecar, &event);
     lease_keeper_suspend_renewal(sidecar->keeper, sidecar->machine.guard.renewal_suspended);
+    short_round_update(sidecar->short_round, &sidecar->view, sidecar->exits_by.ms != 0);
     decision_log_add(&sidecar->decisions, &sidecar->machine);
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
 }
@@ -282,6 +283,8 @@ void sidecar_send(void *arg, const struct machine_event *event)
         supervisor_warn_exit_unconfirmed(sidecar->supervisor);
     if (effects.replace_guard)
         supervisor_replace_guard(sidecar->supervisor);
+    if (effects.reload_dcs)
+        cluster_reload_from_any_endpoint(sidecar->cluster);
     if (effects.write_record)
         recorder_write_state_file(sidecar->recorder);
     if (effects.reinit_canceled)
@@ -344,6 +347,15 @@ static void exit_when_stopped(struct sidecar *sidecar)
         loop_stop(sidecar->loop);
 }
 
+/* With a short deadline, the guard would halt PostgreSQL before the next sidecar is due (N3). */
+static void exit_without_short_deadline(struct sidecar *sidecar)
+{
+    const struct guard_status *guard = guard_client_status(sidecar->guard);
+    bool bound = guard->connected && guard->halt_revision != 0;
+    if (sidecar->exits_by.ms != 0 && !(bound && mono_before(clock_mono(), sidecar->exits_by)))
+        loop_stop(sidecar->loop);
+}
+
 static void run_member_cycle(struct sidecar *sidecar)
 {
     const struct member self = member_key_self(sidecar->config);
@@ -362,6 +374,7 @@ static void run_member_cycle(struct sidecar *sidecar)
     report_leader_to_etcd_member(sidecar);
     arm_next_cycle(sidecar);
     exit_when_stopped(sidecar);
+    exit_without_short_deadline(sidecar);
 }
 
 static void run_witness_cycle(struct sidecar *sidecar)
@@ -414,7 +427,10 @@ void sidecar_stop(struct sidecar *sidecar)
         !sidecar->options.witness && guard_client_status(sidecar->guard)->stop_requested;
     if (!sidecar->options.witness && !own_guard && !node_stops) {
         log_info("stop: shutdown requested; the sidecar exits and leaves PostgreSQL to the guard");
-        loop_stop(sidecar->loop);
+        if (sidecar->exits_by.ms == 0) /* after that, there is no halt left to prevent */
+            sidecar->exits_by = mono_add(clock_mono(), sidecar->view.policy.short_lease_ms);
+        sidecar_schedule_urgent_cycle(sidecar);
+        exit_without_short_deadline(sidecar);
         return;
     }
     log_info("stop: shutdown requested; shutting down this member gracefully");

@@ -8,6 +8,7 @@
 #include "sidecar/act/publish.h"
 #include "sidecar/act/remote_key.h"
 #include "sidecar/act/runner.h"
+#include "sidecar/act/short_round.h"
 #include "sidecar/act/stale_records.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_dcs.h"
@@ -64,7 +65,8 @@ struct sidecar {
     struct source *urgent;      /* runs a cycle in the next loop iteration */
     struct mono cycled_at;
     int64_t longest_cycle_ms;
-    bool stopping; /* SIGTERM is stopping the whole node */
+    bool stopping;        /* SIGTERM is stopping the whole node */
+    struct mono exits_by; /* SIGTERM is stopping only the sidecar; 0: it is not */
     struct stop_delay stop_delay;
     bool freeing; /* components are being freed, so no cycle may run */
     int exit_status;
@@ -103,6 +105,8 @@ struct sidecar {
     struct peers *peers;
     struct node_probes *node_probes;
     struct failsafe_round *failsafe;
+    struct short_round *short_round;
+    int64_t grantor_seed; /* see short_grant_process; 0: not drawn yet */
     struct announcer *announcer;
     struct stale_records *stale_records;
     struct remote_key *remote_key;

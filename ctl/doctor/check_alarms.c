@@ -28,6 +28,7 @@ static const struct known_alarm {
       "Turn TLS on for all members, or set pgvigil.tls.mode to off" },
     { "left-behind", "alarms", LEVEL_WARNING, WARNINGS_REMEDY },
     { "data-damaged", "alarms", LEVEL_CRITICAL, "Follow the message, and check the storage" },
+    { "postgres-halted", "alarms", LEVEL_WARNING, "Follow the message" },
     { "postgres-stalled", "alarms", LEVEL_CRITICAL, "Check the member's node and its storage" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "login-failing", "alarms", LEVEL_WARNING, "Correct the cause before the next restart" },

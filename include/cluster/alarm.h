@@ -17,6 +17,7 @@
     X(SETTING_IGNORED, "setting-ignored")                                                          \
     X(TLS_REFUSED, "tls-refused")                                                                  \
     X(DATA_DAMAGED, "data-damaged")                                                                \
+    X(POSTGRES_HALTED, "postgres-halted")                                                          \
     X(POSTGRES_STALLED, "postgres-stalled")                                                        \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(LOGIN_FAILING, "login-failing")                                                              \

@@ -36,6 +36,7 @@
 #define REST_POOLER REST_PGVIGIL "/pooler"
 #define REST_POOLER_RECONNECT REST_POOLER "/reconnect"
 #define REST_RELOCATE REST_PGVIGIL "/relocate"
+#define REST_SHORT_LEASE REST_PGVIGIL "/short-lease"
 #define REST_VIEWS REST_PGVIGIL "/views"
 #define REST_WAL REST_PGVIGIL "/wal"
 

@@ -74,3 +74,7 @@ void etcd_feed_record_response(struct etcd_feed *feed, struct mono sent, int64_t
 /* Reads the prefix again after a lost reply or a failed comparison. Until then, `loaded` is
  * false. */
 void etcd_feed_resync(struct etcd_feed *feed);
+/* Reads the prefix from all endpoints at once, because one of them may be lost. The first to respond
+ * gets the watch, and becomes the client's current endpoint. The table stays `loaded` meanwhile. A
+ * repeated call asks again only where the read has failed. */
+void etcd_feed_read_from_any(struct etcd_feed *feed);

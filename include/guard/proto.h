@@ -75,6 +75,8 @@ enum proto_flag {
     PROTO_WATCHDOG_ARMED = 128,
     PROTO_HAS_COMMANDS = 256, /* those of commands.h */
     PROTO_LOG_BLOCKED = 512,  /* the guard's stderr accepts nothing */
+    PROTO_CAN_HALT = 1024,    /* it enforces proto_deadline.halt_at_ms (N2) */
+    PROTO_HALTED = 2048,
 };
 
 struct proto_header {
@@ -100,16 +102,20 @@ struct proto_status {
     int32_t pid;
     int32_t exit_status;
     uint32_t flags;             /* enum proto_flag */
-    uint64_t log_lines_dropped; /* since 1.2.0 */
+    uint64_t log_lines_dropped; /* absent in 1.1.0, like the rest */
+    int64_t halt_revision;
 };
 enum { PROTO_STATUS_MIN = 56 };
-_Static_assert(sizeof(struct proto_status) == 64, "fixed layout");
+_Static_assert(sizeof(struct proto_status) == 72, "fixed layout");
 
 struct proto_deadline {
     int64_t at_ms;
     int64_t lease_id;
     int64_t create_revision;
+    int64_t halt_revision; /* absent in 1.1.0, like the rest; see struct guard_halt */
+    int64_t halt_at_ms;
 };
+enum { PROTO_DEADLINE_MIN = 24 };
 
 struct proto_suspend {
     int64_t lease_id;

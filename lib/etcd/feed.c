@@ -30,6 +30,12 @@ struct etcd_feed {
     struct etcd_watch *watch;
     struct etcd_call *check; /* pending check of the keys' revisions */
     struct mono check_sent;
+    struct rival_read {
+        struct etcd_feed *feed;
+        struct etcd_call *call;
+        struct mono sent;
+        int64_t min_revision;
+    } rivals[LIMIT_ENDPOINTS];  /* see etcd_feed_read_from_any */
     int64_t delivered_revision; /* the watch has delivered every change up to this revision */
     int64_t purge_revision;     /* delivered_revision at the previous tombstone purge */
 };
@@ -342,6 +348,41 @@ void etcd_feed_resync(struct etcd_feed *feed)
     start_prefix_read(feed);
 }
 
+static void cancel_rival_reads(struct etcd_feed *feed)
+{
+    for (size_t endpoint = 0; endpoint < LIMIT_ENDPOINTS; endpoint++)
+        feed->rivals[endpoint].call = etcd_call_free(feed->rivals[endpoint].call);
+}
+
+static void on_rival_read(void *arg, const struct etcd_range_result *result)
+{
+    struct rival_read *rival = arg;
+    struct etcd_feed *feed = rival->feed;
+    rival->call = etcd_call_free(rival->call);
+    if (result->outcome.code != ERR_OK)
+        return;
+    cancel_rival_reads(feed);
+    cancel_requests(feed);
+    feed->state.endpoint = (int)(rival - feed->rivals);
+    etcd_endpoint_prefer(feed->spec.etcd, feed->state.endpoint);
+    feed->read_sent = rival->sent;
+    feed->read_min_revision = rival->min_revision;
+    on_prefix_read(feed, result);
+}
+
+void etcd_feed_read_from_any(struct etcd_feed *feed)
+{
+    const struct etcd_range range = { .key = feed->prefix, .prefix = true };
+    for (int endpoint = 0; endpoint < LIMIT_ENDPOINTS; endpoint++) {
+        struct rival_read *rival = &feed->rivals[endpoint];
+        if (rival->call != NULL || etcd_endpoint_url(feed->spec.etcd, endpoint) == NULL)
+            continue;
+        const struct etcd_options options = { feed->spec.timeout_ms, endpoint };
+        *rival = (struct rival_read){ feed, NULL, clock_mono(), feed->state.revision };
+        rival->call = etcd_range(feed->spec.etcd, &range, options, on_rival_read, rival);
+    }
+}
+
 void etcd_feed_record_response(struct etcd_feed *feed, struct mono sent, int64_t revision,
                                uint64_t term)
 {
@@ -389,6 +430,7 @@ struct etcd_feed *etcd_feed_free(struct etcd_feed *feed)
     if (feed == NULL)
         return NULL;
     cancel_requests(feed);
+    cancel_rival_reads(feed);
     source_free(feed->timer);
     etcd_table_done(&feed->state.table);
     free(feed->prefix);

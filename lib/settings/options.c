@@ -65,11 +65,9 @@ static const struct option rows[] = {
             .help = "debug, info, warn or error; Python's level names are also accepted"),
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
             .fallback = "plain", .help = "format of the log"),
-    ENV_ROW(
-        "log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
-        .help =
-            "directory of the sidecar's [log file](../operate/logs.md#log-files); default: "
-            "log to standard error"),
+    ENV_ROW("log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
+            .help = "directory of the sidecar's [log file](../operate/logs.md#log-files); default: "
+                    "log to standard error"),
     ENV_ROW("log.file_size", OPTION_BYTES, log_file.size_bytes, "LOG_FILE_SIZE",
             .fallback = "25000000", .help = "size at which the log file is rotated; 0: never"),
     ENV_ROW("log.file_num", OPTION_INT, log_file.kept, "LOG_FILE_NUM", .max = 10000,
@@ -399,10 +397,11 @@ static const struct option rows[] = {
             .fallback = "0",
             .help = "time allowed for before_stop and, in synchronous mode, for the primary's "
                     "shutdown in a handover; 0 means 10 and 20 seconds"),
-    DCS_ROW("short_lease", OPTION_DURATION, short_lease_s, .min = -1, .max = 86400,
-            .fallback = "-1",
-            .help = "how long commits wait for a standby whose node does not respond, at least 2 "
-                    "seconds; -1 means half of ttl, or 0 in failsafe mode, and 0 means up to ttl"),
+    DCS_ROW(
+        "short_lease", OPTION_DURATION, short_lease_s, .min = -1, .max = 86400, .fallback = "-1",
+        .help =
+            "time after which a primary or synchronous standby whose node does not respond is replaced, at least 2 "
+            "seconds; -1 means half of ttl, or 0 in failsafe mode, and 0 means up to ttl"),
     DCS_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
             .max = 86400, .fallback = "-1",
             .help = "time within which a synchronous standby replaces a primary that runs but "

@@ -39,6 +39,7 @@ struct dcs_txn {
     struct cluster *cluster;
     struct etcd_txn *txn;
     struct etcd_call *call;
+    int endpoint;
     struct source *retry_timer;
     struct txn_attempts attempts;
     struct mono sent;
@@ -59,6 +60,7 @@ struct dcs_txn *dcs_txn_new(struct loop *loop, struct etcd *etcd, struct cluster
     txn->etcd = etcd;
     txn->cluster = cluster;
     txn->txn = etcd_txn_new();
+    txn->endpoint = ETCD_ANY;
     txn->retry_timer = loop_timer(loop, send_attempt, txn);
     return txn;
 }
@@ -313,7 +315,7 @@ static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
 {
     struct mono next = txn_attempt_failed(&txn->attempts, outcome->code, clock_mono());
     if (!mono_is_never(next)) {
-        if (outcome->endpoint != ETCD_ANY)
+        if (outcome->endpoint != ETCD_ANY && txn->endpoint == ETCD_ANY)
             etcd_endpoint_prefer(txn->etcd, etcd_endpoint_after(txn->etcd, outcome->endpoint));
         source_arm_at(txn->retry_timer, next);
         return;
@@ -348,9 +350,14 @@ static void send_attempt(void *arg)
     txn->sent = clock_mono();
     struct etcd_options options = {
         .timeout_ms = txn_attempt_timeout_ms(&txn->attempts, txn->sent),
-        .endpoint = ETCD_ANY,
+        .endpoint = txn->endpoint,
     };
     txn->call = etcd_txn_send(txn->etcd, txn->txn, options, on_result, txn);
+}
+
+void dcs_txn_use_endpoint(struct dcs_txn *txn, int endpoint)
+{
+    txn->endpoint = endpoint;
 }
 
 struct dcs_txn_reply dcs_txn_reply(const struct dcs_txn *txn)

@@ -32,6 +32,9 @@ void dcs_txn_expect(struct dcs_txn *txn, const char *name, enum etcd_target targ
 void dcs_txn_put(struct dcs_txn *txn, const char *name, const char *value, int64_t lease);
 void dcs_txn_delete(struct dcs_txn *txn, const char *name);
 
+/* Sends every attempt to this endpoint, and leaves the client's current one alone. */
+void dcs_txn_use_endpoint(struct dcs_txn *txn, int endpoint);
+
 /* The Raft term and etcd member of the successful reply, valid from the `done` callback on. Both
  * are zero if an earlier attempt may have applied the transaction. */
 struct dcs_txn_reply {

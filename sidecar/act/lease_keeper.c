@@ -273,7 +273,7 @@ void lease_keeper_run_effects(struct lease_keeper *keeper)
     log_state_changes(keeper, &effects);
     if (effects.send_deadline)
         keeper->spec.deadline(keeper->spec.arg, effects.deadline, state->cookie_lease,
-                              state->cookie_create);
+                              state->cookie_create, state->short_lease.halt);
     cancel_requests(keeper, &effects);
     send_requests(keeper, &effects);
     if (effects.arm)
@@ -328,6 +328,11 @@ void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id)
 int64_t lease_keeper_failsafe_ttl_ms(const struct lease_keeper *keeper)
 {
     return keeper_failsafe_ttl_ms(&keeper->state);
+}
+
+const struct short_lease *lease_keeper_short_lease(const struct lease_keeper *keeper)
+{
+    return &keeper->state.short_lease;
 }
 
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper)

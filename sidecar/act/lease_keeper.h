@@ -22,7 +22,7 @@ struct lease_keeper;
 
 /* Sends a new fencing deadline to the guard. The keeper does not wait for a reply. */
 typedef void lease_deadline_fn(void *arg, struct mono deadline, int64_t lease_id,
-                               int64_t create_revision);
+                               int64_t create_revision, struct guard_halt halt);
 /* Formats the next value of pgvigil/confirmed (S7). Returns false if there is nothing to write (not
  * a primary, /sync names no standby, or the position has not moved). `ret_sync_revision` receives
  * the mod_revision of /sync that the value is based on. */
@@ -48,6 +48,7 @@ struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper);
 
 /* Returns the current lease state; borrowed. */
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper);
+const struct short_lease *lease_keeper_short_lease(const struct lease_keeper *keeper);
 /* Reports that a cycle has completed, so lease renewal may continue. */
 void lease_keeper_report_progress(struct lease_keeper *keeper, struct mono now);
 /* Reports whether the guard's fencing deadline is `suspended` (L8). With `keep`, the cluster is

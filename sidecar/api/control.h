@@ -26,6 +26,7 @@
     X(SWITCHOVER, "switchover") /* also failover; see the `failover` field */                      \
     X(SWITCHOVER_CANCEL, "delete scheduled switchover")                                            \
     X(FAILSAFE, "failsafe")           /* a primary asks to be acknowledged (L6) */                 \
+    X(SHORT_LEASE, "short lease")     /* a leader asks its standby for one (N1) */                 \
     X(ACCEPT, "accept")               /* trust a new or restored etcd (S6) */                      \
     X(ACCEPT_LOSS, "accept loss")     /* promote without further WAL (I2) */                       \
     X(DISMISS, "dismiss")             /* a timeline or a member of a standby cluster */            \
@@ -64,6 +65,7 @@ enum { ANY_REVISION = -1 };
 struct api_control_request {
     enum api_control_kind kind;
     const json_t *body;      /* the parsed body, borrowed during the call; NULL: none */
+    const char *address;     /* the client's, borrowed during the call */
     bool failover;           /* SWITCHOVER: the path is /failover and no leader is named */
     char leader[LIMIT_NAME]; /* SWITCHOVER: "" when not named */
     /* SWITCHOVER: the candidate, or "" for any. MEMBER_REMOVE: the member to remove. */

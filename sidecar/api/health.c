@@ -169,11 +169,18 @@ static bool postgres_is_up(const struct api_state *state)
            !postgres_is_stalled(state);
 }
 
+/* A new sidecar learns only from the guard that its predecessor's short lease has lapsed (N2). */
+static bool may_be_replaced(const struct api_state *state, const struct request *request)
+{
+    return (state->view != NULL && state->view->guard.halted) ||
+           (state->short_lease != NULL && short_lease_has_lapsed(state->short_lease, request->now));
+}
+
 static int health_status(const struct api_state *state, const struct request *request)
 {
     const struct api_postgres *pg = &state->postgres;
     bool running = postgres_is_up(state);
-    bool holds_lock = api_holds_lock(state, request->now);
+    bool holds_lock = api_holds_lock(state, request->now) && !may_be_replaced(state, request);
     bool serves = holds_lock && !postgres_is_stalled(state);
     bool writable =
         pg->role == MEMBER_ROLE_PRIMARY && (pg->state == MEMBER_RUNNING || pg->unmonitored);

@@ -327,6 +327,10 @@ static void add_pgvigil_metrics(struct metrics *to, const struct api_state *stat
         to, "pgvigil_lease_left_seconds",
         "Time until the leader lease expires unless renewed, 0 if this member is not the leader.",
         left);
+    add_duration(
+        to, "pgvigil_short_lease_seconds",
+        "Length of the short lease that this leader holds, 0 if a lost node would be replaced only after ttl.",
+        state->short_lease != NULL ? short_lease_in_force_ms(state->short_lease) : 0);
     if (state->longest_cycle_ms != NULL)
         add_duration(to, "pgvigil_longest_cycle_seconds",
                      "The longest decision cycle since the sidecar started.",

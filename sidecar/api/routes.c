@@ -41,6 +41,9 @@ static const struct {
     { METHOD(GET), REST_BACKUP, { ROUTE_CHECKED, .handler = api_get_backup } },
     { METHOD(POST), REST_BACKUP, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_backup } },
     { METHOD(POST), REST_WAL, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_UNSENT_WAL } },
+    { METHOD(POST),
+      REST_SHORT_LEASE,
+      { ROUTE_CHECKED, BODY_REQUIRED, .control = API_SHORT_LEASE } },
     { METHOD(POST), REST_PGVIGIL, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_pgvigil_post } },
     { METHOD(DELETE), REST_PGVIGIL, { ROUTE_CHECKED, .handler = api_pgvigil_delete } },
 };

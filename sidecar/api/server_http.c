@@ -68,8 +68,9 @@ void exchange_respond(struct exchange *exchange, struct reply *reply)
 
 bool control_is_logged(enum api_control_kind kind)
 {
-    return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
-           kind != API_POOLER && kind != API_UNSENT_WAL && kind != API_INSTALLATION;
+    return kind != API_FAILSAFE && kind != API_SHORT_LEASE && kind != API_DETAILS &&
+           kind != API_OVERVIEW && kind != API_POOLER && kind != API_UNSENT_WAL &&
+           kind != API_INSTALLATION;
 }
 
 static void dispatch_control_request(struct exchange *exchange, struct reply *reply)
@@ -91,7 +92,7 @@ static void dispatch_control_request(struct exchange *exchange, struct reply *re
     struct api_control_request request = reply->control;
     char address[64] = "";
     lws_get_peer_simple(exchange->wsi, address, sizeof(address));
-    request.pooler.address = address;
+    request.address = request.pooler.address = address;
     if (control_is_logged(request.kind))
         log_info("rest: %s requested by %s", api_control_name(request.kind), address);
     op->run(op->arg, &request, pending);
@@ -128,7 +129,7 @@ static const struct api_state *state_for_route(const struct api_server *server,
                                                const struct route *route)
 {
     bool cheap = route->handler == api_pgvigil_get || route->handler == api_config ||
-                 route->handler == api_history;
+                 route->handler == api_history || route->control == API_SHORT_LEASE;
     return (cheap ? server->spec.cached_state : server->spec.state)(server->spec.state_arg);
 }
 
@@ -176,7 +177,7 @@ static void handle_request(struct exchange *exchange)
     if (reply.status == 0)
         reply = answer(exchange);
     if (reply.control.kind != API_NONE && exchange->request.method != METHOD_GET &&
-        connection_is_abandoned(exchange->wsi)) {
+        reply.control.kind != API_SHORT_LEASE && connection_is_abandoned(exchange->wsi)) {
         log_warn(
             "rest: ignoring a request for %s, whose client gave up while the sidecar was stalled",
             api_control_name(reply.control.kind));

@@ -16,6 +16,7 @@
 #include "cluster/member.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/health/space.h"
+#include "sidecar/core/lease/short_lease.h"
 #include "sidecar/core/plan/poolers.h"
 #include "sidecar/core/view/view.h"
 
@@ -134,6 +135,7 @@ struct api_state {
     uint64_t log_lines_lost;            /* dropped because the log output was blocked */
     const char *scheduled_restart;      /* JSON {"schedule": …}; NULL: none */
     bool failsafe_active;
+    const struct short_lease *short_lease; /* may be NULL */
     const char *running; /* the action that blocks other requests, such as "restart"; NULL: none */
     const char *running_step; /* the name of the running plan's current step */
     struct alarms alarms;

@@ -253,6 +253,7 @@ const char *live_settings_alarm(const struct live_settings *live)
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local)
 {
     const struct settings *settings = live->settings;
+    const struct config_scripts *scripts = &local->scripts;
     bool no_leader = methods_work_without_leader(local, &local->postgresql.create_replica_methods);
     return (struct policy){
         .ttl_ms = settings->ttl_s * 1000,
@@ -281,6 +282,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
                                 ? settings->ttl_s * 3000
                                 : settings->primary_stall_timeout_s * 1000,
         .pre_promote = local->scripts.pre_promote != NULL,
+        .callbacks = scripts->on_start != NULL || scripts->on_stop != NULL ||
+                     scripts->on_restart != NULL || scripts->on_role_change != NULL,
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,

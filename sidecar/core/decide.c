@@ -67,6 +67,7 @@ static const struct {
     { "promote", rule_promote },
     { "not-fit-to-lead", rule_release_if_not_eligible },
     { "race", rule_leader_race },
+    { "leader-lost", rule_leader_lost },
     { "rewind-running", rule_rewind_running_standby },
     { "follow", rule_follow },
     { "failover-request-done", rule_failover_request_done },

@@ -22,7 +22,9 @@
     X(START_STANDBY, "start standby")                                                              \
     X(READ_WAL, "read WAL") /* see enum wal_purpose */                                             \
     X(START_PRIMARY, "restart in place")                                                           \
-    X(RELEASE, "release")            /* release the leader key after PostgreSQL has stopped */     \
+    X(RELEASE, "release") /* release the leader key after PostgreSQL has stopped */                \
+    X(RELEASE_LOST,                                                                                \
+      "release lost leader")         /* release the key of a leader whose node is lost (N4) */     \
     X(ACQUIRE, "acquire leader key") /* acquire the leader key, then promote */                    \
     X(PROMOTE, "promote")    /* promote the standby of a member that holds the leader key */       \
     X(HANDOVER, "hand over") /* switchover, or stop of a primary */                                \

@@ -15,6 +15,7 @@ struct effects {
     bool guard_silent;
     bool replace_guard; /* the guard that we started died: kill its processes and start another */
     bool write_record;  /* write the state file (record.writing), then send MACHINE_RECORDED (S6) */
+    bool reload_dcs;    /* read the keys again, from any endpoint that responds (N4) */
     bool reinit_canceled; /* see requests.reinit_canceled */
 
     /* A step has ended: cancel its operation. Its plan has ended too unless plan is

@@ -12,6 +12,7 @@
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/operations/operations.h"
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/operations/reinit.h"
@@ -97,6 +98,8 @@ static void update_memory(struct machine *machine)
     gate_update_memory(view);
     await_replay_update_memory(view, &machine->run);
     upgrade_update_memory(view, run_current_action(&machine->run));
+    if (view_is_halted(view))
+        view->memory.halted_at = view->now;
     if (view->guard.tree_alive) {
         view->memory.may_resume = FACT_UNKNOWN;
         view->memory.archive_asked = false;
@@ -134,6 +137,7 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
     update_requests(machine, effects);
     takeover_update_memory(view);
     effects->cycle_now |= promotion_update_memory(view);
+    effects->reload_dcs = short_grant_update_memory(view);
     gate_note_wait(view, &machine->run);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
@@ -191,7 +195,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
 static bool is_retried_without_backoff(enum action action)
 {
     return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_ACQUIRE ||
-           action == ACT_PROMOTE || action == ACT_RELEASE;
+           action == ACT_PROMOTE || action == ACT_RELEASE || action == ACT_RELEASE_LOST;
 }
 
 static void schedule_plan_retry(struct retry *retry, enum action action, struct mono now)
@@ -350,7 +354,8 @@ static bool needs_frequent_cycles(const struct machine *machine)
     return machine->run.running || view->pg.primary.waiters > 0 || !view->dcs.leader_exists ||
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
-           guard_watch_report_is_pending(&machine->guard) || sync_expects_standby_soon(view);
+           guard_watch_report_is_pending(&machine->guard) || sync_expects_standby_soon(view) ||
+           short_grant_probe_is_due(view);
 }
 
 static void schedule_no_later_than(struct cycle_timing *timing, int64_t due_in_ms)
@@ -380,6 +385,8 @@ struct cycle_timing machine_next_cycle_timing(const struct machine *machine)
                        lease_demote_threshold_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)
         schedule_no_later_than(&timing, spare_ms + 1);
+    if (!mono_is_never(short_grant_next_due(view)))
+        schedule_no_later_than(&timing, mono_diff(short_grant_next_due(view), view->now));
     schedule_no_later_than(&timing, operations_due_in_ms(&machine->journal));
     return timing;
 }
@@ -501,6 +508,10 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_FAILSAFE_ACKED:
         failsafe_record_ack(&view->memory, event->failsafe_acked.at, event->failsafe_acked.request,
                             view->policy.ttl_ms);
+        break;
+    case MACHINE_SHORT_GRANTED:
+        short_grant_record(&view->memory.grant, event->short_granted.request,
+                           event->short_granted.at, event->short_granted.address);
         break;
     case MACHINE_RECORD_LOADED:
         state_record_loaded(&machine->record, event->loaded.file);

@@ -20,6 +20,7 @@
 #include "sidecar/core/election/record.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/lease/guard_watch.h"
+#include "sidecar/core/lease/short_request.h"
 #include "sidecar/core/operations/journal.h"
 #include "sidecar/core/run.h"
 
@@ -68,6 +69,7 @@ enum machine_event_kind {
     MACHINE_ACCEPT,           /* trust this etcd although it does not match the state file (S6) */
     MACHINE_REVERT_UPGRADE,   /* return to the version before a major upgrade */
     MACHINE_FAILSAFE_ACKED,   /* a primary's POST /failsafe was acknowledged (L6) */
+    MACHINE_SHORT_GRANTED,    /* a request about a short lease was agreed to (N1) */
     MACHINE_JOURNAL_LOADED,   /* an entry that the previous process saved */
     MACHINE_OPERATION_STORED, /* an operation's record in etcd */
     MACHINE_RECORD_LOADED,    /* the state file was read (S6) */
@@ -101,6 +103,11 @@ struct machine_event {
             struct mono at;
             const struct failsafe_request *request;
         } failsafe_acked;
+        struct {
+            struct mono at;
+            const struct short_request *request;
+            const char *address;
+        } short_granted;
         struct {
             const struct dcs_memory *file; /* NULL: unreadable */
         } loaded;

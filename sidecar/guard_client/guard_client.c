@@ -198,6 +198,9 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
     status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
     status->log_blocked = (reported.flags & PROTO_LOG_BLOCKED) != 0;
+    status->can_halt = (reported.flags & PROTO_CAN_HALT) != 0;
+    status->halted = (reported.flags & PROTO_HALTED) != 0;
+    status->halt_revision = reported.halt_revision;
     status->log_lines_dropped = reported.log_lines_dropped;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_notify_change(client);

@@ -14,6 +14,7 @@
 #include "base/limits.h"
 #include "guard/commands.h"
 #include "guard/cookie.h"
+#include "guard/halt.h"
 #include "loop/loop.h"
 
 struct guard_client;
@@ -39,11 +40,13 @@ struct guard_status {
     struct mono deadline;    /* CLOCK_BOOTTIME; meaningful with has_deadline */
     bool killed_by_deadline; /* the last child was killed at the fencing deadline */
     struct guard_cookie cookie;
-    bool stop_requested;        /* the guard has been told to stop (G2) */
-    struct mono stop_by;        /* when the guard stops the child by itself */
-    bool lock_held;             /* the guard holds the lock file beside PGDATA (G3) */
-    bool fencing_suspended;     /* the child runs without a deadline until a new one is set (L8) */
-    bool watchdog_armed;        /* the watchdog device is armed (G4) */
+    bool stop_requested;    /* the guard has been told to stop (G2) */
+    struct mono stop_by;    /* when the guard stops the child by itself */
+    bool lock_held;         /* the guard holds the lock file beside PGDATA (G3) */
+    bool fencing_suspended; /* the child runs without a deadline until a new one is set (L8) */
+    bool watchdog_armed;    /* the watchdog device is armed (G4) */
+    bool can_halt, halted;  /* see guard_deadline */
+    int64_t halt_revision;
     bool log_blocked;           /* the guard's stderr accepts nothing */
     uint64_t log_lines_dropped; /* by this guard */
     struct mono guard_since;    /* the guard's start time; a new value means a new guard */
@@ -91,9 +94,11 @@ void guard_client_set_all_exited(struct guard_client *client, unsigned losses);
  *
  * Fails with ERR_REFUSED if the deadline has passed, or if the child runs under another cookie that
  * this connection has not presented. A new sidecar must first present the cookie from the status,
- * and may then switch to that of a reacquired leader key (L7). */
+ * and may then switch to that of a reacquired leader key (L7).
+ *
+ * A guard that `can_halt` also replaces its short deadline with `halt` (N2). */
 void guard_deadline(struct guard_client *client, struct mono deadline, struct guard_cookie cookie,
-                    guard_done_fn *done, void *arg);
+                    struct guard_halt halt, guard_done_fn *done, void *arg);
 /* Suspends the fencing deadline until a new one is set. Only for a paused cluster (L8). */
 void guard_suspend_deadline(struct guard_client *client, struct guard_cookie cookie,
                             guard_done_fn *done, void *arg);

@@ -151,11 +151,13 @@ static void send_simple_request(struct guard_client *client, enum proto_type typ
 }
 
 void guard_deadline(struct guard_client *client, struct mono deadline, struct guard_cookie cookie,
-                    guard_done_fn *done, void *arg)
+                    struct guard_halt halt, guard_done_fn *done, void *arg)
 {
     const struct proto_deadline offer = { .at_ms = deadline.ms,
                                           .lease_id = cookie.lease_id,
-                                          .create_revision = cookie.create_revision };
+                                          .create_revision = cookie.create_revision,
+                                          .halt_revision = halt.revision,
+                                          .halt_at_ms = halt.at.ms };
     send_simple_request(client, PROTO_DEADLINE, &offer, sizeof(offer), done, arg);
 }
 

@@ -178,6 +178,9 @@ void supervisor_update_view(struct supervisor *supervisor, struct guard_view *re
         .create_revision = status->cookie.create_revision,
         .stop_requested = status->stop_requested,
         .stop_by = status->stop_by,
+        .can_halt = status->connected && status->can_halt && !status->watchdog_armed,
+        .halted = status->connected && status->halted,
+        .halt_revision = status->halt_revision,
         .log_blocked = status->connected && status->log_blocked,
         .log_lines_dropped = (int64_t)status->log_lines_dropped,
     };

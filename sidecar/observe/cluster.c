@@ -81,6 +81,11 @@ void cluster_resync(struct cluster *cluster)
     source_trigger(cluster->changed);
 }
 
+void cluster_reload_from_any_endpoint(struct cluster *cluster)
+{
+    etcd_feed_read_from_any(cluster->feed);
+}
+
 /* --- handling of changes --- */
 
 static void track_sync_absence(struct cluster *cluster)
@@ -231,6 +236,7 @@ void cluster_fill_view(struct cluster *cluster, struct mono now, struct dcs_view
     ret_view->same_cluster =
         ret_view->loaded; /* state_record_check_etcd_identity may clear it later */
     ret_view->age_ms = mono_diff(now, cluster->state->last_message_at);
+    ret_view->read_at = cluster->state->complete_at;
     ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)
         ret_view->renewed_mod_revision = cluster->expiry.renewed_revision;

@@ -85,3 +85,5 @@ void cluster_record_response(struct cluster *cluster, struct mono sent, int64_t 
 /* Reloads the table, as needed after a lost reply. The view is not `loaded` until that
  * completes. */
 void cluster_resync(struct cluster *cluster);
+/* Reloads the table, and moves the watch to an endpoint that responds (N4). */
+void cluster_reload_from_any_endpoint(struct cluster *cluster);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/url.h"
+#include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/sync/sync.h"
 
 enum {
@@ -66,7 +67,7 @@ static bool is_in_vain(int error)
     return error == EHOSTUNREACH || error == ENETUNREACH || error == ETIMEDOUT;
 }
 
-/* Any other error is this node's own, and says nothing about the standby's. */
+/* Any other error is this node's own, and says nothing about the other. */
 static void note_result(struct node_probe *probe, int error, struct mono now)
 {
     if (is_in_vain(error))
@@ -136,30 +137,44 @@ static void aim_at(struct node_probe *probe, const char *address, const char *ap
     (void)text_copy(probe->api_url, sizeof(probe->api_url), api_url);
 }
 
+/* Returns the number of successive probes that went unanswered. Until one is `due`, the address is only
+ * probed for its first answer. */
+static unsigned run_probes(struct node_probe *probe, bool due, struct mono now)
+{
+    collect_results(probe, now);
+    int64_t age_ms = mono_diff(now, probe->sent_at);
+    if (!probe->has_answered) {
+        if (probe->sent_at.ms == 0 || age_ms >= UNTIL_FIRST_ANSWER_MS)
+            send_probe(probe, now);
+        return 0;
+    }
+    if (!due) {
+        begin_again(probe);
+        return 0;
+    }
+    unsigned unanswered = probe->sent - (probe->sent > 0 && age_ms < SYNC_PROBE_MS);
+    if (age_ms >= SYNC_PROBE_MS && !mono_before(now, probe->rests_until))
+        send_probe(probe, now);
+    return unanswered;
+}
+
 static void update_probe(struct node_probe *probe, const struct view *view, struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    peer->unanswered_probes = 0;
     /* A lost node's WAL sender outlives its removal from /sync, and must not join again. */
     bool stays_lost = sender != NULL && probe->has_answered && probe->sent > SYNC_PROBES &&
                       sender->flush == probe->flush;
-    if (sender == NULL || !(stays_lost || sync_probes_apply(view, peer))) {
-        aim_at(probe, "", "");
-        return;
-    }
-    aim_at(probe, sender->address, peer->member.api_url);
-    probe->flush = sender->flush;
-    collect_results(probe, view->now);
-    int64_t age_ms = mono_diff(view->now, probe->sent_at);
-    if (!probe->has_answered) {
-        if (probe->sent_at.ms == 0 || age_ms >= UNTIL_FIRST_ANSWER_MS)
-            send_probe(probe, view->now);
-    } else if (!stays_lost && !sync_probe_is_due(view, peer)) {
-        begin_again(probe);
+    peer->unanswered_probes = 0;
+    if (short_grant_is_held_by(view, peer)) {
+        aim_at(probe, view->memory.grant.address, peer->member.api_url);
+        peer->unanswered_probes = run_probes(probe, short_grant_probe_is_due(view), view->now);
+    } else if (sender != NULL && (stays_lost || sync_probes_apply(view, peer))) {
+        aim_at(probe, sender->address, peer->member.api_url);
+        probe->flush = sender->flush;
+        peer->unanswered_probes =
+            run_probes(probe, stays_lost || sync_probe_is_due(view, peer), view->now);
     } else {
-        peer->unanswered_probes = probe->sent - (probe->sent > 0 && age_ms < SYNC_PROBE_MS);
-        if (age_ms >= SYNC_PROBE_MS && !mono_before(view->now, probe->rests_until))
-            send_probe(probe, view->now);
+        aim_at(probe, "", "");
     }
 }
 

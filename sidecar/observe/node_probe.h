@@ -1,7 +1,7 @@
 #pragma once
-/* Asks a silent standby's kernel whether its node is still there (N6). A probe is a TCP connection to the
- * REST port at the address of the standby's WAL sender, so it needs neither DNS nor a running sidecar. A
- * refusal is an answer too. Silence counts only from an address that has answered before. */
+/* Asks the kernel of a silent leader (N4) or standby (N6) whether its node is still there. A probe is a TCP
+ * connection to the REST port, at the address that the leader's requests or the standby's stream came
+ * from, so it needs neither DNS nor a running sidecar. A refusal is an answer too. Silence counts only from an address that has answered before. */
 #include "sidecar/core/view/view.h"
 
 struct node_probes;

@@ -455,7 +455,7 @@ void stall_watch_update(struct stall_watch *watch, struct view *view)
     if (mono_diff(view->now, facts->verified_at) > 3 * facts->self_test_ms)
         facts->self_test_ms = 0;
     view->pg.stall = *facts;
-    if (mono_diff(view->now, watch->updated_at) > TIME_JUMP_MS)
+    if (mono_diff(view->now, watch->updated_at) > TIME_JUMP_MS || view->guard.halted)
         watch->resumed_at = view->now;
     watch->updated_at = view->now;
     stall_facts_restart_timing(&view->pg.stall, watch->resumed_at);

@@ -57,6 +57,7 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
     state->poolers = spec->poolers;
     state->views = spec->views;
     state->lease = lease_keeper_lease(spec->keeper);
+    state->short_lease = lease_keeper_short_lease(spec->keeper);
     while (decide_rule_name(state->n_rules) != NULL)
         state->n_rules++;
     return shot;

@@ -47,7 +47,8 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "node-killed-ttl10", "node-killed-with-raft-leader-ttl3", "node-killed-with-raft-leader-ttl10",
          "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",
          "stall-requests", "standby-stopped", "standby-killed", "standby-returns-with-everything",
-         "standby-node-lost", "standby-node-lost-short-lease",
+         "standby-node-lost", "standby-node-lost-short-lease", "short-lease-node-lost", "short-lease-node-lost-2s",
+         "short-lease-node-lost-with-raft-leader", "short-lease-ordinary-day",
          "standby-silent-ttl3", "standby-silent-ttl10", "sidecar-restarted", "witness-lost-ttl10", "pooler-node-lost",
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
          *(name for name in CASES if name.startswith("partition-")))
@@ -55,7 +56,7 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
 OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew")
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
 FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
-             "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
+             "short_lease", "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
 # The files about rejoining, and such cases in other files. Their copies are also compared page by page.
 REJOIN_FILES = ("former_primary", "leftovers", "prepared", "rejoin", "rewind_rejected", "rewound_wal", "standby_ahead",
                 "standby_leader_diverged", "unsent_wal")

@@ -80,6 +80,18 @@ tests:
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
         eval_time: 21m
 
+  - name: a halt is reported although its alarm lasts for only a minute
+    interval: 30s
+    input_series:
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="postgres-halted"}', values: '0 0 1 0 0'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="PgvigilPostgresHalted"}', value: 1}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+
   - name: an alert for two alarm codes links to the runbook entry of the active one
     interval: 1m
     input_series:

@@ -30,6 +30,11 @@ bool check_is_thawing(const struct sim *sim, int node)
     return host->thawed_us != 0 && sim->now_us - host->thawed_us < THAW_US;
 }
 
+static bool accepts_writes(const struct sim *sim, int node)
+{
+    return pg_writable(&sim->pg[node]) && !sim->host[node].halted;
+}
+
 /* What a thawed node had begun while it led; its guard ends it. Another leads, or did last and its
  * key is gone already; where nobody has led since, nothing is excused. */
 static bool begun_before(const struct sim *sim, int node)
@@ -52,7 +57,7 @@ void check_key(struct sim *sim)
     if (!held(sim))
         return;
     for (int i = 0; i < sim->n; i++)
-        if (i != kv->leader.owner && pg_writable(&sim->pg[i]) && !check_is_thawing(sim, i))
+        if (i != kv->leader.owner && accepts_writes(sim, i) && !check_is_thawing(sim, i))
             check_broken(sim, "I1", "%s holds the leader key while %s accepts writes",
                          node_name(kv->leader.owner), node_name(i));
 }
@@ -64,16 +69,41 @@ static void check_owner(struct sim *sim, int node)
         check_broken(sim, "I1", "%s begins to accept writes while %s holds the leader key",
                      node_name(node), node_name(kv->leader.owner));
     for (int i = 0; i < sim->n; i++)
-        if (i != node && pg_writable(&sim->pg[i]) && !check_is_thawing(sim, i) &&
+        if (i != node && accepts_writes(sim, i) && !check_is_thawing(sim, i) &&
             !check_is_thawing(sim, node))
             check_broken(sim, "I1", "%s and %s accept writes", node_name(node), node_name(i));
+}
+
+void check_continued(struct sim *sim, int node)
+{
+    sim->counters.situation[SITUATION_CONTINUED]++;
+    if (pg_writable(&sim->pg[node]))
+        check_owner(sim, node);
+}
+
+/* The leader race begins now, so the former leader must not wait for another's key to be stopped. */
+void check_released_as_lost(struct sim *sim)
+{
+    const struct kv *kv = dcs_now(sim);
+    int former = kv->holder.owner;
+    if (accepts_writes(sim, former) && !check_is_thawing(sim, former))
+        check_broken(sim, "I1", "the key of %s is released while it accepts writes",
+                     node_name(former));
+    if (kv->config.setting[SETTING_PAUSE])
+        check_broken(sim, "L8", "the key of %s is released while the cluster is paused",
+                     node_name(former));
+    if (kv->sync.standbys == 0 || kv->sync.quorum > 0)
+        check_broken(sim, "N4", "the key of %s is released without a successor", node_name(former));
+    if (sim->focus != NULL && sim->focus->alone)
+        check_broken(sim, "N4", "the key of %s is released, but its node was never lost",
+                     node_name(former));
 }
 
 static void on_thawed(struct sim *sim, const struct event *event)
 {
     int node = (int)event->arg[0];
     const struct kv *kv = dcs_now(sim);
-    if (held(sim) && kv->leader.owner != node && pg_writable(&sim->pg[node]) &&
+    if (held(sim) && kv->leader.owner != node && accepts_writes(sim, node) &&
         !check_is_thawing(sim, node))
         check_broken(sim, "I1", "%s was thawed and still accepts writes while %s leads",
                      node_name(node), node_name(kv->leader.owner));
@@ -339,7 +369,9 @@ static int leading_primary(const struct sim *sim)
     if (!kv->leader.exists)
         return NODE_NONE;
     const struct pg *pg = &sim->pg[kv->leader.owner];
-    return pg_writable(pg) && pg->postmaster && pg->state == PG_UP ? kv->leader.owner : NODE_NONE;
+    return accepts_writes(sim, kv->leader.owner) && pg->postmaster && pg->state == PG_UP
+               ? kv->leader.owner
+               : NODE_NONE;
 }
 
 /* The bounds of S5 need a server that the sidecar manages and can query. */

@@ -29,6 +29,9 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(TIMELINE_GIVEN_UP, "a standby leader gave up the timeline that it aimed at")                 \
     X(RETURNED_SHORT, "the last leader's data returned without its last WAL")                      \
     X(PROBED_IN_VAIN, "a silent standby's node answered no probe")                                 \
+    X(SHORT_RETURNED, "a leader returned its short lease")                                         \
+    X(SHORT_REWRITTEN, "a leader rewrote the holder record to end one")                            \
+    X(CONTINUED, "a halted primary continued")                                                     \
     X(PAUSED_FAILOVER, "a failover gave a paused cluster its primary")                             \
     X(PAUSED_RESTART, "a restart gave a paused cluster its primary")                               \
     X(PAUSED_PROMOTION, "a paused standby cluster was promoted")

@@ -255,6 +255,8 @@ static void check_write(struct sim *sim, const struct request *request,
             check_taken(sim, request);
         check_key(sim);
     }
+    if (write->key == TXN_HOLDER && request->purpose == FOR_STEP(STEP_RELEASE_LOST_KEY))
+        check_released_as_lost(sim);
     if (write->key == TXN_CONFIRMED)
         check_published(sim);
     if (write->key == TXN_SYNC) {

@@ -18,7 +18,7 @@ enum request_kind {
 };
 
 /* Why a request is sent. Faults and invariants look at it; evaluating a transaction does not. */
-enum { FOR_OTHER, FOR_RENEWAL, FOR_MOVE, FOR_FAILSAFE, FOR_STEPS };
+enum { FOR_OTHER, FOR_RENEWAL, FOR_MOVE, FOR_FAILSAFE, FOR_REWRITE, FOR_STEPS };
 #define FOR_STEP(kind) (FOR_STEPS + (int)(kind))
 
 /* The values that the sender of a transaction supplies (core/plan/txn.h). */

@@ -144,6 +144,59 @@ static void streams_carried(struct sim *sim, const struct fault *fault)
     stream_cut(sim, fault, -1);
 }
 
+static void cut_all(struct sim *sim, int by)
+{
+    for (int host = 0; host < HOSTS; host++)
+        cut_off(sim, &(struct fault){ .a = 1 }, host, by);
+}
+
+/* Two outages in quick succession could look like a lost node. */
+static bool network_down(struct sim *sim, struct fault *fault)
+{
+    (void)fault;
+    if (sim->now_us - SECONDS(3) < sim->outage_ended_us)
+        return false;
+    sim->outage_ended_us = INT64_MAX;
+    cut_all(sim, 1);
+    return true;
+}
+
+static void network_up(struct sim *sim, const struct fault *fault)
+{
+    (void)fault;
+    sim->outage_ended_us = sim->now_us;
+    cut_all(sim, -1);
+}
+
+/* It returns about when its grantor releases the key. */
+static bool leader_isolated(struct sim *sim, struct fault *fault)
+{
+    const struct kv *kv = dcs_now(sim);
+    if (!kv->leader.exists || !sim->node[kv->leader.owner].keeper.short_lease.granted)
+        return false;
+    fault->target = kv->leader.owner;
+    fault->b = node_index(sim->node[fault->target].keeper.short_lease.terms.grantor);
+    return isolated(sim, fault);
+}
+
+/* Now and then it reaches only the grantor at first, whose sidecar may be a new one. */
+static void on_etcd_there(struct sim *sim, const struct event *event)
+{
+    etcd_there(sim, &(struct fault){ .target = (int)event->arg[0] });
+}
+
+static void leader_joined(struct sim *sim, const struct fault *fault)
+{
+    joined(sim, fault);
+    if (rng_chance(&sim->rng, 300))
+        (void)fault_sidecar_killed(sim, &(struct fault){ .target = (int)fault->b });
+    if (sim->healed_us != 0 || !rng_chance(&sim->rng, 500))
+        return;
+    etcd_cut(sim, fault, 1);
+    sim_at(sim, SECONDS(3),
+           &(struct event){ .fn = on_etcd_there, .host = HOST_NONE, .arg = { fault->target } });
+}
+
 static bool lossy(struct sim *sim, struct fault *fault)
 {
     (void)fault;
@@ -247,6 +300,8 @@ const struct fault_kind fault_kinds[] = {
       fault_watches_resume },
     { "watches miss renewals, then the lease ends early", 1, 15000, 30000, fault_renewals_missed,
       fault_watches_resume },
+    { "whole network down", 2, 1000, 6000, network_down, network_up },
+    { "leader cut off for a moment", 2, 1500, 6000, leader_isolated, leader_joined },
 };
 
 int fault_kinds_n(void)
@@ -306,7 +361,8 @@ static void on_end(struct sim *sim, const struct event *event)
     say_line(sim, fault.target, "FAULT ENDS: %s", fault_kinds[fault.kind].name);
     fault_kinds[fault.kind].end(sim, &fault);
     const struct kv *kv = dcs_now(sim);
-    if (sim->now_us >= healed_us - SECONDS(2) || !kv->leader.exists || !rng_chance(&sim->rng, 150))
+    if ((sim->focus != NULL && sim->focus->alone) || sim->now_us >= healed_us - SECONDS(2) ||
+        !kv->leader.exists || !rng_chance(&sim->rng, 150))
         return;
     struct fault worse = { .kind = PARTITIONED, .target = kv->leader.owner };
     begin_fault(sim, &worse, healed_us);

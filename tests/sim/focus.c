@@ -244,6 +244,37 @@ static const struct focus focuses[] = {
       .faults = { "postmaster killed", "disk slow", "node partitioned from other Postgres only",
                   "switchover asked for" },
       .quorum = true },
+    { .name = "short-lease",
+      .short_lease = true,
+      .ttl_ms = 10000,
+      .faults = { "node partitioned from everything", "node's packets lost one way",
+                  "node's network flapping", "sidecar killed and restarted" },
+      .cuts_killed = true },
+    { .name = "short-lease-changes",
+      .short_lease = true,
+      .ttl_ms = 10000,
+      .faults = { "node partitioned from everything", "ttl changed for a while",
+                  "postmaster killed", "restart, reload or reinit asked for" } },
+    { .name = "slow-grants",
+      .short_lease = true,
+      .ttl_ms = 10000,
+      .faults = { "node partitioned from everything", "node's network flapping" },
+      .late_answer_ms = 490 },
+    /* The grantor's release arrives long after the leader can be reached again. */
+    { .name = "held-grantor-release",
+      .short_lease = true,
+      .ttl_ms = 10000,
+      .faults = { "leader cut off for a moment", "leader cut off for a moment", "cluster paused" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_RELEASE_LOST_KEY),
+      .late_permille = 900,
+      .least_ms = 2000,
+      .late_ms = 12000 },
+    { .name = "network-outages",
+      .short_lease = true,
+      .alone = true,
+      .ttl_ms = 10000,
+      .faults = { "whole network down" } },
 };
 
 const struct focus *focus_named(const char *name)
@@ -256,7 +287,7 @@ const struct focus *focus_named(const char *name)
 
 int focus_draw_fault(const struct focus *focus, struct rng *rng)
 {
-    if (focus == NULL || !rng_chance(rng, FAULTS_PERMILLE))
+    if (focus == NULL || !(rng_chance(rng, FAULTS_PERMILLE) || focus->alone))
         return -1;
     int n = 0;
     while (n < FOCUS_FAULTS && focus->faults[n] != NULL)

@@ -21,10 +21,12 @@ struct focus {
     const char *name;
     const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
     bool failsafe, sync_off, upgrades, restores;
-    bool paused; /* only the paused round (paused.h) */
-    bool quorum; /* the run begins in quorum mode, with at least three data members */
-    bool wide;   /* five data members, three of them synchronous standbys */
-    int ttl_ms;  /* 0: drawn as usual */
+    bool paused;      /* only the paused round (paused.h) */
+    bool quorum;      /* the run begins in quorum mode, with at least three data members */
+    bool short_lease; /* in every run whose ttl allows one */
+    bool alone;       /* no other fault happens, so nothing excuses a release by the grantor (N4) */
+    bool wide;        /* five data members, three of them synchronous standbys */
+    int ttl_ms;       /* 0: drawn as usual */
     /* etcd never ends a lease early, so the rules must hold without the trace of renewals. */
     bool exact_expiry;
     unsigned kills; /* enum moment */
@@ -39,7 +41,7 @@ struct focus {
     /* After that delay a transaction is held back further, until its comparisons hold. That is the worst
      * moment for it to arrive. */
     bool holds;
-    int late_answer_ms; /* replies in a failsafe round are delayed by up to this */
+    int late_answer_ms; /* replies in a failsafe round or about a short lease are delayed by up to this */
 };
 
 /* NULL: there is none of that name. */

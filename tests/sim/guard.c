@@ -33,6 +33,9 @@ void guard_heard(struct sim *sim, int i)
         .fencing_suspended = guard->deadline.fencing_suspended,
         .lease_id = guard->deadline.cookie.lease_id,
         .create_revision = guard->deadline.cookie.create_revision,
+        .can_halt = guard->alive,
+        .halt_revision = guard->deadline.halt.revision,
+        .halted = !gone && sim->host[i].halted && !guard->killing,
         .stop_requested = guard->stop.requested,
         .stop_by = guard->stop.fast_at,
     };
@@ -69,19 +72,38 @@ static bool passed(struct sim *sim, int node)
     return true;
 }
 
+bool guard_enforce_halt(struct sim *sim, int node)
+{
+    const struct guard *guard = &sim->guard[node];
+    const struct pg *pg = &sim->pg[node];
+    bool halts =
+        deadline_halts(guard->blind ? &guard->former : &guard->deadline, node_clock(sim, node));
+    if (halts == sim->host[node].halted || guard->killing || !pg_tree_alive(pg))
+        return false;
+    say_line(sim, node, "guard: %s", halts ? "the short deadline has passed -> halt" : "continue");
+    sim_halt(sim, node, halts);
+    if (!halts)
+        check_continued(sim, node);
+    return true;
+}
+
 static void on_deadline(struct sim *sim, const struct event *event)
 {
-    if (passed(sim, event->host))
+    if (passed(sim, event->host) || guard_enforce_halt(sim, event->host))
         guard_tell(sim, event->host);
+}
+
+static void wake_at(struct sim *sim, int node, struct mono at, event_fn *fn)
+{
+    struct event event = { .fn = fn, .host = node, .proc = PROC_GUARD };
+    if (!mono_is_never(at))
+        sim_at(sim, true_us_until(sim, node, at), &event);
 }
 
 void guard_arm(struct sim *sim, int node)
 {
-    struct mono next = deadline_next_wakeup(&sim->guard[node].deadline);
-    if (mono_is_never(next))
-        return;
-    struct event event = { .fn = on_deadline, .host = node, .proc = PROC_GUARD };
-    sim_at(sim, true_us_until(sim, node, next), &event);
+    wake_at(sim, node, deadline_next_wakeup(&sim->guard[node].deadline), on_deadline);
+    wake_at(sim, node, deadline_halt_at(&sim->guard[node].deadline), on_deadline);
 }
 
 static void on_offer(struct sim *sim, const struct event *event)
@@ -91,21 +113,34 @@ static void on_offer(struct sim *sim, const struct event *event)
         return;
     struct mono at = { event->arg[0] };
     struct guard_cookie cookie = { event->arg[1], event->arg[2] };
+    struct guard_halt halt = { event->arg[3], { event->arg[4] } };
+    /* The status does not have the short deadline, so a grant does not change it. */
+    bool is_grant = halt.revision != 0 && halt.revision == guard->deadline.halt.revision &&
+                    guard->deadline.is_set && at.ms == guard->deadline.at.ms;
     (void)passed(sim, event->host);
-    if (deadline_extend(&guard->deadline, node_clock(sim, event->host), at, cookie) == DEADLINE_OK)
+    if (deadline_extend(&guard->deadline, node_clock(sim, event->host), at, cookie) ==
+        DEADLINE_OK) {
+        deadline_set_halt(&guard->deadline, halt);
         guard_arm(sim, event->host);
-    guard_tell(sim, event->host);
+    }
+    if (guard_enforce_halt(sim, event->host) || !is_grant)
+        guard_tell(sim, event->host);
 }
 
-void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie)
+void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie,
+                 struct guard_halt halt)
 {
+    struct guard *guard = &sim->guard[node];
     if (!sim->node[node].guard_connected)
         return;
     struct event event = { .fn = on_offer,
                            .host = node,
                            .proc = PROC_GUARD,
-                           .arg = { at.ms, cookie.lease_id, cookie.create_revision } };
-    sim_at(sim, rng_range(&sim->rng, 50, 500), &event);
+                           .arg = { at.ms, cookie.lease_id, cookie.create_revision, halt.revision,
+                                    halt.at.ms } };
+    int64_t at_us = sim->now_us + rng_range(&sim->rng, 50, 500);
+    guard->offer_us = at_us > guard->offer_us ? at_us : guard->offer_us;
+    sim_at(sim, guard->offer_us - sim->now_us, &event);
 }
 
 /* G1: said only when nothing is left. */
@@ -214,6 +249,8 @@ static void on_former_deadline(struct sim *sim, const struct event *event)
     struct guard *guard = &sim->guard[event->host];
     if (guard->blind && deadline_check_expiry(&guard->former, node_clock(sim, event->host)))
         pg_kill_tree(sim, event->host);
+    else if (guard->blind)
+        (void)guard_enforce_halt(sim, event->host);
 }
 
 void guard_second(struct sim *sim, int node)
@@ -224,11 +261,8 @@ void guard_second(struct sim *sim, int node)
     sim_kill_proc(sim, node, PROC_GUARD);
     *guard = (struct guard){ .alive = true, .conn = conn + 1, .blind = true, .former = former };
     guard->since = node_clock(sim, node);
-    struct mono next = deadline_next_wakeup(&former);
-    if (mono_is_never(next))
-        return;
-    struct event event = { .fn = on_former_deadline, .host = node, .proc = PROC_GUARD };
-    sim_at(sim, true_us_until(sim, node, next), &event);
+    wake_at(sim, node, deadline_next_wakeup(&former), on_former_deadline);
+    wake_at(sim, node, deadline_halt_at(&former), on_former_deadline);
 }
 
 void guard_former_killed(struct sim *sim, int node)

@@ -118,7 +118,8 @@ void keeper_run(struct sim *sim, int i)
         say_line(sim, i, "lease: the key moved to one of %lld ms", (long long)keeper->granted_ms);
     if (effects.send_deadline)
         guard_offer(sim, i, effects.deadline,
-                    (struct guard_cookie){ keeper->cookie_lease, keeper->cookie_create });
+                    (struct guard_cookie){ keeper->cookie_lease, keeper->cookie_create },
+                    keeper->short_lease.halt);
     cancel_requests(sim, i, &effects);
     send_requests(sim, i, &effects);
     if (effects.arm) {

@@ -156,6 +156,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node_send(sim, i, &observed);
     flags_note(&sim->counters.flags, &node->view);
     keeper_after_cycle(sim, i);
+    short_lease_cycle(sim, i);
     tell_decision(sim, i, decision);
     answer_stall(sim, i);
     answer_doubt(sim, i);
@@ -193,7 +194,6 @@ static void init_view(struct sim *sim, int i)
     put_name(view->tags.replicatefrom, sim_replicatefrom(sim, i));
     view->policy = (struct policy){
         .ttl_ms = sim->ttl_ms,
-        .short_lease_ms = sim->seed % 23 < 3 ? 2000 : 0,
         .sync_on = sim->sync_on,
         .sync_strict = sim->strict,
         .sync_count = sim_sync_count(sim),

@@ -42,6 +42,7 @@ struct node {
     bool resync;
     bool resyncing;
     int64_t resync_sent_us;
+    struct mono resync_sent, read_at;
     struct kv cache;
     bool cache_dirty;
     int cache_of;     /* cluster id */
@@ -73,6 +74,10 @@ struct node {
     struct keeper keeper;
     struct requests requests;
     int endpoint; /* the etcd member that requests go to */
+
+    int64_t short_revision; /* as last written to the transcript */
+    unsigned leader_probes; /* in a row, without an answer (N4) */
+    int64_t probed_us;
 
     bool guard_connected;
     struct guard_view guard_seen;

@@ -30,6 +30,13 @@ void failsafe_start(struct sim *sim, int node);
 void failsafe_cycle(struct sim *sim, int node);
 bool failsafe_committed(const struct node *node);
 
+/* short_lease.c */
+/* The setting: the least one or the default, in a third of the runs. */
+int64_t short_lease_setting_ms(const struct sim *sim, int64_t ttl_ms);
+void short_lease_cycle(struct sim *sim, int node);
+/* Returns the number of unanswered probes of the leader's node. */
+unsigned short_lease_probe(struct sim *sim, int node, int leader);
+
 /* publish.c */
 void publish(struct sim *sim, int node);
 

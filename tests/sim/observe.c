@@ -125,6 +125,7 @@ static void on_resynced(struct sim *sim, int i, int64_t ctx, const struct reply 
     observe_heard(sim, i, node->resync_sent_us, reply->rev);
     see_revision(sim, i, reply->rev, false);
     node->loaded = true;
+    node->read_at = node->resync_sent;
     keys_changed(sim, i);
     node->resync = false;
     node->watch = reply->member;
@@ -139,6 +140,7 @@ void observe_resync(struct sim *sim, int i)
         return;
     node->resyncing = true;
     node->resync_sent_us = sim->now_us;
+    node->resync_sent = node_clock(sim, i);
     struct request request = { .kind = REQ_READ,
                                .node = i,
                                .member = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1),
@@ -344,6 +346,7 @@ static void fill_dcs(struct sim *sim, int i)
     dcs->reachable =
         node->heard_us >= 0 && sim->now_us - node->heard_us <= MS(node->view.policy.ttl_ms / 2);
     dcs->loaded = node->loaded && !node->resync;
+    dcs->read_at = node->read_at;
     dcs->age_ms = (sim->now_us - node->word_us) / 1000;
     dcs->holder.lease_gone = !mono_before(
         node->view.now, holder_expiry_time(&node->expiry, dcs, node->view.policy.ttl_ms));
@@ -443,6 +446,8 @@ struct machine_event observe_fill(struct sim *sim, int i)
     struct view *view = &node->view;
     view->now = node_clock(sim, i);
     view->policy.ttl_ms = sim_ttl_ms(sim, &node->cache);
+    view->policy.short_lease_ms = short_lease_setting_ms(sim, view->policy.ttl_ms);
+    view->policy.callbacks = sim->seed % 29 == 0 && i == 0;
     view->policy.pause = node->cache.config.setting[SETTING_PAUSE];
     view->policy.sync_on = sim->sync_on && !node->cache.config.setting[SETTING_SYNC_OFF];
     site_promotion_fill_policy(sim, i);
@@ -456,7 +461,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->lease = node->keeper.lease;
     view->guard = node->guard_seen;
     if (!sim->guard[i].alive) { /* its socket is closed; its tree is ours to look after */
-        view->guard.connected = false;
+        view->guard.connected = view->guard.can_halt = view->guard.halted = false;
         view->guard.tree_alive = pg_tree_alive(&sim->pg[i]);
         view->guard.dead = !sim->guard[i].apart;
         view->guard.gone = sim->guard[i].apart && !view->guard.tree_alive;

@@ -1,6 +1,7 @@
 /* The local PostgreSQL in the view, from readings that may be late or missing (sources.h). */
 #include "base/text.h"
 #include "sidecar/core/election/wal_end.h"
+#include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/senders.h"
 #include "sidecar/core/sync/sync.h"
@@ -283,6 +284,8 @@ static void probe_nodes(struct sim *sim, int i)
                     (!sim->host[other].alive || !link_up(sim, i, other) || !link_up(sim, other, i));
         peer->unanswered_probes = lost ? SYNC_PROBES : 0;
         sim->counters.situation[SITUATION_PROBED_IN_VAIN] += lost;
+        if (short_grant_is_held_by(view, peer))
+            peer->unanswered_probes = short_lease_probe(sim, i, other);
     }
 }
 

@@ -2,6 +2,7 @@
 /* What the parts of the simulation offer to each other: invariants, guard, faults. */
 #include "base/instant.h"
 #include "guard/cookie.h"
+#include "guard/halt.h"
 #include "tests/sim/dcs.h"
 #include "tests/sim/focus.h"
 
@@ -13,7 +14,9 @@ void check_broken(struct sim *sim, const char *invariant, const char *format, ..
     __attribute__((format(printf, 3, 4)));
 void check_key(struct sim *sim); /* the leader key has changed */
 void check_taken(struct sim *sim, const struct request *request);
-void check_writable(struct sim *sim, int node); /* Postgres has begun to accept writes */
+void check_writable(struct sim *sim, int node);  /* Postgres has begun to accept writes */
+void check_continued(struct sim *sim, int node); /* after a halt */
+void check_released_as_lost(struct sim *sim);
 void check_replaced(struct sim *sim, int node);
 void check_leader_lived(struct sim *sim, int node);
 void check_promoting(struct sim *sim, int node);
@@ -31,8 +34,11 @@ void check_forgive(struct sim *sim, int node); /* a person accepted what this no
 
 /* guard.c */
 bool guard_has_child(const struct sim *sim, int node);
-void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie);
+void guard_offer(struct sim *sim, int node, struct mono at, struct guard_cookie cookie,
+                 struct guard_halt halt);
 void guard_arm(struct sim *sim, int node);
+/* Halts or continues PostgreSQL, as the short deadline demands. Returns true if it did either. */
+bool guard_enforce_halt(struct sim *sim, int node);
 void guard_tree_gone(struct sim *sim, int node);
 void guard_connect(struct sim *sim, int node);
 void guard_tell(struct sim *sim, int node);

@@ -10,6 +10,7 @@ void pg_dead(struct sim *sim, int node)
         return;
     bool unmanaged = pg->unmanaged;
     sim_kill_proc(sim, node, PROC_POSTGRES);
+    sim->host[node].halted = false;
     pg->exiting = pg->shut_down = false;
     pg->stalled_us = 0;
     if (!pg->clean_stop && pg->in_recovery && pg->replaying) {

@@ -12,7 +12,7 @@ typedef void event_fn(struct sim *sim, const struct event *event);
 /* Somebody whom an event reaches only while he lives, and later when he stands still. */
 enum proc { PROC_SIDECAR, PROC_GUARD, PROC_POSTGRES, PROC_ETCD, PROC_MAX };
 
-enum { EVENT_ARGS = 4, QUEUE_MAX = 8192, HOST_NONE = -1 };
+enum { EVENT_ARGS = 6, QUEUE_MAX = 8192, HOST_NONE = -1 };
 
 struct event {
     int64_t at_us; /* true time */

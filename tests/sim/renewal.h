@@ -14,7 +14,7 @@ typedef void txn_done_fn(struct sim *sim, int node, enum err_code code,
                          const struct lease_acquisition *applied);
 
 /* A transaction that is sent again until it has a result, as by act/dcs_txn.c. */
-enum txn_slot { SLOT_STEP, SLOT_MOVE, SLOT_FAILSAFE, TXN_SLOTS };
+enum txn_slot { SLOT_STEP, SLOT_MOVE, SLOT_FAILSAFE, SLOT_REWRITE, TXN_SLOTS };
 struct txn_call {
     int64_t id; /* of the attempt under way; 0: none */
     int64_t sent_us;
@@ -56,6 +56,8 @@ struct requests {
     node_set others;
     int64_t round; /* id */
     struct failsafe_rounds rounds;
+
+    int64_t short_timer, short_request; /* ids */
 };
 
 /* dcs_client.c. `request` gives txn, purpose and given. A slot holds one transaction at a time. */

@@ -288,7 +288,7 @@ static bool given_up(const struct sim *sim, bool carried, int64_t *broken_us)
 
 static bool stands_still(const struct sim *sim, int node)
 {
-    return sim->host[node].frozen[PROC_POSTGRES] || !sim->host[node].alive;
+    return !sim_lives(sim, node, PROC_POSTGRES);
 }
 
 /* A walsender asks for an answer after half of wal_sender_timeout. It lets go whoever waits since the names

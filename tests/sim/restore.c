@@ -116,7 +116,7 @@ void restore_committed(struct sim *sim, int i)
         branch->acked = common > branch->fork ? common : LSN_NONE;
     }
     for (int node = 0; node < sim->n; node++)
-        if (pg_writable(&sim->pg[node]) && !check_is_thawing(sim, node))
+        if (pg_writable(&sim->pg[node]) && !sim->host[node].halted && !check_is_thawing(sim, node))
             check_broken(sim, "T1", "a restore is committed while %s accepts writes",
                          node_name(node));
 }

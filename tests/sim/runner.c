@@ -105,6 +105,8 @@ void node_send(struct sim *sim, int i, const struct machine_event *event)
         start_step(sim, i);
     if (!node->alive)
         return;
+    if (effects.reload_dcs)
+        observe_resync(sim, i);
     if (effects.poll_peers_ms != 0 && sim->now_us - node->polled_us > MS(effects.poll_peers_ms))
         observe_poll(sim, i);
     if (effects.cycle_now)

@@ -26,9 +26,14 @@ struct mono node_clock(const struct sim *sim, int host)
     return (struct mono){ local_us(sim, host) / 1000 };
 }
 
+static bool stands_still(const struct host *host, enum proc proc)
+{
+    return host->frozen[proc] || (proc == PROC_POSTGRES && host->halted);
+}
+
 bool sim_lives(const struct sim *sim, int host, enum proc proc)
 {
-    return sim->host[host].alive && !sim->host[host].frozen[proc];
+    return sim->host[host].alive && !stands_still(&sim->host[host], proc);
 }
 
 static void dispatch(struct sim *sim, const struct event *event)
@@ -37,7 +42,7 @@ static void dispatch(struct sim *sim, const struct event *event)
         const struct host *host = &sim->host[event->host];
         if (event->epoch != host->epoch[event->proc])
             return;
-        if (host->frozen[event->proc]) {
+        if (stands_still(host, event->proc)) {
             if (sim->n_stash < (int)(sizeof(sim->stash) / sizeof(sim->stash[0])))
                 sim->stash[sim->n_stash++] = *event;
             return;
@@ -74,6 +79,13 @@ void sim_freeze(struct sim *sim, int host, enum proc proc, bool frozen)
     sim->host[host].frozen[proc] = frozen;
     if (!frozen)
         thaw(sim, host, proc);
+}
+
+void sim_halt(struct sim *sim, int host, bool halted)
+{
+    sim->host[host].halted = halted;
+    if (!halted)
+        thaw(sim, host, PROC_POSTGRES);
 }
 
 /* Its events, and messages on their way to it, are lost. */
@@ -168,6 +180,7 @@ static void reset(struct sim *sim)
     sim->ghosts = 0;
     sim->long_transactions = 0;
     sim->loss_permille = 0;
+    sim->outage_ended_us = 0;
     memset(sim->no_failover, 0, sizeof(sim->no_failover));
     sim->tag_until_us = 0;
     memset(sim->flap_until_us, 0, sizeof(sim->flap_until_us));

@@ -31,6 +31,7 @@ enum { TRACE_LINES = 3000, TRACE_LINE = 200 };
 struct host {
     bool alive;
     bool frozen[PROC_MAX];
+    bool halted; /* its guard has stopped PostgreSQL (N2) */
     uint32_t epoch[PROC_MAX];
     int64_t thawed_us; /* when the host as a whole went on after a freeze; 0 never */
     int64_t ppm;
@@ -45,7 +46,8 @@ struct guard {
     int64_t stop_began_us;
     bool exited, etcd_exited;
     bool killing;
-    uint32_t conn; /* of the sidecar that is served */
+    int64_t offer_us; /* when the last deadline arrives; none overtakes another */
+    uint32_t conn;    /* of the sidecar that is served */
     bool connected;
     struct mono since; /* when the last sidecar left */
     /* G3: another guard's tree runs on this PGDATA, under that guard's deadline. */
@@ -80,6 +82,7 @@ struct sim {
     int64_t tag_until_us;
     int64_t flap_until_us[DATA_MAX];
     bool etcd_may_go; /* between the beginning and the end of "cluster paused, then etcd away" */
+    int64_t outage_ended_us; /* of the whole network; INT64_MAX: it lasts */
     int loss_permille;
     int64_t delay_us; /* added to every message, now and then */
 
@@ -171,6 +174,7 @@ void sim_run(struct sim *sim);
 void sim_at(struct sim *sim, int64_t delay_us, const struct event *event);
 bool sim_lives(const struct sim *sim, int host, enum proc proc);
 void sim_freeze(struct sim *sim, int host, enum proc proc, bool frozen);
+void sim_halt(struct sim *sim, int host, bool halted);
 void sim_kill_proc(struct sim *sim, int host, enum proc proc);
 bool link_up(const struct sim *sim, int from, int to);
 bool repl_up(const struct sim *sim, int from, int to);

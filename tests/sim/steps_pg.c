@@ -68,6 +68,7 @@ static enum outcome guard_start(struct sim *sim, int i, bool primary, struct gua
         say_line(sim, i, "guard: refuses to start: %s", deadline_verdict_text(verdict));
         return REFUSED;
     }
+    guard_arm(sim, i);
     upgrade_check_start(sim, i, false);
     pg_start(sim, i, primary);
     return DONE;
@@ -79,10 +80,12 @@ static enum outcome guard_does(struct sim *sim, int i, enum step_kind kind,
     if (kind == STEP_START_STANDBY || kind == STEP_START_PRIMARY)
         return guard_start(sim, i, kind == STEP_START_PRIMARY, cookie);
     sim->counters.lifts += kind == STEP_SUSPEND_FENCING;
-    if (kind == STEP_SUSPEND_FENCING)
-        return deadline_suspend(&sim->guard[i].deadline, node_clock(sim, i), cookie) == DEADLINE_OK
-                   ? DONE
-                   : REFUSED;
+    if (kind == STEP_SUSPEND_FENCING) {
+        enum deadline_verdict verdict =
+            deadline_suspend(&sim->guard[i].deadline, node_clock(sim, i), cookie);
+        (void)guard_enforce_halt(sim, i);
+        return verdict == DEADLINE_OK ? DONE : REFUSED;
+    }
     bool child = guard_has_child(sim, i);
     if (kind == STEP_STOP_FAST && child)
         pg_stop_fast(sim, i);

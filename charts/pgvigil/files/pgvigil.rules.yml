@@ -242,6 +242,14 @@ groups:
           summary: "{{ $labels.name }} ({{ $labels.scope }}) reports missing or unreadable data files"
           description: "A damaged member is neither promoted nor copied; pgvigilctl list has the file."
           runbook_url: "docs/runbook.md#data-damaged"
+      - alert: PgvigilPostgresHalted
+        expr: pgvigil_alarm_active{code="postgres-halted"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "PostgreSQL was halted on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Its sidecar reached neither the synchronous standby nor etcd within short_lease, so clients had to wait."
+          runbook_url: "docs/runbook.md#postgres-halted"
       - alert: PgvigilPostgresStalled
         expr: pgvigil_alarm_active{code="postgres-stalled"} == 1
         for: 1m

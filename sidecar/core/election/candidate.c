@@ -446,6 +446,13 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
                               : "no better candidate is known");
 }
 
+bool candidate_would_race(const struct view *view)
+{
+    char why[LIMIT_REASON];
+    return takeover_mandate(view) == MANDATE_AUTOMATIC && view->lease.id != 0 &&
+           candidate_is_eligible(view, why) && reason_not_to_acquire_key(view) == NULL;
+}
+
 bool candidate_decide_resumption(const struct view *view, struct decision *decision)
 {
     char text[LIMIT_REASON];

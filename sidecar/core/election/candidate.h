@@ -16,6 +16,9 @@ void candidate_update_memory(struct view *view);
  * members first, or wait and give the reason. Always returns true. */
 bool candidate_decide_leader_race(const struct view *view, struct decision *decision);
 
+/* Would this member compete without a request, once the leader key is released? */
+bool candidate_would_race(const struct view *view);
+
 /* Decides for a stopped last leader that has all of the cluster's WAL (V2): acquire the leader key,
  * or wait for it. Returns false if this member may not lead. */
 bool candidate_decide_resumption(const struct view *view, struct decision *decision);

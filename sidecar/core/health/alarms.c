@@ -13,7 +13,21 @@
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
 
-enum { DEBOUNCE_MS = 3000 };
+enum {
+    DEBOUNCE_MS = 3000,
+    HALT_SHOWN_MS = 60000, /* most halts are shorter than the interval of a monitoring system */
+};
+
+static void raise_halt_alarm(struct alarms *alarms, const struct view *view)
+{
+    struct mono at = view->memory.halted_at;
+    if (at.ms != 0 && mono_diff(view->now, at) < HALT_SHOWN_MS && view_is_primary(view))
+        alarm_raise(
+            alarms, ALARM_POSTGRES_HALTED,
+            "PostgreSQL %s halted, because this sidecar could neither reach the synchronous standby nor write to etcd within short_lease. "
+            "Check the network, etcd's alarms and this sidecar's CPU time, or run \"pgvigilctl edit-config -s short_lease=0\" to wait for ttl instead",
+            view->guard.halted ? "is" : "was briefly");
+}
 
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
@@ -37,6 +51,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
     conflict_raise_alarm(alarms, view);
     promotion_raise_alarm(alarms, view);
     damage_raise_alarm(alarms, view, decision);
+    raise_halt_alarm(alarms, view);
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);

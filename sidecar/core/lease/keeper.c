@@ -73,6 +73,12 @@ void keeper_resend_deadline(struct keeper *keeper, struct mono now)
         send_guard_deadline(keeper);
 }
 
+void keeper_send_short_deadline(struct keeper *keeper, struct mono now)
+{
+    if (keeper->lease.held_once && mono_before(now, keeper->lease.held_until))
+        send_guard_deadline(keeper);
+}
+
 /* --- the length of the lease --- */
 
 /* Returns the configured ttl rounded down to whole seconds, as etcd requires. */
@@ -305,6 +311,8 @@ static struct lease_renewal validate_renewal_reply(struct keeper *keeper,
 {
     const struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = reply->renewal;
+    if (renewal.complete)
+        keeper->no_space = reply->no_space;
     if (reply->no_space) {
         renewal.renewal_record_ms = keeper->renewal_record_ms;
     } else if (lease->owns_key && renewal.complete) {
@@ -418,6 +426,7 @@ bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
     if (keeper->lease.id != lease_id)
         return false; /* the lease was lost meanwhile, and the key expires with it */
     cancel_on_ownership_change(keeper);
+    short_lease_on_own_record(&keeper->short_lease);
     lease_record_acquisition(&keeper->lease, taken);
     if (keeper->lease.held_once) {
         keeper->renewal_record_ms = keeper->lease.ttl_ms;
@@ -434,6 +443,7 @@ void keeper_key_adopted(struct keeper *keeper, const struct lease_adoption *adop
 {
     cancel_on_ownership_change(keeper);
     cancel_grant(keeper);
+    short_lease_on_own_record(&keeper->short_lease);
     /* Assume the smallest margin and ttl that the previous process can have used. */
     int64_t margin_ms = lease_fence_margin_ms(0, false);
     bool running = !mono_is_never(adoption->guard_deadline);

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "cluster/lease.h"
 #include "sidecar/core/lease/lease_move.h"
+#include "sidecar/core/lease/short_lease.h"
 
 /* The requests and timer changes that the caller must carry out, cancellations first. */
 struct keeper_effects {
@@ -31,7 +32,7 @@ struct keeper_effects {
     } renew;
     bool prefer_endpoint; /* the endpoint that just replied becomes the current one */
     bool retry_endpoint;  /* the endpoint that just replied gets the next attempt */
-    bool send_deadline;   /* send the guard `deadline` and the keeper's cookie */
+    bool send_deadline;   /* send the guard `deadline`, the keeper's cookie and short_lease.halt */
     struct mono deadline;
     bool arm; /* call keeper_on_timer at `timer`, which replaces any time set before */
     struct mono timer;
@@ -55,10 +56,12 @@ struct keeper {
     int64_t etcd_min_ttl_ms;   /* etcd's minimum length if that is above ttl, otherwise 0 */
     int64_t renewal_record_ms; /* the ttl in the renewal record of the last confirmed renewal */
     struct lease_move move;
+    struct short_lease short_lease;
 
     struct mono round_began;
     bool round_over;
     bool skips_confirmed;   /* writing the confirmed WAL position failed; omit it next time */
+    bool no_space;          /* etcd refused the last renewal's write (E5) */
     bool renewal_suspended; /* until the guard reports on PostgreSQL again (G1) */
     bool stalled;           /* no cycle or probe completed within the stall limit */
     struct mono alive_at;
@@ -114,6 +117,8 @@ void keeper_set_fencing_suspended(struct keeper *keeper, bool suspended, bool ke
 void keeper_set_standby_leader(struct keeper *keeper, bool stands_by);
 void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
 void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
+/* Sends the guard the current deadlines, because the short one has changed (N2). */
+void keeper_send_short_deadline(struct keeper *keeper, struct mono now);
 void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono now);
 
 /* --- events from plan steps (core/plan/dcs_step.h) --- */

@@ -121,6 +121,10 @@ static bool is_unresponsive(const struct peer *peer)
  * a stalled WAL consumer could keep the postmaster running for a whole ttl. */
 static enum await check_server_stopped(const struct view *view, const struct step *step)
 {
+    /* Nothing continues a former leader's halted server, so the kill must follow (N2). */
+    if (step->kind == STEP_STOP_FAST && view->guard.halted && !view->lease.owns_key &&
+        !view->lease.keyless)
+        return AWAIT_FAILED;
     if (!view->guard.tree_alive || !step->until_no_commits)
         return done_if(!view->guard.tree_alive);
     if (step->kind == STEP_KILL_TREE)
@@ -235,6 +239,7 @@ static enum await check_upgrade_step(const struct view *view, enum step_kind kin
     X(RECORD_SUSPENSION)                                                                           \
     X(CLEAR_SUSPENSION)                                                                            \
     X(RELEASE_KEY)                                                                                 \
+    X(RELEASE_LOST_KEY)                                                                            \
     X(REVOKE_LEASE)                                                                                \
     X(WRITE_SYNC)                                                                                  \
     X(NARROW_SYNC)                                                                                 \

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/upgrade/transactions.h"
@@ -245,6 +246,23 @@ static enum err_code release_key(const struct build *b)
     return ERR_OK;
 }
 
+/* The record names the lost leader, as if it had released the key after a crash (N4). */
+static enum err_code release_lost_key(const struct build *b)
+{
+    const struct dcs_view *dcs = b->dcs;
+    if (!short_grant_may_release(b->view))
+        return refuse_step(b, "the leader's node may not be lost");
+    txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, b->view->memory.grant.revision);
+    txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, dcs->sync.mod_revision);
+    txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, dcs->config_mod_revision);
+    txn_delete(b->txn, TXN_LEADER);
+    txn_put_holder(b->txn, dcs->holder.lease_id, TXN_RELEASED);
+    copy_member_name(b->txn->holder.name, dcs->holder.name);
+    b->txn->holder.crashed = true;
+    return ERR_OK;
+}
+
 /* A leader whose key has disappeared revokes its lease as soon as PostgreSQL is down (L7). If the
  * holder record still names the lease, it is first marked as released, so that no member waits for
  * the lease to expire. */
@@ -417,6 +435,7 @@ static const struct {
     [STEP_RECORD_SUSPENSION] = { set_suspended_flag, false },
     [STEP_CLEAR_SUSPENSION] = { clear_suspended_flag, false },
     [STEP_RELEASE_KEY] = { release_key, true },
+    [STEP_RELEASE_LOST_KEY] = { release_lost_key, false },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },
     [STEP_WRITE_SYNC] = { write_sync, true },
     [STEP_NARROW_SYNC] = { keep_caught_up_voters_in_sync, true },

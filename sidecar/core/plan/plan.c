@@ -274,6 +274,10 @@ static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, cons
 static void plan_demote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
+    if (view->guard.halted) { /* it must not continue, so it cannot shut down (N2) */
+        add_step(plan, STEP_KILL_TREE, KILL_MS);
+        return;
+    }
     int64_t left_ms = lease_left_ms(&view->lease, view->now) -
                       lease_fence_margin_ms(view->policy.ttl_ms, view->policy.cpu_limited);
     int64_t wait_ms = left_ms > 200 ? left_ms / 2 : 100;
@@ -432,6 +436,7 @@ static void plan_one_step(struct plan_builder *plan)
         [ACT_FENCE] = { STEP_KILL_TREE, KILL_MS },
         [ACT_STOP_UNMANAGED] = { STEP_STOP_UNMANAGED, KILL_MS },
         [ACT_ADOPT] = { STEP_ADOPT_KEY, QUICK_MS },
+        [ACT_RELEASE_LOST] = { STEP_RELEASE_LOST_KEY, QUICK_MS },
         [ACT_STOPPED] = { STEP_HANDED_OVER, QUICK_MS },
         [ACT_FOLLOW] = { STEP_FOLLOW, QUICK_MS },
         [ACT_CLEAR_FAILOVER] = { STEP_CLEAR_FAILOVER, QUICK_MS },
@@ -461,6 +466,7 @@ static plan_fn *const planners[] = {
     [ACT_READ_WAL] = plan_read_wal,
     [ACT_START_PRIMARY] = plan_start_primary,
     [ACT_RELEASE] = plan_release,
+    [ACT_RELEASE_LOST] = plan_one_step,
     [ACT_ACQUIRE] = plan_acquire_key,
     [ACT_PROMOTE] = plan_promote,
     [ACT_HANDOVER] = plan_handover,

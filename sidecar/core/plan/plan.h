@@ -32,6 +32,8 @@
     /* CAS that deletes the leader key, marks the holder record as released, and */                \
     /* names step.name, if set, in /failover. Leadership ends when it is sent (L7). */             \
     X(RELEASE_KEY, "release key")                                                                  \
+    /* CAS on the granted holder record, /sync and /config: releases another member's key (N4) */  \
+    X(RELEASE_LOST_KEY, "release lost leader's key")                                               \
     X(REVOKE_LEASE, "revoke lease") /* gives up the lease; a new one is requested */               \
     /* CAS: sets the standbys in /sync to step.names; also compares their data IDs */              \
     X(WRITE_SYNC, "write /sync")                                                                   \

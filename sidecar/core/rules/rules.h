@@ -77,6 +77,7 @@ rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_release_if_not_eligible;
 rule_fn rule_leader_race;
+rule_fn rule_leader_lost;
 rule_fn decide_upstream_reload; /* a helper for rules that wait, not a rule itself */
 rule_fn rule_stop_uncompared;
 rule_fn rule_rewind_running_standby;

@@ -4,6 +4,7 @@
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/election/takeover.h"
+#include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/history.h"
@@ -91,6 +92,15 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
     if (decision->action == ACT_WAIT)
         (void)decide_upstream_reload(view, decision);
     return true;
+}
+
+/* The guard of a leader that is only cut off has halted its server by now (N2, N4). */
+bool rule_leader_lost(const struct view *view, struct decision *decision)
+{
+    return short_grant_may_release(view) &&
+           set_decision(decision, ACT_RELEASE_LOST,
+                        "the short lease of %s has ended, and its node does not respond",
+                        view->dcs.leader);
 }
 
 /* Stops a held server, whose files can only be compared or repaired at rest (W3). In a pause, only

@@ -40,6 +40,11 @@ bool view_cannot_commit(const struct view *view)
            (view->guard.exiting || view->pg.primary.shutdown_at != LSN_NONE);
 }
 
+bool view_is_halted(const struct view *view)
+{
+    return view->guard.halted && !view_cannot_commit(view);
+}
+
 bool view_is_primary(const struct view *view)
 {
     return view->guard.tree_alive && view->pg.state != PG_DOWN && !view->pg.in_recovery &&

@@ -36,9 +36,13 @@
     /* with create_revision, identifies the leader key that the guard runs under (L7); 0: none */  \
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(int64_t, create_revision)                                                                \
-    FIELD(bool, stop_requested) /* G2, or SIGTERM to a sidecar that started its own guards */      \
-    FIELD(struct mono, stop_by) /* the guard then stops PostgreSQL by itself; 0: not known */      \
-    FIELD(bool, log_blocked)    /* nothing reads PostgreSQL's output */                            \
+    /* it enforces a short deadline, and no watchdog is armed, which would not (N2) */             \
+    FIELD(bool, can_halt)                                                                          \
+    FIELD(int64_t, halt_revision) /* of the short lease whose deadline it has; 0: none */          \
+    FIELD(bool, halted)           /* that deadline has passed */                                   \
+    FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
+    FIELD(struct mono, stop_by)   /* the guard then stops PostgreSQL by itself; 0: not known */    \
+    FIELD(bool, log_blocked)      /* nothing reads PostgreSQL's output */                          \
     FIELD(int64_t, log_lines_dropped)                                                              \
     FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
     FIELD(bool, watchdog_unarmed) /* the watchdog is required and is not armed now (G4) */
@@ -72,6 +76,7 @@ struct guard_view {
     /* primary_stall_timeout; 0: a stalled leader is not replaced */                                   \
     FIELD(int64_t, stall_timeout_ms)                                                                   \
     FIELD(bool, pre_promote)        /* the script is configured */                                     \
+    FIELD(bool, callbacks)          /* one is configured for a start, a stop or a new role */          \
     FIELD(bool, before_stop)        /* the script is configured */                                     \
     FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                            \
     FIELD(bool, standby_cluster)    /* set in /config; rules use core/view/cluster_kind.h */           \
@@ -227,6 +232,23 @@ struct replay_wait_memory {
     VIEW_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)
 };
 
+/* The last short lease that this standby has granted (core/lease/short_grant.h). */
+#define SHORT_GRANT_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(int64_t, generation)        /* how often a grant was forgotten */                        \
+    FIELD(int64_t, revision)          /* of the holder record; 0: none was granted */              \
+    FIELD(int64_t, lease_id)          /* in that record */                                         \
+    FIELD(int64_t, length_ms)         /* the longest that was granted */                           \
+    FIELD(struct mono, began_at)      /* when its first request arrived */                         \
+    FIELD(struct mono, heard_at)      /* when the last granted request arrived */                  \
+    TEXT(address, LIMIT_NAME)         /* from which it came */                                     \
+    FIELD(bool, returned)             /* the leader has returned it, so it is never released */    \
+    FIELD(bool, closed)               /* it is never granted again, so it may be released */       \
+    FIELD(struct mono, silent_since)  /* the first of the probes that went unanswered; 0: none */  \
+    FIELD(unsigned, probes_at_reload) /* their number once etcd was read again; 0: not yet */
+struct short_grant {
+    VIEW_MEMBERS(SHORT_GRANT_FIELDS)
+};
+
 /* State that this process keeps between cycles, mostly the results of its own actions. */
 #define MEMORY_FIELDS(FIELD, TEXT, LIST)                                                           \
     FIELD(struct replay_memory, replay)                                                            \
@@ -237,6 +259,8 @@ struct replay_wait_memory {
     FIELD(struct upgrade_memory, upgrade)                                                          \
     FIELD(struct cascade_memory, cascade)                                                          \
     FIELD(struct catch_up_memory, catch_up)                                                        \
+    FIELD(struct short_grant, grant)                                                               \
+    FIELD(struct mono, halted_at)  /* the guard last reported a halt (N2); 0: never */             \
     FIELD(bool, awaits_search)     /* a plan waits for the leader's search for damage (H2) */      \
     FIELD(bool, search_stuck)      /* and that search does not advance */                          \
     FIELD(unsigned, rewind_errors) /* consecutive errors of pg_rewind */                           \
@@ -334,6 +358,8 @@ bool view_other_leads(const struct view *view);
 /* Processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint is
  * written (G1). That is enough to release the key, and not enough to touch the data directory. */
 bool view_cannot_commit(const struct view *view);
+/* The guard has halted a server that could otherwise commit (N2). */
+bool view_is_halted(const struct view *view);
 /*
  * A /failover request exists and is due. As in Patroni, a scheduled request is not carried out
  * while the cluster is paused.

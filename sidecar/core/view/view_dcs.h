@@ -34,7 +34,7 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(struct mono, walsender_gone)                                                             \
     /* On the primary: the last time that it advanced, was caught up, or no commit waited. */      \
     FIELD(struct mono, progress_at)                                                                \
-    /* On the primary: successive probes that its node has not answered (N6). */                   \
+    /* Successive probes that its node has not answered (N4, N6). */                               \
     FIELD(unsigned, unanswered_probes)                                                             \
     /* On the primary: it has not replayed a remote_apply commit that waited for it. */            \
     FIELD(bool, replay_owed)                                                                       \
@@ -82,6 +82,8 @@ struct failover_request {
     /* etcd is trusted, but the state file still lacks the newest revision of /sync (S6). */       \
     FIELD(bool, recording)                                                                         \
     FIELD(int64_t, age_ms) /* time since the last response to a watch or read */                   \
+    FIELD(struct mono,                                                                             \
+          read_at) /* a read that was sent then has shown that the keys are current */             \
     /* --- the keys --- */                                                                         \
     FIELD(bool, leader_exists)                                                                     \
     TEXT(leader, LIMIT_NAME)                                                                       \

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from lab.cluster import DATA, Cluster, Node, wait_for
-from lab.docker import docker, run
+from lab.docker import CommandFailed, docker, run
 from lab.tls import CERTS, put_files
 from scenarios import Config, Context
 
@@ -68,6 +68,19 @@ class ExternalEtcd:
                      ("user", "add", "demo:lab-demo"), ("user", "grant-role", "demo", "demo"), ("auth", "enable")):
             self.ctl(*argv)
         self.login = ["--user=root:lab-root"]
+
+    def fill(self) -> None:
+        """Writes until etcd raises its NOSPACE alarm."""
+        def full() -> bool:
+            try:
+                for _ in range(60):
+                    docker("exec", self.container, "sh", "-c",
+                           f"head -c 100000 /dev/zero | tr '\\0' x | etcdctl --endpoints={self.url} "
+                           f"--cacert={CERTS}/ca.pem --user=root:lab-root put /junk")
+            except CommandFailed as error:
+                return "database space exceeded" in str(error)
+            return False
+        wait_for("etcd is full", full, 60)
 
     def set_password(self, password: str) -> None:
         docker("exec", self.container, "sh", "-c", f"echo {password} | etcdctl --endpoints={self.url} "

@@ -4,7 +4,7 @@ import re
 import signal
 
 from lab.cluster import wait_for
-from lab.docker import CommandFailed, docker
+from lab.docker import docker
 from lab.tls import CERTS
 from scenarios.etcd import up_external
 from scenarios.members import wait_renewals
@@ -71,17 +71,7 @@ def external_no_space(context):
     cluster, etcd = up_external(context, quota=4 << 20, ttl=10)
     writer = context.load()
     leader = cluster.leader()
-
-    def full():
-        try:
-            for _ in range(60):
-                docker("exec", etcd.container, "sh", "-c",
-                       f"head -c 100000 /dev/zero | tr '\\0' x | etcdctl --endpoints={etcd.url} "
-                       f"--cacert={CERTS}/ca.pem --user=root:lab-root put /junk")
-            return False
-        except CommandFailed as error:
-            return "database space exceeded" in str(error)
-    wait_for("etcd is full", full, 60)
+    etcd.fill()
     wait_for("failover impossible in REST", lambda: any("failover impossible" in w for w in said_everywhere(cluster)), 40)
     assert any("failover impossible" in n.logs() for n in cluster.data)
     assert cluster.leader() is leader

@@ -1,15 +1,19 @@
 """The guard with a real PostgreSQL, and as PID 1 of root file systems that we did not build."""
+import contextlib
 import glob
 import os
 import pwd
+import shlex
 import shutil
 import signal
 import subprocess
 import time
 
+import psycopg2
+
 import wire
 from cases import Skip, alive, check
-from wire import CHILD_NONE, CHILD_RUNNING, OK
+from wire import CHILD_NONE, CHILD_RUNNING, KILL, OK
 
 LOOP = '''create table t(i bigserial, at timestamptz default clock_timestamp());
 create procedure hammer() language plpgsql as $$ begin
@@ -62,11 +66,11 @@ class Postgres:
                 os.seteuid(0)
         self.sidecar.until(lambda: self.sidecar.status)
 
-    def start(self, in_ms):
+    def start(self, in_ms, connections=120):
         check(self.sidecar.deadline(in_ms)[0] == OK, 'deadline')
         answer = self.sidecar.start(
             [f'{self.bin}/postgres', '-D', self.data, '-k', self.world.folder, '-c',
-             'listen_addresses=', '-c', 'max_connections=120', '-c', 'fsync=off'],
+             'listen_addresses=', '-c', f'max_connections={connections}', '-c', 'fsync=off'],
             primary=True, lease=7, revision=3, env=['PATH=/usr/bin:/bin', 'LC_ALL=C'])
         check(answer[0] == OK, answer)
         end = time.monotonic() + 20
@@ -150,6 +154,39 @@ def deadline_with_a_hundred_backends(world):
     last = int(told.stdout)
     check(-100 < last < 250, f'the last commit {last} ms after the deadline')
     return f'{count} processes: last commit {last} ms, gone {late} ms after the deadline'
+
+
+def is_stopped(pid):
+    with contextlib.suppress(OSError), open(f'/proc/{pid}/stat') as stat:
+        return stat.read().rpartition(') ')[2][0] in 'TZ'
+    return True
+
+
+def halt_of_a_thousand_backends(world):
+    """N2 with PostgreSQL and constant logins: nothing commits after the margin, and every session continues."""
+    postgres = Postgres(world)
+    postgres.start(60000, connections=1100)
+    sidecar = postgres.sidecar
+    check(postgres.sql(LOOP).returncode == 0 and sidecar.status.can_halt, 'schema')
+    sessions = [psycopg2.connect(host=world.folder, user='postgres') for _ in range(1000)]
+    postgres.writers(2)
+    insert = shlex.join(postgres.psql('insert into t default values'))
+    world.popen(['sh', '-c', f'while {insert}; do :; done'])
+    check(sidecar.short_deadline(300)[0] == OK, 'short deadline')
+    wall = time.time() + 0.3
+    check(sidecar.until(lambda: sidecar.status.halted), 'never halted')
+    check(sidecar.until(lambda: all(map(is_stopped, postgres.processes())), 10), 'a process still runs')
+    continued = time.time()
+    check(sidecar.deadline(60000)[0] == OK and sidecar.until(lambda: not sidecar.status.halted), 'still halted')
+    for session in sessions:
+        session.cursor().execute('select')
+        session.close()
+    last = int(postgres.sql(f'select round(1000 * (extract(epoch from max(at)) - {wall:.4f})) from t '
+                            f'where at < to_timestamp({continued:.4f})').stdout)
+    check(last < 250, f'the last commit {last} ms after the short deadline')
+    check(sidecar.short_deadline(0)[0] == OK and sidecar.until(lambda: sidecar.status.halted), 'not halted again')
+    check(sidecar.ask(KILL)[0] == OK and sidecar.wait_child(CHILD_NONE, 20), 'a halted server was not killed')
+    return f'last commit {last} ms after the short deadline'
 
 
 def stop_of_a_container_stops_postgres_fast(world):
@@ -294,4 +331,5 @@ def supervisor_as_pid_1(world):
 
 
 CASES = [supervisor_as_pid_1, postmaster_killed_while_a_backend_commits, deadline_with_a_hundred_backends,
+         halt_of_a_thousand_backends,
          stop_of_a_container_stops_postgres_fast, pid_1_of_a_foreign_root, pid_1_of_a_musl_root]

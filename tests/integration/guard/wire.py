@@ -13,7 +13,7 @@ OK, REFUSED, INVALID, SYSTEM, OTHER_DATA, OTHER_SCOPE = range(6)
 CHILD_NONE, CHILD_RUNNING, CHILD_DYING = range(3)
 END_EXITED, END_DEADLINE, END_CANCELLED = range(3)
 FLAGS = dict(has_deadline=1, lifted=2, killed_by_deadline=4, stop_requested=8, lock_held=16,
-             no_deadline=32, watchdog_armed=128)
+             no_deadline=32, watchdog_armed=128, can_halt=1024, halted=2048)
 
 
 def now_ms():
@@ -115,6 +115,9 @@ class Sidecar:
 
     def deadline(self, in_ms, lease=7, revision=3):
         return self.ask(DEADLINE, struct.pack('<qqq', now_ms() + in_ms, lease, revision))
+
+    def short_deadline(self, in_ms):
+        return self.ask(DEADLINE, struct.pack('<qqqqq', now_ms() + 60000, 7, 3, 9, now_ms() + in_ms))
 
     def lift(self):
         return self.ask(LIFT, struct.pack('<qq', 0, 0))

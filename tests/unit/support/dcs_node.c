@@ -32,8 +32,10 @@ static void on_cycle(void *arg)
     source_arm_in(node->cycle, 200);
 }
 
-static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64_t create_revision)
+static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64_t create_revision,
+                        struct guard_halt halt)
 {
+    (void)halt;
     struct dcs_node *node = arg;
     ck_assert_int_eq(create_revision, lease_keeper_lease(node->keeper)->create_revision);
     node->deadline = deadline;

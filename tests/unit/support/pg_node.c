@@ -309,7 +309,8 @@ static bool has_deadline(struct pg_node *node, void *arg)
 void pg_node_grant(struct pg_node *node)
 {
     const struct guard_cookie cookie = { 77, 5 };
-    guard_deadline(node->guard, mono_add(clock_mono(), 60000), cookie, NULL, NULL);
+    guard_deadline(node->guard, mono_add(clock_mono(), 60000), cookie, (struct guard_halt){ 0 },
+                   NULL, NULL);
     ck_assert(pg_node_wait(node, has_deadline, NULL, PATIENCE_MS));
 }
 

@@ -209,7 +209,8 @@ static enum err_code start(const char *const *argv, bool primary, struct guard_c
 
 static enum err_code offer(int64_t in_ms, struct guard_cookie cookie)
 {
-    guard_deadline(world.client, mono_add(clock_mono(), in_ms), cookie, on_done, NULL);
+    guard_deadline(world.client, mono_add(clock_mono(), in_ms), cookie, (struct guard_halt){ 0 },
+                   on_done, NULL);
     return answer();
 }
 

@@ -159,6 +159,7 @@ static struct view *full_view(void)
     fill_dcs(&view->dcs);
     fill_memory(&view->memory);
     memset(view->requests.reinit_canceled, 0, sizeof(view->requests.reinit_canceled));
+    memset(view->memory.grant.address, 0, LIMIT_NAME);
     return view;
 }
 
@@ -200,6 +201,7 @@ START_TEST(nothing_is_forgotten)
     view->memory.may_resume = FACT_TRUE;
     memset(&view->requests, 1, sizeof(view->requests));
     memset(view->requests.reinit_canceled, 0, sizeof(view->requests.reinit_canceled));
+    memset(view->memory.grant.address, 0, LIMIT_NAME);
     memset(&view->guard, 1, sizeof(view->guard));
     auto_json json_t *json = view_to_json(view, NULL);
     ck_assert_int_eq(view_from_json(json, copy, NULL), ERR_OK);
