@@ -120,6 +120,11 @@ static enum err_code connect_etcd(struct ctl *ctl, struct err *err)
     }
     if (endpoints[0] != NULL || etcd.srv != NULL)
         ctl->etcd = etcd_new(ctl->loop, ctl->http, &etcd);
+    /* The first member in the list may be on a lost node, whereas this node runs. */
+    const struct config_member *own =
+        list == NULL && config != NULL ? config_own_member(&config->managed) : NULL;
+    if (own != NULL)
+        etcd_endpoint_prefer(ctl->etcd, etcd_endpoint_find(ctl->etcd, own->client_url));
     return ERR_OK;
 }
 

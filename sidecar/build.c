@@ -102,7 +102,7 @@ static void build_etcd_client(struct sidecar *sidecar)
     sidecar->http = http_new(sidecar->loop, DEAD_PEER_MS);
     http_set_scope(sidecar->http, sidecar->config->scope);
     /* A member whose URL has a host name listens on all addresses (etcd_listen_url). */
-    const struct config_member *self = etcd_argv_own_member(&config->managed);
+    const struct config_member *self = config_own_member(&config->managed);
     if (self != NULL)
         http_set_loopback_host(sidecar->http, self->client_url);
     for (size_t i = 0; endpoints[i] != NULL; i++)

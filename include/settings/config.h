@@ -90,6 +90,8 @@ struct config_managed_etcd {
     char *cert, *key, *ca;
     json_t *tree; /* pgvigil.etcd.members as written */
 };
+/* Returns this node's entry among the configured members, or NULL if there is none. */
+const struct config_member *config_own_member(const struct config_managed_etcd *managed);
 
 /* pgvigil.tls.mode */
 enum config_tls_mode { CONFIG_TLS_OFF, CONFIG_TLS_AUTO, CONFIG_TLS_REQUIRE };

@@ -9,6 +9,15 @@
 
 /* ---- managed members ---------------------------------------------------------------- */
 
+const struct config_member *config_own_member(const struct config_managed_etcd *managed)
+{
+    for (size_t at = 0; managed->name != NULL && at < managed->n; at++) {
+        if (strcmp(managed->members[at].name, managed->name) == 0)
+            return &managed->members[at];
+    }
+    return NULL;
+}
+
 static enum err_code read_member_field(const json_t *member, size_t i, const char *key,
                                        char **ret_url, struct err *err)
 {

@@ -15,15 +15,6 @@ enum {
     SNAPSHOT_COUNT = 10000,
 };
 
-const struct config_member *etcd_argv_own_member(const struct config_managed_etcd *managed)
-{
-    for (size_t at = 0; managed->name != NULL && at < managed->n; at++) {
-        if (strcmp(managed->members[at].name, managed->name) == 0)
-            return &managed->members[at];
-    }
-    return NULL;
-}
-
 /* A host name becomes 0.0.0.0. Go then listens on both address families, or on the only one that
  * the kernel has, whereas [::] would fail on nodes without IPv6. */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL])
@@ -120,7 +111,7 @@ static void add_tuning_args(struct etcd_argv *argv, const struct etcd_argv_spec 
 
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv)
 {
-    const struct config_member *configured = etcd_argv_own_member(spec->managed);
+    const struct config_member *configured = config_own_member(spec->managed);
     assert(configured != NULL);
     char peer_url[LIMIT_URL], client_url[LIMIT_URL];
     (void)text_copy(peer_url, sizeof(peer_url), configured->peer_url);

@@ -29,8 +29,6 @@ struct etcd_argv {
     size_t n;
     char *args[LIMIT_ARGV + 1];
 };
-/* Returns this node's entry among the configured members, or NULL if there is none. */
-const struct config_member *etcd_argv_own_member(const struct config_managed_etcd *managed);
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv);
 void etcd_argv_done(struct etcd_argv *argv);
 

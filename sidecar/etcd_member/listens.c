@@ -65,7 +65,7 @@ enum member_listens listens_choose_protocols(struct listens *listens)
 static void probe_client_port(struct listens *listens, bool secure, http_done_fn *done)
 {
     char base[LIMIT_URL], url[LIMIT_URL + 16];
-    const struct config_member *self = etcd_argv_own_member(&listens->io->config->managed);
+    const struct config_member *self = config_own_member(&listens->io->config->managed);
     (void)text_copy(base, sizeof(base), self->client_url);
     member_url_set_scheme(base, secure);
     (void)snprintf(url, sizeof(url), "%s/version", base);

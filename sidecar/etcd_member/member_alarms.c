@@ -42,7 +42,7 @@ static void add_removal(struct text *to, const struct member_view *view,
                         const struct config_managed_etcd *managed, uint64_t id)
 {
     char url[LIMIT_URL];
-    const struct config_member *self = etcd_argv_own_member(managed);
+    const struct config_member *self = config_own_member(managed);
     bool secure = member_url_is_secure(view->peers[view->self].peer_url);
     (void)text_copy(url, sizeof(url), self != NULL ? self->client_url : "http://localhost:2379");
     member_url_set_scheme(url, secure);

@@ -56,8 +56,7 @@ static void find_paths(const struct config *config, struct paths *paths)
     *paths = (struct paths){ .n = 1 };
     const char *data_dir = config->managed.data_dir;
     if (config->tls.mode != CONFIG_TLS_OFF)
-        (void)text_copy(paths->peer_url, LIMIT_URL,
-                        etcd_argv_own_member(&config->managed)->peer_url);
+        (void)text_copy(paths->peer_url, LIMIT_URL, config_own_member(&config->managed)->peer_url);
     (void)snprintf(paths->etcd_data, LIMIT_PATH, "%.*s", DIR_PATH_MAX, data_dir);
     size_t len = strlen(paths->etcd_data);
     while (len > 1 && paths->etcd_data[len - 1] == '/')

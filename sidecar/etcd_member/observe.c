@@ -426,7 +426,7 @@ static void poll_peer_traffic(struct observer *observer)
         !member_interval_elapsed(traffic->asked, now, TRAFFIC_POLL_MS))
         return;
     char url[LIMIT_URL + 16];
-    const struct config_member *self = etcd_argv_own_member(&observer->io->config->managed);
+    const struct config_member *self = config_own_member(&observer->io->config->managed);
     (void)snprintf(url, sizeof(url), "%s/metrics", self->client_url);
     traffic->asked = now;
     traffic->call =
@@ -691,7 +691,7 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
     observer->io = io;
     observer->began = now_of(observer);
     const struct config_managed_etcd *managed = &io->config->managed;
-    const struct config_member *self = etcd_argv_own_member(managed);
+    const struct config_member *self = config_own_member(managed);
     view->n = managed->n;
     for (size_t at = 0; at < managed->n; at++) {
         init_peer(observer, at, &view->peers[at]);

@@ -26,7 +26,7 @@ void address_format(const char *url, char ret_address[LIMIT_URL])
 
 void addresses_of_config(const struct config *config, struct addresses *ret_addresses)
 {
-    const struct config_member *self = etcd_argv_own_member(&config->managed);
+    const struct config_member *self = config_own_member(&config->managed);
     const struct config_etcd *etcd = &config->etcd;
     struct addresses *to = ret_addresses;
     *to = (struct addresses){ .external = etcd->external };
