@@ -77,25 +77,26 @@ static bool expects_successor(const struct rollout_view *view, const struct pod 
     return hopeless < view->replicas && !view->cluster->paused;
 }
 
-/* Returns the shortest time that a possible successor needs for its replay, or 0 if the handover
- * must not wait for that. A standby leader has no writes to interrupt. */
-static int64_t successor_replay_ms(const struct rollout_view *view)
+/* Returns the possible successor with the shortest replay, or NULL if there is nothing to wait for.
+ * A standby leader has no writes to interrupt. */
+static const struct member *lagging_successor(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     const struct member *leader = cluster_member(cluster, cluster->leader);
     if (leader == NULL || leader->role != MEMBER_ROLE_PRIMARY || leader->damaged ||
         leader->stalled || cluster->paused)
-        return 0;
-    int64_t shortest_ms = INT64_MAX;
+        return NULL;
+    const struct member *best = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         if (!scale_in_is_remaining_standby(view, pod) ||
             (sync_mode_is_active(&cluster->sync) && !sync_lists_member(&cluster->sync, pod->name)))
             continue;
-        int64_t replay_ms = cluster_member(cluster, pod->name)->replay_ms;
-        shortest_ms = replay_ms < shortest_ms ? replay_ms : shortest_ms;
+        const struct member *member = cluster_member(cluster, pod->name);
+        if (best == NULL || member->replay_ms < best->replay_ms)
+            best = member;
     }
-    return shortest_ms == INT64_MAX ? 0 : shortest_ms;
+    return best != NULL && best->replay_ms > 0 ? best : NULL;
 }
 
 void stops_track(struct rollout_view *view)
@@ -103,8 +104,8 @@ void stops_track(struct rollout_view *view)
     const struct pod *leader = pods_named(view->pods, view->cluster->leader);
     if (leader == NULL || !leader->deleting)
         view->successor_replay = (struct replay_trend){ .lowest_ms = 0 };
-    else if (successor_replay_ms(view) > 0)
-        replay_trend_update(&view->successor_replay, successor_replay_ms(view), view->now);
+    else if (lagging_successor(view) != NULL)
+        replay_trend_update(&view->successor_replay, lagging_successor(view), view->now);
 }
 
 static const char *leader_wait_reason(const struct rollout_view *view, const struct pod *pod)
@@ -115,7 +116,7 @@ static const char *leader_wait_reason(const struct rollout_view *view, const str
     if (!has_successor(view))
         return surplus || expects_successor(view, pod) ? "no remaining standby can take over yet"
                                                        : NULL;
-    return successor_replay_ms(view) > 0 &&
+    return lagging_successor(view) != NULL &&
                    replay_trend_is_falling(&view->successor_replay, view->now, REPLAY_PATIENCE_MS)
                ? "the next primary is catching up with its replay"
                : NULL;

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/instant.h"
-#include "cluster/lsn.h"
+#include "cluster/member.h"
 
 enum {
     REPLAY_SHORT_MS = 200,     /* a shorter time is reported as 0 */
@@ -39,10 +39,14 @@ int64_t replay_meter_add(struct replay_meter *meter, struct replay_sample sample
 /* The course of a successor's estimate during one wait. Start with a zeroed struct. */
 struct replay_trend {
     int64_t lowest_ms;
+    lsn_t lowest_bytes;
     struct mono fell_at;
 };
 
-void replay_trend_update(struct replay_trend *trend, int64_t replay_ms, struct mono now);
+/* A smaller backlog counts too, because the noise in a long estimate hides its fall. A member without
+ * an estimate changes nothing. */
+void replay_trend_update(struct replay_trend *trend, const struct member *successor,
+                         struct mono now);
 /* Has the estimate had a new low within `patience_ms`? True before the first update. */
 bool replay_trend_is_falling(const struct replay_trend *trend, struct mono now,
                              int64_t patience_ms);

@@ -97,10 +97,18 @@ int64_t replay_meter_add(struct replay_meter *meter, struct replay_sample sample
     return meter->estimate_ms = ms < REPLAY_SHORT_MS ? 0 : ms;
 }
 
-void replay_trend_update(struct replay_trend *trend, int64_t replay_ms, struct mono now)
+void replay_trend_update(struct replay_trend *trend, const struct member *successor,
+                         struct mono now)
 {
-    if (trend->fell_at.ms == 0 || replay_ms < trend->lowest_ms)
-        *trend = (struct replay_trend){ replay_ms, now };
+    lsn_t bytes = successor->receive_lsn - successor->replay_lsn;
+    if (successor->replay_ms <= 0)
+        return;
+    if (trend->fell_at.ms == 0)
+        *trend = (struct replay_trend){ successor->replay_ms, bytes, now };
+    if (successor->replay_ms < trend->lowest_ms)
+        *trend = (struct replay_trend){ successor->replay_ms, trend->lowest_bytes, now };
+    if (bytes < trend->lowest_bytes)
+        *trend = (struct replay_trend){ trend->lowest_ms, bytes, now };
 }
 
 bool replay_trend_is_falling(const struct replay_trend *trend, struct mono now, int64_t patience_ms)

@@ -221,6 +221,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(int, newest_major)
 #define REPLAY_TREND_FIELDS(FIELD, TEXT, LIST)                                                     \
     FIELD(int64_t, lowest_ms)                                                                      \
+    FIELD(lsn_t, lowest_bytes)                                                                     \
     FIELD(struct mono, fell_at)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \

@@ -111,9 +111,9 @@ void await_replay_update_memory(struct view *view, const struct run *run)
         *wait = (struct replay_wait_memory){ .since = view->now,
                                              .request_revision = request_revision(view) };
     copy_member_name(wait->successor, step->name);
-    int64_t replay_ms = published_replay_ms(view, step->name);
-    if (replay_ms > 0)
-        replay_trend_update(&wait->trend, replay_ms, view->now);
+    const struct peer *successor = view_peer(view, step->name);
+    if (successor != NULL)
+        replay_trend_update(&wait->trend, &successor->member, view->now);
 }
 
 static bool refuses_switchover(const struct view *view, const char *successor)

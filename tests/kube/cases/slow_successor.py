@@ -26,7 +26,7 @@ def pod_deleted(context):
     release, primary = context.up()
     standby = release.sync_standby()
     writer = context.load()
-    lag(release, standby, 1500000)
+    lag(release, standby, 400000)
     wait_for("a long replay", lambda: replay_ms(release, standby) > 5000, 30, 0.5)
     began, estimate = writer.now(), replay_ms(release, standby)
     release.kubectl("delete", "pod", primary, "--wait=false")
@@ -38,18 +38,21 @@ def pod_deleted(context):
     release.wait_primary(other_than=primary, timeout=120)
     waited = writer.now() - began
     release.in_container(standby, "postgres", "rm", "/tmp/slow")
+    writer.wait_writes(60, after=writer.now())
+    since, until = writer.gap(began)
+    assert until - since < waited / 2, f"writes stopped for {until - since:.0f} of {waited:.0f} s"
     return f"estimated {estimate / 1000:.0f} s, waited {waited:.0f} s; {context.settle(began)}"
 
 
-@case("slow-successor-rollout")
+@case("slow-successor-rollout", **{"settings.maximum_lag_on_failover": 1 << 29})
 def rollout(context):
-    """The switchover waits with an Event, and follows when the standby has caught up."""
+    """The switchover waits with an Event, and follows when the standby has caught up. Its pod stays ready."""
     release, primary = context.up()
     standby = release.sync_standby()
     began, old = context.load().now(), release.pod(standby)["metadata"]["uid"]
     release.upgrade(**{"podAnnotations.roll": "once"})
     wait_for("the new standby", lambda: old not in release.uids() and release.sql(STARTUP, standby), 240, 0.3)
-    lag(release, standby, 3000000)
+    lag(release, standby, 1000000)
     wait_event(release, "SuccessorLagging", "replay")
     assert release.primary() == primary
     release.in_container(standby, "postgres", "rm", "/tmp/slow")

@@ -72,14 +72,34 @@ START_TEST(without_progress_the_time_is_unknown)
 }
 END_TEST
 
+static void report(struct replay_trend *trend, int64_t replay_ms, lsn_t bytes, int64_t at_ms)
+{
+    const struct member member = { .replay_ms = replay_ms,
+                                   .replay_lsn = 100,
+                                   .receive_lsn = 100 + bytes };
+    replay_trend_update(trend, &member, (struct mono){ at_ms });
+}
+
+START_TEST(a_smaller_backlog_extends_a_wait_despite_a_noisy_estimate)
+{
+    struct replay_trend trend = { .lowest_ms = 0 };
+    report(&trend, 60000, 500, 1000);
+    report(&trend, 90000, 490, 2000);
+    report(&trend, 90000, 495, 3000);
+    report(&trend, 0, 1, 4000);
+    ck_assert_int_eq(trend.fell_at.ms, 2000);
+    ck_assert_int_eq(trend.lowest_ms, 60000);
+}
+END_TEST
+
 START_TEST(only_a_new_low_extends_a_wait)
 {
     struct replay_trend trend = { .lowest_ms = 0 };
     ck_assert(replay_trend_is_falling(&trend, (struct mono){ 90000 }, REPLAY_PATIENCE_MS));
-    replay_trend_update(&trend, 9000, (struct mono){ 1000 });
-    replay_trend_update(&trend, 8000, (struct mono){ 2000 });
-    replay_trend_update(&trend, 9000, (struct mono){ 3000 });
-    replay_trend_update(&trend, 8000, (struct mono){ 4000 });
+    report(&trend, 9000, 500, 1000);
+    report(&trend, 8000, 500, 2000);
+    report(&trend, 9000, 500, 3000);
+    report(&trend, 8000, 500, 4000);
     ck_assert(replay_trend_is_falling(&trend, (struct mono){ 1999 + REPLAY_PATIENCE_MS },
                                       REPLAY_PATIENCE_MS));
     ck_assert(!replay_trend_is_falling(&trend, (struct mono){ 2000 + REPLAY_PATIENCE_MS },
@@ -97,6 +117,7 @@ int main(void)
     tcase_add_test(tests, a_standby_that_keeps_up_reports_nothing);
     tcase_add_test(tests, idle_time_before_a_burst_is_not_taken_for_slowness);
     tcase_add_test(tests, without_progress_the_time_is_unknown);
+    tcase_add_test(tests, a_smaller_backlog_extends_a_wait_despite_a_noisy_estimate);
     tcase_add_test(tests, only_a_new_low_extends_a_wait);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
