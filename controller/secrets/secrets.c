@@ -520,7 +520,9 @@ void secrets_add_metrics(const struct secrets *secrets, struct text *to)
 {
     static const char metric[] = "pgvigil_certificate_expiry_timestamp_seconds";
     static const enum kind unseen_by_members[] = { KIND_CLIENT, KIND_POOLER_TLS };
-    prometheus_add_header(to, metric, "gauge", "When the certificate in the Secret expires.");
+    prometheus_add_header(
+        to, metric, "gauge",
+        "When the client's or the poolers' certificate that the label file names expires.");
     for (size_t i = 0; i < sizeof(unseen_by_members) / sizeof(unseen_by_members[0]); i++) {
         enum kind kind = unseen_by_members[i];
         struct pki_facts facts;

@@ -154,7 +154,7 @@ static void add_patroni_metrics(struct metrics *to, const struct api_state *stat
 static void add_decision_rule_counters(struct metrics *to, const struct api_state *state)
 {
     prometheus_add_header(&to->text, "pgvigil_rule_total", "counter",
-                          "Number of decisions made by each rule.");
+                          "Number of decisions made by the rule that the label rule names.");
     for (size_t i = 0; i < state->n_rules; i++) {
         const char *rule = decide_rule_name(i);
         if (rule == NULL)
@@ -178,7 +178,7 @@ static void add_alarm_metrics(struct metrics *to, const struct alarms *alarms)
               alarm_most_urgent_message(alarms) != NULL);
     prometheus_add_header(
         &to->text, "pgvigil_alarm_active", "gauge",
-        "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
+        "Value is 1 if the alarm that the label code names is active, 0 otherwise. GET /patroni has its message.");
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         add_labelled_sample(to, "pgvigil_alarm_active", "code", alarm_name(code),
                             alarm_active(alarms, code));
@@ -190,8 +190,9 @@ static void add_certificate_metrics(struct metrics *to, json_t *certificates)
     const char *path;
     json_t *expiry;
     if (json_object_size(certificates) > 0)
-        prometheus_add_header(&to->text, name, "gauge",
-                              "When the certificate in the file expires.");
+        prometheus_add_header(
+            &to->text, name, "gauge",
+            "When the certificate that the label file names expires, or the last one in a CA file. It is read once a minute.");
     json_object_foreach (certificates, path, expiry)
         add_labelled_sample(to, name, "file", path, (uint64_t)json_integer_value(expiry));
 }
@@ -209,7 +210,9 @@ static void add_volume_metrics(struct metrics *to, const struct storage_usage *u
         { "pgvigil_disk_free_bytes",
           "Free space on the volume.",
           { data.free, wal.free, etcd.free } },
-        { "pgvigil_disk_size_bytes", "Size of the volume.", { data.size, wal.size, etcd.size } },
+        { "pgvigil_disk_size_bytes",
+          "Size of the volume, without the blocks reserved for root.",
+          { data.size, wal.size, etcd.size } },
         { "pgvigil_disk_free_inodes",
           "Free inodes on the volume.",
           { data.free_inodes, wal.free_inodes, etcd.free_inodes } },
@@ -236,11 +239,12 @@ static void add_storage_metrics(struct metrics *to, const struct storage_usage *
               "Replication slots of users that PostgreSQL has invalidated.", lost);
     if (usage->n_slots > 0)
         prometheus_add_header(&to->text, "pgvigil_slot_retained_bytes", "gauge",
-                              "WAL retained by the replication slot.");
+                              "WAL retained by the replication slot that the label slot names.");
     for (size_t i = 0; i < usage->n_slots; i++)
         add_labelled_sample(to, "pgvigil_slot_retained_bytes", "slot", usage->slots[i].name,
                             usage->slots[i].retained);
-    add_gauge(to, "pgvigil_archive_pending_files", "WAL files that this member has yet to archive.",
+    add_gauge(to, "pgvigil_archive_pending_files",
+              "WAL files that this member has yet to archive, including a former primary's.",
               usage->archive_pending);
     add_gauge(to, "pgvigil_archive_lag_seconds",
               "For how long the oldest complete WAL file has waited to be archived.",
@@ -282,8 +286,8 @@ static void add_backup_metrics(struct metrics *to, const json_t *report)
           "Start of the recoverable window, 0 if there is none.", read,
           json_int_at_path(report, "recoverable_from") },
         { "pgvigil_backup_recoverable_until_timestamp_seconds",
-          "End of the recoverable window, 0 if there is none.", read,
-          json_int_at_path(report, "recoverable_until") },
+          "End of the recoverable window, 0 if there is none. It does not advance while no WAL is written.",
+          read, json_int_at_path(report, "recoverable_until") },
         { "pgvigil_backup_verify_success",
           "Value is 1 if the last verification succeeded, 0 otherwise.", verified,
           json_is_true(json_at_path(report, "verification.ok")) },
@@ -313,9 +317,10 @@ static void add_data_member_metrics(struct metrics *to, const struct api_state *
     add_duration(to, "pgvigil_sync_wait_seconds",
                  "For how long the oldest commit has waited for a synchronous standby.",
                  current_postgres_facts(state)->sync_wait_ms);
-    add_duration(to, "pgvigil_promotion_replay_seconds",
-                 "Estimated time that a promotion would spend on replay, 0 if short or unknown.",
-                 state->view != NULL ? state->view->pg.standby.replay_ms : 0);
+    add_duration(
+        to, "pgvigil_promotion_replay_seconds",
+        "Estimated time that a promotion would spend on replay, 0 if it is below 0.2 s or unknown.",
+        state->view != NULL ? state->view->pg.standby.replay_ms : 0);
 }
 
 static void add_pgvigil_metrics(struct metrics *to, const struct api_state *state, struct mono now)
@@ -341,21 +346,27 @@ static void add_pgvigil_metrics(struct metrics *to, const struct api_state *stat
         api_lacks_sync_standby(state, now));
     add_gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd is reachable, 0 otherwise.",
               view != NULL && view->dcs.reachable);
-    add_gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
-              view != NULL && view->guard.connected);
+    add_gauge(
+        to, "pgvigil_guard_connected",
+        "Value is 1 if the sidecar is connected to PostgreSQL's guard, 0 otherwise and on the witness.",
+        view != NULL && view->guard.connected);
     add_gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
               view != NULL ? view->pg.primary.waiters : 0);
     if (view != NULL && view->policy.pooler_pause_ms > 0)
-        add_gauge(to, "pgvigil_poolers", "Connection poolers registered with this member.",
-                  view->poolers.registered);
+        add_gauge(
+            to, "pgvigil_poolers",
+            "Connection poolers registered with this member. It is absent without pooler.password.",
+            view->poolers.registered);
     if (state->etcd.managed)
-        add_gauge(to, "pgvigil_etcd_voter",
-                  "Value is 1 if the local etcd member is a voting member, 0 otherwise.",
-                  state->etcd.voter);
+        add_gauge(
+            to, "pgvigil_etcd_voter",
+            "Value is 1 if the local etcd member is a voting member, 0 otherwise. It is absent with an external etcd.",
+            state->etcd.voter);
     if (state->etcd.configured_voters > 0)
-        add_gauge(to, "pgvigil_etcd_configured_voters",
-                  "Members in pgvigil.etcd.members. A single instance has 1.",
-                  (uint64_t)state->etcd.configured_voters);
+        add_gauge(
+            to, "pgvigil_etcd_configured_voters",
+            "Members in pgvigil.etcd.members. With 1, the alerts expect no standby or witness.",
+            (uint64_t)state->etcd.configured_voters);
     add_gauge(to, "pgvigil_etcd_trouble",
               "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
               state->etcd.warning != NULL);
