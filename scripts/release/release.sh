@@ -109,6 +109,7 @@ write_files() {
 	# The build directory may belong to the container's root.
 	PGVIGIL_STAGE=demo scripts/setup/dev.sh sh -c "rm -rf '$out' && install -d -o $(id -u) '$out'"
 	cp "$BUILD"/pgvigil_*.deb deploy/kubectl/kubectl-pgvigil "$out/"
+	[ -z "${SOURCE_URL:-}" ] || scripts/release/catalogs.sh krew "$out"
 	for part in $parts; do
 		step "release-sbom-$part" "listing the packages of $part" env SYFT_CHECK_FOR_APP_UPDATE=false \
 			"$syft" scan "docker:$(image_name "$part")" --output "spdx-json=$out/$part-$VERSION.spdx.json"
@@ -136,12 +137,19 @@ pushed() {
 	grep -F "$(image_name "$1")@" "$out/digests.txt"
 }
 
+annotate_chart() {
+	[ "$suite" = none ] || printf '  pgvigil/sidecar-digests: "%s %s"\n' \
+		"$(pushed sidecar | cut -d@ -f2)" "$(pushed "$newer" | cut -d@ -f2)"
+	# shellcheck disable=SC2046 # names without blanks
+	[ -z "${SOURCE_URL:-}" ] || scripts/release/catalogs.sh artifact-hub $(for part in $defaults; do pushed "$part"; done)
+}
+
 push_chart() {
 	chart=$out/chart
 	cp -R charts/pgvigil "$chart"
 	describe_chart >>"$chart/Chart.yaml"
-	[ "$suite" = none ] || printf 'annotations: {pgvigil/sidecar-digests: "%s %s"}\n' \
-		"$(pushed sidecar | cut -d@ -f2)" "$(pushed "$newer" | cut -d@ -f2)" >>"$chart/Chart.yaml"
+	annotations=$(annotate_chart)
+	[ -z "$annotations" ] || printf 'annotations:\n%s\n' "$annotations" >>"$chart/Chart.yaml"
 	for part in $defaults; do
 		image=$(pushed "$part")
 		sed -i "s|pgvigil/$part:$VERSION|$image|" "$chart/values.yaml" "$chart/README.md"

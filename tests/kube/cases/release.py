@@ -66,7 +66,7 @@ def publish(folder, keys):
         f"SOURCE_URL={SOURCE}", "MAINTAINER=Database team <db@example.org>",
         timeout=1800)
     checked = run("env", "-C", str(FILES), "sha256sum", "--check", "SHA256SUMS")
-    assert all(name in checked for name in (".deb", "kubectl-pgvigil", ".tgz")), checked
+    assert all(name in checked for name in (".deb", "kubectl-pgvigil", ".tgz", "krew-pgvigil.yaml")), checked
     assert checked.count(".spdx.json") == 4, checked
     assert SOURCE in run("tar", "-xOf", str(next(FILES.glob("*.tgz"))), "pgvigil/Chart.yaml")
     assert "db@example.org" in run("dpkg-deb", "--field", str(next(FILES.glob("*.deb"))), "Maintainer")
