@@ -7,6 +7,7 @@
 
 #include "base/clean.h"
 #include "ctl/core/ledger.h"
+#include "ctl/option_uses.h"
 
 /* ---- options that need parsing; these return false for an invalid value ---- */
 
@@ -102,106 +103,94 @@ static bool add_alt_name(struct ctl_args *args, const char *host)
     return add_name(&args->alt_names, "--alt-name", host);
 }
 
-/* ---- the table ---- */
+/* ---- where each option is stored; option_uses.c says which subcommands accept it ---- */
 
-#define ALL NULL
 #define FLAG(field) .is_flag = true, .offset = offsetof(struct ctl_args, field)
 #define TEXT(field) .offset = offsetof(struct ctl_args, field)
 #define PARSED(function) .store = (function)
 
 static const struct ctl_option {
     const char *name;
-    const char *subcommands; /* those that accept it, separated by spaces */
-    bool is_flag;            /* takes no value, and its field is a bool */
+    bool is_flag; /* takes no value, and its field is a bool */
     size_t offset;
     bool (*store)(struct ctl_args *args, const char *value); /* instead of a field */
     char letter;
     char letter_in_query; /* after `query`, patronictl gives these letters another meaning */
     const char *alias_of;
 } options[] = {
-    { "version", "", FLAG(version) },
-    { "help", ALL, FLAG(help) },
-    { "config-file", ALL, TEXT(config), .letter = 'c' },
-    { "endpoints", ALL, TEXT(endpoints), .letter = 'E' },
-    { "rest", ALL, TEXT(rest), .letter = 'd' },
-    { "insecure", ALL, FLAG(insecure), .letter = 'k' },
-    { "scope", ALL, TEXT(scope) },
-    { "format",
-      "list query remove doctor history operations switchover failover "
-      "restart reload reinit backup show-config compare upgrade drill",
-      PARSED(store_format), .letter = 'f' },
-    { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
-      .letter = 'x' },
-    { "timestamp", "list topology", FLAG(timestamp), .letter = 't' },
-    { "watch", "list topology query", PARSED(store_watch_interval), .letter = 'w' },
-    { "role", "dsn query restart reload reinit flush", TEXT(role), .letter = 'r' },
-    { "quiet", "edit-config compare", FLAG(quiet), .letter = 'q' },
-    { "set", "edit-config", PARSED(add_setting), .letter = 's' },
-    { "pg", "edit-config", PARSED(add_parameter), .letter = 'p' },
-    /* --force means "do not prompt", so subcommands that never prompt accept it too. */
-    { "force", ALL, FLAG(force) },
-    /* restart, switchover and failover always wait, unless scheduled. */
-    { "wait",
-      "operations switchover failover restart reinit backup upgrade restore pause resume rollout",
-      FLAG(wait) },
-    { "any", "restart", FLAG(any) },
-    { "pending", "restart", FLAG(pending) },
-    { "from-leader", "reinit", FLAG(from_leader) },
-    { "accept-loss", "switchover promote-cluster demote-cluster", FLAG(accept_loss) },
-    { "accept-delay", "switchover", FLAG(accept_delay) },
-    { "to", "upgrade", TEXT(to) },
-    { "check", "upgrade restore", FLAG(check) },
-    { "cluster-only", "upgrade", FLAG(cluster_only) },
-    { "accept", "upgrade restore compare", TEXT(accept) },
-    { "hold", "upgrade", TEXT(hold) },
-    { "revert-upgrade", "accept", FLAG(revert_upgrade) },
-    { "leader", "switchover", TEXT(leader) },
-    { "primary", "", TEXT(leader), .alias_of = "leader" },
-    { "host", "demote-cluster", TEXT(host) },
-    { "port", "demote-cluster", TEXT(port) },
-    { "restore-command", "demote-cluster", TEXT(restore_command) },
-    { "primary-slot-name", "demote-cluster", TEXT(primary_slot_name) },
-    { "candidate", "switchover failover", TEXT(candidate) },
-    { "scheduled", "switchover restart", TEXT(scheduled) },
-    { "pg-version", "restart", TEXT(pg_version) },
-    { "timeout",
-      "doctor compare operations restart backup upgrade restore demote-cluster promote-cluster relocate rollout",
-      TEXT(timeout) },
-    { "apply", "edit-config", TEXT(apply) },
-    { "replace", "edit-config", TEXT(replace) },
-    { "member", "dsn query compare recover-quorum restore", TEXT(member), .letter = 'm' },
-    { "command", "query", TEXT(command), .letter_in_query = 'c' },
-    { "file", "query", TEXT(file), .letter_in_query = 'f' },
-    { "dbname", "query", TEXT(dbname), .letter_in_query = 'd' },
-    { "username", "query compare", TEXT(username), .letter = 'U' },
-    { "password", "query compare", FLAG(ask_password) },
-    { "delimiter", "query", TEXT(delimiter) },
-    { "database", "compare", PARSED(add_database) },
-    { "table", "compare", PARSED(add_table) },
-    { "rate", "compare", TEXT(rate) },
-    { "uri-file", "drill", TEXT(uri_file) },
-    { "switchover", "drill", FLAG(switchover) },
-    { "duration", "drill", TEXT(duration) },
-    { "max-gap", "drill", TEXT(max_gap) },
-    { "dead", "remove accept relocate", PARSED(add_dead_member) },
-    { "type", "backup", TEXT(type) },
-    { "time", "restore", TEXT(time) },
-    { "lsn", "restore", TEXT(lsn) },
-    { "name", "restore", TEXT(name) },
-    { "timeline", "restore", TEXT(timeline) },
-    { "backup", "restore", TEXT(backup) },
-    { "latest", "restore", FLAG(latest) },
-    { "exclusive", "restore", FLAG(exclusive) },
-    { "cancel", "restore", FLAG(cancel) },
-    { "finish", "restore", FLAG(finish) },
-    { "undo", "restore dismiss", FLAG(undo) },
-    { "witness", "init", PARSED(add_witness) },
-    { "pooler", "init", PARSED(add_pooler) },
-    { "alt-name", "init", PARSED(add_alt_name) },
-    { "add", "init", FLAG(add) },
-    { "renew", "init", FLAG(renew) },
-    { "days", "init", TEXT(days) },
-    { "directory", "init", TEXT(directory) },
+    { "version", FLAG(version) },
+    { "help", FLAG(help) },
+    { "config-file", TEXT(config), .letter = 'c' },
+    { "endpoints", TEXT(endpoints), .letter = 'E' },
+    { "rest", TEXT(rest), .letter = 'd' },
+    { "insecure", FLAG(insecure), .letter = 'k' },
+    { "scope", TEXT(scope) },
+    { "format", PARSED(store_format), .letter = 'f' },
+    { "extended", FLAG(extended), .letter = 'x' },
+    { "timestamp", FLAG(timestamp), .letter = 't' },
+    { "watch", PARSED(store_watch_interval), .letter = 'w' },
+    { "role", TEXT(role), .letter = 'r' },
+    { "quiet", FLAG(quiet), .letter = 'q' },
+    { "set", PARSED(add_setting), .letter = 's' },
+    { "pg", PARSED(add_parameter), .letter = 'p' },
+    { "force", FLAG(force) },
+    { "wait", FLAG(wait) },
+    { "any", FLAG(any) },
+    { "pending", FLAG(pending) },
+    { "from-leader", FLAG(from_leader) },
+    { "accept-loss", FLAG(accept_loss) },
+    { "accept-delay", FLAG(accept_delay) },
+    { "to", TEXT(to) },
+    { "check", FLAG(check) },
+    { "cluster-only", FLAG(cluster_only) },
+    { "accept", TEXT(accept) },
+    { "hold", TEXT(hold) },
+    { "revert-upgrade", FLAG(revert_upgrade) },
+    { "leader", TEXT(leader) },
+    { "primary", TEXT(leader), .alias_of = "leader" },
+    { "host", TEXT(host) },
+    { "port", TEXT(port) },
+    { "restore-command", TEXT(restore_command) },
+    { "primary-slot-name", TEXT(primary_slot_name) },
+    { "candidate", TEXT(candidate) },
+    { "scheduled", TEXT(scheduled) },
+    { "pg-version", TEXT(pg_version) },
+    { "timeout", TEXT(timeout) },
+    { "apply", TEXT(apply) },
+    { "replace", TEXT(replace) },
+    { "member", TEXT(member), .letter = 'm' },
+    { "command", TEXT(command), .letter_in_query = 'c' },
+    { "file", TEXT(file), .letter_in_query = 'f' },
+    { "dbname", TEXT(dbname), .letter_in_query = 'd' },
+    { "username", TEXT(username), .letter = 'U' },
+    { "password", FLAG(ask_password) },
+    { "delimiter", TEXT(delimiter) },
+    { "database", PARSED(add_database) },
+    { "table", PARSED(add_table) },
+    { "rate", TEXT(rate) },
+    { "uri-file", TEXT(uri_file) },
+    { "switchover", FLAG(switchover) },
+    { "duration", TEXT(duration) },
+    { "max-gap", TEXT(max_gap) },
+    { "dead", PARSED(add_dead_member) },
+    { "type", TEXT(type) },
+    { "time", TEXT(time) },
+    { "lsn", TEXT(lsn) },
+    { "name", TEXT(name) },
+    { "timeline", TEXT(timeline) },
+    { "backup", TEXT(backup) },
+    { "latest", FLAG(latest) },
+    { "exclusive", FLAG(exclusive) },
+    { "cancel", FLAG(cancel) },
+    { "finish", FLAG(finish) },
+    { "undo", FLAG(undo) },
+    { "witness", PARSED(add_witness) },
+    { "pooler", PARSED(add_pooler) },
+    { "alt-name", PARSED(add_alt_name) },
+    { "add", FLAG(add) },
+    { "renew", FLAG(renew) },
+    { "days", TEXT(days) },
+    { "directory", TEXT(directory) },
 };
 
 enum {
@@ -217,28 +206,6 @@ static const struct ctl_option *option_named(const char *name)
         if (strcmp(options[i].name, name) == 0)
             return &options[i];
     return NULL;
-}
-
-static bool subcommand_accepts_option(const struct ctl_option *option, const char *subcommand)
-{
-    for (const char *at = option->subcommands; at != ALL && *at != '\0'; at += strspn(at, " ")) {
-        size_t len = strcspn(at, " ");
-        if (strncmp(at, subcommand, len) == 0 && subcommand[len] == '\0')
-            return true;
-        at += len;
-    }
-    return option->subcommands == ALL;
-}
-
-void ctl_print_options(const char *subcommand)
-{
-    enum { PER_LINE = 6 };
-    size_t printed = 0;
-    printf("\nOptions of %s:", subcommand);
-    for (size_t i = 0; i < N_OPTIONS; i++)
-        if (subcommand_accepts_option(&options[i], subcommand))
-            printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", options[i].name);
-    putchar('\n');
 }
 
 /* ---- parsing ---- */
@@ -324,7 +291,7 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
 const char *ctl_unsupported_option(const struct ctl_args *args)
 {
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if (args->given[i] && !subcommand_accepts_option(&options[i], args->subcommand))
+        if (args->given[i] && !subcommand_accepts_option(args->subcommand, options[i].name))
             return options[i].name;
     return NULL;
 }

@@ -8,5 +8,3 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv);
 const char *ctl_unsupported_option(const struct ctl_args *args);
 /* Returns an error message if the options are invalid in combination, or else NULL. */
 const char *ctl_usage_error(const struct ctl_args *args);
-/* Prints the options that a subcommand accepts. Shell completion is generated from this list. */
-void ctl_print_options(const char *subcommand);
