@@ -231,13 +231,15 @@ $(PGBOUNCER): $(wildcard deploy/pgbouncer/*) $(FLAGS_STAMP)
 	$(Q)deploy/pgbouncer/build.sh $@ >$@.log 2>&1 || { tail -n 5 $@.log >&2; false; }
 endif
 
-## install: install the programs, PgBouncer and the systemd units (PREFIX=/usr/local, DESTDIR)
+## install: install the programs, their manual pages and completion, PgBouncer and the systemd units (PREFIX=/usr/local, DESTDIR)
 # Only a pooler needs PgBouncer, so a system that cannot build it gets the rest.
 install: install-programs
+	@umask 022 && python3 -B deploy/debian/from_help.py $(DESTDIR)$(PREFIX) || echo "pgvigil: installed without manual pages," \
+		"shell completion and the configuration's schema. They need python3, and programs that can run on this machine." >&2
 	+@$(MAKE) --no-print-directory install-pgbouncer || echo "pgvigil: installed without PgBouncer. For a pooler, correct" \
 		"the error above and repeat this, or set pgbouncer.bin to a PgBouncer 1.24 or later." >&2
 
-## install-programs: the same without PgBouncer, whose source is downloaded from Debian
+## install-programs: only the programs and the units; PgBouncer's source is downloaded from Debian
 .PHONY: install-programs install-pgbouncer
 install-pgbouncer: pgbouncer
 	install -D -m 0755 $(PGBOUNCER) $(DESTDIR)$(PREFIX)/lib/pgvigil/pgbouncer

@@ -11,6 +11,7 @@ struct arguments arguments_parse(int argc, char **argv)
         { "check-config", no_argument, NULL, ARG_CHECK },
         { "print-rules", no_argument, NULL, ARG_RULES },
         { "print-options", no_argument, NULL, ARG_OPTIONS },
+        { "print-schema", no_argument, NULL, ARG_SCHEMA },
         { "replay", required_argument, NULL, ARG_REPLAY },
         { "version", no_argument, NULL, ARG_VERSION },
         { "help", no_argument, NULL, ARG_HELP },

@@ -9,6 +9,7 @@ enum arg_mode {
     ARG_CHECK,
     ARG_RULES,
     ARG_OPTIONS,
+    ARG_SCHEMA,
     ARG_REPLAY,
     ARG_VERSION,
     ARG_HELP = 'h',

@@ -30,6 +30,7 @@ static void print_help(void)
         "  --check-config                  validate CONFIG.yml, then exit\n"
         "  --print-rules                   list the decision rules in evaluation order\n"
         "  --print-options                 print the configuration reference as Markdown\n"
+        "  --print-schema                  print the configuration file's JSON schema, for editors\n"
         "  --replay VIEW.json              print the decision for a recorded view\n"
         "  --version, --help\n");
     settings_print_help(stdout);
@@ -217,6 +218,9 @@ int main(int argc, char **argv)
         return EXIT_SUCCESS;
     case ARG_OPTIONS:
         settings_print_reference(stdout);
+        return EXIT_SUCCESS;
+    case ARG_SCHEMA:
+        settings_print_schema(stdout);
         return EXIT_SUCCESS;
     case ARG_REPLAY:
         return replay_file(args.file);

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""from_help.py PREFIX: writes a manual page and bash and zsh completion for each program in PREFIX/bin.
+"""from_help.py PREFIX: writes a manual page and bash and zsh completion for each of our programs in PREFIX/bin,
+and the JSON schema of the configuration file.
 
 Everything but the one-line summaries comes from the programs' --help, so a new option or subcommand needs no change
 here."""
@@ -30,8 +31,8 @@ MANUAL = "/usr/share/doc/pgvigil"
 LONG_OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 # An option with the name of its argument: "--socket S", "--stanza=NAME", "-c, --config-file FILE".
 WITH_ARGUMENT = re.compile(r"(?<![\w-])(?:(-[a-z]), )?(--[a-z][a-z-]*|-[a-zA-Z])[ =]([A-Z][\w.=]*|[a-z]+(?:\|[a-z]+)+)")
-# The same, described by its values: "-f, --format FORMAT   pretty, tsv".
-WITH_WORDS = re.compile(r"(-[a-z]), (--[a-z-]+) [A-Z]+ +((?:[a-z]+, )+[a-z]+)$", re.MULTILINE)
+# The same, described by its values: "-f, --format FORMAT   pretty (default), tsv or json".
+WITH_WORDS = re.compile(r"(?:(-[a-z]), )?(--[a-z-]+) [A-Z]+ +([a-z]+) \(default\)((?:(?:,| or) [a-z]+)+)$", re.MULTILINE)
 PATHS = {"FILE", "DIR", "PATH", "D", "F", "VIEW.json"}
 
 
@@ -41,6 +42,7 @@ class Program:
     help: str
     options: list[str]
     subcommands: dict[str, list[str]]  # the options of each
+    pages: dict[str, str]  # the help of those subcommands that have their own
 
 
 def ask(path: Path, *arguments: str) -> str:
@@ -65,13 +67,12 @@ def inspect(path: Path) -> Program:
     # Only what a line defines: a description may quote another program's options.
     options = long_options(re.sub(r'"[^"\n]*"', "", text))
     subcommands = dict.fromkeys(subcommand_names(path.name, text), options)
-    if path.name == "pgvigilctl":
-        options = ["--version", *long_options(text[text.index("\nConnection options"):text.index("\nOther options")])]
-        subcommands = {name: long_options(ask(path, name, "--help").partition(f"\nOptions of {name}:")[2])
-                       for name in subcommands}
-        if not subcommands or not all(len(found) > 1 for found in subcommands.values()):
-            sys.exit(f"cannot read the subcommands in pgvigilctl's help; update {__file__}")
-    return Program(path.name, text, options, subcommands)
+    pages = {name: ask(path, name, "--help") for name in subcommands} if path.name == "pgvigilctl" else {}
+    subcommands |= {name: long_options(" ".join(re.findall(r"^  (-.*?)  ", page, re.MULTILINE)))
+                    for name, page in pages.items()}
+    if path.name == "pgvigilctl" and not (pages and all("--scope" in found for found in subcommands.values())):
+        sys.exit(f"cannot read the subcommands in pgvigilctl's help; update {__file__}")
+    return Program(path.name, text, options, subcommands, pages)
 
 
 # ---- manual pages ----
@@ -120,6 +121,12 @@ def description(lines: list[str]) -> list[str]:
             if line != ".PP" or (i > 0 and not following[i].startswith((".PP", ".S", ".TP")))]
 
 
+def subcommand_section(page: str) -> list[str]:
+    """Without the options of every subcommand, which end the page."""
+    usage, _, purpose, _, _, *options = page.partition("\n  -c, --config-file")[0].splitlines()
+    return [f'.SS "{roff(usage.removeprefix("Usage: "))}"', *description([purpose, *options])]
+
+
 def manual_page(program: Program, version: str) -> str:
     usages, rest = split_usage(program)
     date = time.strftime("%Y-%m-%d", time.gmtime(int(os.environ.get("SOURCE_DATE_EPOCH") or time.time())))
@@ -129,6 +136,8 @@ def manual_page(program: Program, version: str) -> str:
         ".SH NAME", f"{program.name} \\- {SUMMARIES[program.name]}",
         ".SH SYNOPSIS", "\n.br\n".join(map(roff, usages)),
         ".SH DESCRIPTION", *description(rest),
+        *([".SH SUBCOMMANDS"] if program.pages else []),
+        *(line for page in program.pages.values() for line in subcommand_section(page)),
         '.SH "SEE ALSO"', others, ".PP", f"The manual is in {MANUAL}.", ""])
 
 
@@ -137,7 +146,8 @@ def manual_page(program: Program, version: str) -> str:
 def argument_actions(text: str) -> dict[str, str]:
     """For each option in the text that takes an argument, the shell code that completes the argument."""
     found = WITH_ARGUMENT.findall(text)
-    found += [(short, option, words.replace(", ", "|")) for short, option, words in WITH_WORDS.findall(text)]
+    found += [(short, option, first + re.sub(", | or ", "|", rest))
+              for short, option, first, rest in WITH_WORDS.findall(text)]
     actions = {}
     for short, option, argument in found:
         if argument in PATHS or option == "--socket":
@@ -150,15 +160,9 @@ def argument_actions(text: str) -> dict[str, str]:
 
 def argument_cases(program: Program) -> list[str]:
     """Branches for "$subcommand:$previous". A subcommand's own entry comes first: it may redefine an option."""
-    general = program.help
-    lines: list[str] = []
-    for name in program.subcommands:
-        entry = re.search(rf"^  {name} .*\n(?:   .*\n)*", general, re.MULTILINE)
-        if entry:
-            general = general.replace(entry[0], "")
-            own = argument_actions(entry[0].replace("-f FORMAT", "").replace("--format FORMAT", ""))
-            lines += [f"{name}:{option}) {action} ;;" for option, action in own.items()]
-    return lines + [f"*:{option}) {action} ;;" for option, action in argument_actions(general).items()]
+    own = [f"{name}:{option}) {action} ;;" for name, page in program.pages.items()
+           for option, action in argument_actions(page.partition("\n  -c, --config-file")[0]).items()]
+    return own + [f"*:{option}) {action} ;;" for option, action in argument_actions(program.help).items()]
 
 
 def chooser(program: Program) -> str:
@@ -229,14 +233,16 @@ def write(path: Path, text: str) -> None:
 
 def main(prefix: Path) -> None:
     version = ask(prefix / "bin/pgvigilctl", "--version").split()[-1]
-    for path in sorted(path for path in (prefix / "bin").iterdir() if not path.is_symlink()):
+    zsh = "vendor-completions" if prefix.name == "usr" else "site-functions"
+    for path in sorted(path for path in (prefix / "bin").glob("*pgvigil*") if not path.is_symlink()):
         if path.name not in SUMMARIES:
             sys.exit(f"{path.name} has no summary; add one to {__file__}")
         program = inspect(path)
         write(prefix / f"share/man/man1/{path.name}.1", manual_page(program, version))
         if path.name not in NOT_COMPLETED:
             write(prefix / f"share/bash-completion/completions/{path.name}", bash_completion(program))
-            write(prefix / f"share/zsh/vendor-completions/_{path.name}", zsh_completion(program))
+            write(prefix / f"share/zsh/{zsh}/_{path.name}", zsh_completion(program))
+    write(prefix / "share/pgvigil/pgvigil.schema.json", ask(prefix / "bin/pgvigil-sidecar", "--print-schema"))
 
 
 if __name__ == "__main__":

@@ -95,6 +95,8 @@ enum err_code settings_check(const char *path, bool witness, struct text *report
 /* Generate docs/reference/configuration.md and the option list of --help from the option table. */
 void settings_print_reference(FILE *to);
 void settings_print_help(FILE *to);
+/* Prints the JSON schema of a member's configuration file. */
+void settings_print_schema(FILE *to);
 
 /* Returns short_lease or its default; 0: it is off. */
 int64_t settings_short_lease_ms(const struct settings *settings);

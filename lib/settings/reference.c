@@ -163,7 +163,10 @@ static const char introduction[] =
     "`PATRONI_X`. `PGVIGIL_X` takes precedence, and is the only form for keys under\n"
     "`pgvigil:`. Unknown variables with either prefix cause a warning at startup.\n\n"
     "Durations are in seconds and sizes in bytes, unless they have a unit (`500ms`,\n"
-    "`30min`, `16MB`). To validate a file, run `pgvigil-sidecar --check-config FILE`.\n\n";
+    "`30min`, `16MB`). To validate a file, run `pgvigil-sidecar --check-config FILE`.\n\n"
+    "An editor can complete and check the keys with the JSON schema that `pgvigil-sidecar --print-schema`\n"
+    "prints. The package installs it, so with the YAML language server it is enough to begin the file with\n"
+    "`# yaml-language-server: $schema=/usr/share/pgvigil/pgvigil.schema.json`.\n\n";
 
 void settings_print_reference(FILE *to)
 {

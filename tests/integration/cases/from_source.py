@@ -23,6 +23,8 @@ def install_from_git(context):
         run("env", "-i", f"PATH={os.environ['PATH']}", f"CCACHE_DIR={os.environ.get('CCACHE_DIR', folder)}",
             "CCACHE_NOHASHDIR=1", "make", "-C", f"{folder}/source", f"-j{os.cpu_count()}", "install",
             f"PREFIX={folder}/prefix", timeout=900)
+        for file in "man/man1/pgvigilctl.1", "bash-completion/completions/pgvigilctl", "pgvigil/pgvigil.schema.json":
+            assert os.path.getsize(f"{folder}/prefix/share/{file}") > 0
         with open(f"{folder}/pooler.yml", "w", encoding="ascii") as file:
             file.write("{scope: demo, mode: session, members: ['http://n1:8008'], password: secret}")
         run(f"{folder}/prefix/bin/pgvigil-pooler", "--check-config", file.name)  # finds its PgBouncer

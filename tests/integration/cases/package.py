@@ -50,6 +50,7 @@ def check_help(node):
         assert "warning:" not in page, page
         for option in re.findall(r"--[a-z][a-z-]*", node.exec(program, "--help")):
             assert option in page, f"the manual page of {program} lacks {option}"
+    assert "--accept-delay" in node.shell("MANWIDTH=200 man pgvigilctl"), "the manual page lacks a subcommand's options"
     for offers in (bash_offers, zsh_offers):
         assert {"switchover", "recover-quorum"} <= set(offers(node, "pgvigilctl", "-c", "file", ""))
         assert "--candidate" in offers(node, "pgvigilctl", "failover", "--")
