@@ -78,6 +78,7 @@ struct node {
     int64_t short_revision; /* as last written to the transcript */
     unsigned leader_probes; /* in a row, without an answer (N4) */
     int64_t probed_us;
+    bool probe_answered; /* the next cycle finds that */
 
     bool guard_connected;
     struct guard_view guard_seen;

@@ -163,11 +163,13 @@ unsigned short_lease_probe(struct sim *sim, int i, int leader)
     const struct host *host = &sim->host[leader];
     bool frozen = host->frozen[PROC_GUARD] && host->frozen[PROC_SIDECAR];
     bool answers = link_up(sim, i, leader) && link_up(sim, leader, i) && !frozen;
-    if (answers || !short_grant_probe_is_due(&node->view)) {
+    if (node->probe_answered || !short_grant_probe_is_due(&node->view)) {
         node->leader_probes = 0;
+        node->probe_answered = false;
     } else if (sim->now_us - node->probed_us >= MS(SYNC_PROBE_MS)) {
         node->leader_probes++;
         node->probed_us = sim->now_us;
+        node->probe_answered = answers;
     }
     return node->leader_probes > 0 ? node->leader_probes - 1 : 0;
 }
