@@ -132,11 +132,16 @@ static int successor_rank(const struct member *member)
     return member->warming ? 4 : 5;
 }
 
+static bool is_better_successor(const struct member *a, const struct member *b)
+{
+    return successor_rank(a) != successor_rank(b) ? successor_rank(a) > successor_rank(b)
+                                                  : a->replay_ms < b->replay_ms;
+}
+
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)
 {
     const struct sync_state *sync = &view->cluster->sync;
     const struct pod *best = NULL;
-    int best_rank = 0;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
@@ -150,10 +155,8 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
             continue;
         if (sync_mode_is_active(sync) && !names_has(&sync->standbys, pod->name))
             continue;
-        if (successor_rank(member) > best_rank) {
+        if (best == NULL || is_better_successor(member, cluster_member(view->cluster, best->name)))
             best = pod;
-            best_rank = successor_rank(member);
-        }
     }
     return best;
 }

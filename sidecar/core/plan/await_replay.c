@@ -102,7 +102,7 @@ void await_replay_update_memory(struct view *view, const struct run *run)
     const struct step *step = run_current_step(run);
     if (step == NULL || step->kind != STEP_AWAIT_REPLAY) {
         if (run_current_action(run) == ACT_HANDOVER)
-            wait->successor[0] = '\0'; /* it is too late for a refusal */
+            wait->refusable = false;
         if (request_has_changed(view) || !view_is_primary(view))
             *wait = (struct replay_wait_memory){ .request_revision = 0 };
         return;
@@ -110,29 +110,18 @@ void await_replay_update_memory(struct view *view, const struct run *run)
     if (wait->since.ms == 0)
         *wait = (struct replay_wait_memory){ .since = view->now,
                                              .request_revision = request_revision(view) };
-    copy_member_name(wait->successor, step->name);
+    wait->refusable = true;
     const struct peer *successor = view_peer(view, step->name);
     if (successor != NULL)
         replay_trend_update(&wait->trend, &successor->member, view->now);
 }
 
-static bool refuses_switchover(const struct view *view, const char *successor)
-{
-    return view->memory.replay_wait.since.ms != 0 && may_refuse(view) &&
-           !request_has_changed(view) && published_replay_ms(view, successor) > REPLAY_LONG_MS &&
-           !await_replay_is_useful(view, successor);
-}
-
-bool await_replay_ends_handover(const struct view *view)
-{
-    return request_has_changed(view) ||
-           refuses_switchover(view, view->memory.replay_wait.successor);
-}
-
 bool await_replay_refuse(const struct view *view, struct decision *decision)
 {
-    const char *name = view->memory.replay_wait.successor;
-    return refuses_switchover(view, name) &&
+    const char *name = decision->peer;
+    return view->memory.replay_wait.refusable && may_refuse(view) && !request_has_changed(view) &&
+           published_replay_ms(view, name) > REPLAY_LONG_MS &&
+           !await_replay_is_useful(view, name) &&
            set_decision(decision, ACT_CLEAR_FAILOVER,
                         "switchover is not possible: writes would stop for about %" PRId64
                         " s while %s replays its WAL. Repeat it under less load, or accept that "

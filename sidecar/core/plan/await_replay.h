@@ -13,7 +13,6 @@ bool handover_can_wait(const struct view *view);
 bool await_replay_is_useful(const struct view *view, const char *successor);
 /* Once per cycle, before the decision. */
 void await_replay_update_memory(struct view *view, const struct run *run);
-/* After the wait: is the request that it began for refused, withdrawn or replaced? */
-bool await_replay_ends_handover(const struct view *view);
-/* Returns true, with the decision, if the wait has left too much replay for the switchover. */
+/* Returns true, with the decision, if the wait has left too much replay for a switchover to
+ * decision->peer. */
 bool await_replay_refuse(const struct view *view, struct decision *decision);

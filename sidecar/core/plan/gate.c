@@ -7,7 +7,6 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
-#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/archive_start.h"
@@ -158,6 +157,19 @@ static bool replaces_running_leader(const struct view *view, const struct plan *
            !view_is_told_to_stop(view) && (kind != STEP_KILL_TREE || plan->action == ACT_RELEASE);
 }
 
+/* A checkpoint can take minutes. A handover that can no longer end would only stop the writes. */
+static struct gate gate_for_replacing_leader(const struct view *view, const struct plan *plan)
+{
+    struct gate gate = gate_for_survivor(view, plan->successor);
+    if (gate.verdict != GATE_OPEN || plan->action != ACT_HANDOVER)
+        return gate;
+    if (!view->dcs.reachable)
+        return closed("etcd is unreachable");
+    return view_peer_is_running(view_peer(view, plan->successor))
+               ? open_gate
+               : closed("the other member's server has stopped");
+}
+
 /* Once /sync is reset, no other member may lead (S4). */
 static bool commits_to_promotion(const struct view *view, const struct plan *plan,
                                  enum step_kind kind, const struct plan_memory *memory)
@@ -192,10 +204,10 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return gate_for_giving_up_data(view, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
         return gate_for_standby_restart(view);
-    if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY && await_replay_ends_handover(view))
-        return (struct gate){ GATE_YIELDS, "the switchover is refused, withdrawn or replaced" };
+    if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY)
+        return (struct gate){ GATE_YIELDS, "the handover is decided again after its wait" };
     if (replaces_running_leader(view, plan, kind))
-        return gate_for_survivor(view, plan->successor);
+        return gate_for_replacing_leader(view, plan);
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;
 }
 

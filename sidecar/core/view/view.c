@@ -268,7 +268,8 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
             sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
 }
 
-/* Ranks successors by lag, direct streaming, logical slots, log, priority and received LSN. Slots count
+/* Ranks successors by lag, direct streaming, logical slots, log, priority, replay time and received
+ * LSN. Replay counts only in synchronous mode, where the choice cannot lose a commit. Slots count
  * only while this server can still send its WAL to either. A cascading standby
  * receives the last WAL of a handover later than its upstream does. */
 static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
@@ -287,6 +288,8 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
         return b->member.log_blocked;
     if (successor_priority(a) != successor_priority(b))
         return successor_priority(a) > successor_priority(b);
+    if (a->member.replay_ms != b->member.replay_ms && sync_mode_is_active(&view->dcs.sync))
+        return a->member.replay_ms < b->member.replay_ms;
     return received_in_history(view, a) > received_in_history(view, b);
 }
 

@@ -226,7 +226,7 @@ struct catch_up_memory {
 #define REPLAY_WAIT_MEMORY_FIELDS(FIELD, TEXT, LIST)                                               \
     FIELD(struct mono, since)        /* 0: none has begun */                                       \
     FIELD(int64_t, request_revision) /* of /failover; 0 for a stop */                              \
-    TEXT(successor, LIMIT_NAME)                                                                    \
+    FIELD(bool, refusable)           /* the handover has not gone past the wait */                 \
     FIELD(struct replay_trend, trend)
 struct replay_wait_memory {
     VIEW_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)

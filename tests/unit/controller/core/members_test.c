@@ -462,6 +462,9 @@ START_TEST(a_rollout_prefers_a_standby_with_the_slots_and_then_a_warm_one)
     install(3);
     names_add(&cluster.sync.standbys, db[2].name);
     ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[1]);
+    cluster.members[1].replay_ms = 300;
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
+    cluster.members[1].replay_ms = 0;
     cluster.members[1].warming = true;
     ck_assert_ptr_eq(rollout_switchover_target(&view, false), &db[2]);
     cluster.members[1].warming = false;

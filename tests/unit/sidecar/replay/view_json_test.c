@@ -130,7 +130,6 @@ static void fill_memory(struct memory *memory)
     memory->admission = ADMISSION_DELAYED;
     memset(memory->failsafe_ack_to, 0, LIMIT_NAME);
     fill_names(&memory->promotion.later_members);
-    memset(memory->replay_wait.successor, 0, LIMIT_NAME);
     memset(memory->rewinder, 0, LIMIT_NAME);
     memset(memory->former_stall, 0, MEMBER_STALL_MAX);
     memset(memory->upgrade.failure, 0, LIMIT_REASON);

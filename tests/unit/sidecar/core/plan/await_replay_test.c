@@ -4,6 +4,7 @@
 #include <check.h>
 
 #include "base/text.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -56,6 +57,13 @@ static int64_t wait_ms(int64_t change_ms, int64_t limit_ms)
     return ms;
 }
 
+/* After the wait: is the handover decided again, and without another wait? */
+static bool goes_on(void)
+{
+    ck_assert(!run.running);
+    return decide(&view).action == ACT_HANDOVER && !begin();
+}
+
 static void stop_with_grace(int64_t stop_in_ms)
 {
     view.dcs.failover = (struct failover_request){ .exists = false };
@@ -68,7 +76,7 @@ START_TEST(a_switchover_waits_until_replay_has_caught_up)
     ck_assert(begin());
     ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
     ck_assert_int_eq(wait_ms(-TICK_MS / 2, 99000), 18000);
-    ck_assert(run.running);
+    ck_assert(goes_on());
     successor->replay_ms = 9000; /* the handover has begun */
     view.now.ms += REPLAY_PATIENCE_MS;
     struct decision decision = { .action = ACT_WAIT };
@@ -97,7 +105,7 @@ START_TEST(a_short_or_accepted_replay_is_not_refused)
     view.policy.stopped = _i == 2;
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(0, 99000), (_i == 0 ? REPLAY_LONG_MS : 0) + REPLAY_PATIENCE_MS);
-    ck_assert(run.running);
+    ck_assert(goes_on());
 }
 END_TEST
 
@@ -107,7 +115,7 @@ START_TEST(a_forced_or_scheduled_switchover_waits_less)
     view.dcs.failover.scheduled = _i == 1;
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(-1, 99000), REPLAY_FORCED_MS);
-    ck_assert(run.running == (_i == 0));
+    ck_assert(goes_on() == (_i == 0));
 }
 END_TEST
 
@@ -118,7 +126,7 @@ START_TEST(a_stop_waits_for_a_sixth_of_its_grace_period)
     stop_with_grace(stop_in_ms[_i]);
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(-1, 99000), limit_ms[_i]);
-    ck_assert(run.running);
+    ck_assert(goes_on());
 }
 END_TEST
 
@@ -129,8 +137,7 @@ START_TEST(neither_an_interruption_nor_a_stop_extends_the_wait)
     stop_with_grace(5000);
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(-1, 99000), 1000);
-    ck_assert(run.running);
-    ck_assert(!begin());
+    ck_assert(goes_on());
 }
 END_TEST
 
@@ -168,7 +175,52 @@ START_TEST(a_burst_is_awaited_until_it_has_an_estimate)
     successor->replay_waits = false;
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(0, 99000), 2500);
-    ck_assert(run.running);
+    ck_assert(goes_on());
+}
+END_TEST
+
+static void befall(int fault)
+{
+    successor->replay_ms = 0;
+    if (fault == 0)
+        successor->state = MEMBER_CRASHED;
+    view.dcs.reachable = fault != 1;
+    successor->tags.nofailover = fault == 2;
+}
+
+START_TEST(a_fault_during_the_wait_keeps_the_primary_running)
+{
+    ck_assert(begin());
+    befall(_i);
+    (void)wait_ms(0, 99000);
+    ck_assert(!goes_on());
+}
+END_TEST
+
+START_TEST(a_fault_during_the_checkpoint_does_too)
+{
+    const struct plan_memory memory = { 0 };
+    successor->replay_ms = 0;
+    ck_assert(!begin());
+    size_t stop = 0;
+    while (run.plan.steps[stop].kind != STEP_STOP_FAST)
+        stop++;
+    ck_assert_int_eq(gate_for_step(&view, &run.plan, stop, &memory).verdict, GATE_OPEN);
+    befall(_i);
+    ck_assert_int_eq(gate_for_step(&view, &run.plan, stop, &memory).verdict, GATE_CLOSED);
+}
+END_TEST
+
+START_TEST(the_synchronous_standby_with_less_replay_is_chosen)
+{
+    view_ask_failover(&view, "a", "");
+    view_add_peer(&view, "c")->member.receive_lsn = successor->receive_lsn - 1;
+    (void)view_add_walsender(&view, "c");
+    names_add(&view.dcs.sync.standbys, "c");
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    successor->streaming = view_edit_peer(&view, "c")->member.streaming = true;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
 }
 END_TEST
 
@@ -186,6 +238,9 @@ int main(void)
     tcase_add_loop_test(tests, a_withdrawn_or_replaced_request_ends_the_plan, 0, 2);
     tcase_add_loop_test(tests, a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait, 0, 4);
     tcase_add_test(tests, a_burst_is_awaited_until_it_has_an_estimate);
+    tcase_add_loop_test(tests, a_fault_during_the_wait_keeps_the_primary_running, 0, 3);
+    tcase_add_loop_test(tests, a_fault_during_the_checkpoint_does_too, 0, 2);
+    tcase_add_test(tests, the_synchronous_standby_with_less_replay_is_chosen);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
