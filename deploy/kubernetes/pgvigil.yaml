@@ -676,8 +676,7 @@ metadata:
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
-  # The controller labels the ready standbys, or else the primary, whether that is ready or not.
-  publishNotReadyAddresses: true
+  # The controller labels the ready standbys, or else the primary. Readiness removes a stale one while no controller acts.
   selector:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db

@@ -97,8 +97,7 @@ spec:
   {{- end }}
   {{- include "pgvigil.serviceFields" $reads }}
   ipFamilyPolicy: PreferDualStack
-  # The controller labels the ready standbys, or else the primary, whether that is ready or not.
-  publishNotReadyAddresses: true
+  # The controller labels the ready standbys, or else the primary. Readiness removes a stale one while no controller acts.
   selector:
     {{- include "pgvigil.selector" . | nindent 4 }}
     pgvigil/reads: "true"

@@ -35,6 +35,14 @@ def manual_command(beginning):
     return next(block for block in blocks if block.startswith(beginning))
 
 
+def reset_uris(release):
+    """The step after a return to 1.1.0."""
+    with tempfile.TemporaryDirectory() as folder:
+        Shell(release, folder).run(manual_command("for secret in"))
+    wait_uris(release, "read-uri", "@db-replicas.")
+    assert "libpq-uri" not in release.get("secret", "db-app")["data"]
+
+
 @case("libpq-uri", own=True, roles=ROLES, singleInstance=True)
 def libpq_uri(context):
     """It follows the settings and a reinstallation. An export has no address, and 1.1.0 gets keys that it serves."""
@@ -58,10 +66,8 @@ def libpq_uri(context):
         login = next(secret for secret in exported if secret["metadata"]["name"] == "db-app")
         assert set(login["data"]) == {"user", "password", "dbname", "ca.crt"}, list(login["data"])
 
-        step_before_the_return(release)
-        chart = released.tree(released.V1_1_0) / "charts/pgvigil"
-        release.upgrade(chart=str(chart), **images.load_release(released.V1_1_0))
-        wait_rollout(release)
-        shell.run(manual_command("for secret in"))
-    wait_uris(release, "read-uri", "@db-replicas.")
-    assert "libpq-uri" not in release.get("secret", "db-app")["data"]
+    step_before_the_return(release)
+    chart = released.tree(released.V1_1_0) / "charts/pgvigil"
+    release.upgrade(chart=str(chart), **images.load_release(released.V1_1_0))
+    wait_rollout(release)
+    reset_uris(release)

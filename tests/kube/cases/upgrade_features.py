@@ -12,6 +12,7 @@ from kubelab.upgrades import install_release, reinstall, upgrade_reusing_values,
 from lab import released
 
 from . import DEFAULTS, case
+from .login_secrets import reset_uris
 
 # Each new primary sets the pooler's password again, with another salt.
 ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"
@@ -125,6 +126,7 @@ def upgrade_with_features(context, version, roll_back=False):
         wait_rollout(release)
         assert not release.uids() & upgraded
         assert version_of(release) == version.name
+        reset_uris(release)
     primary = wait_steady(release)
     after = lasting_state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
