@@ -112,6 +112,7 @@ def reuse_name(context):
     assert claims(release).items() & old_claims.items() == {("db-backup", old_claims["db-backup"])}
     assert backups <= repository(release, "/var/lib/pgbackrest-restore"), "the old repository has changed"
     wait_for("the old logins", lambda: [user_of(release, uri) for uri in logins] == ["app", "shop"], 120, 2)
+    assert release.secret("db-app", "libpq-uri").endswith(release.get("service/db-primary")["spec"]["clusterIP"])
 
     primary = release.wait_healthy(180)
     context.begin_watch()
