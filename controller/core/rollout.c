@@ -135,7 +135,7 @@ static int successor_rank(const struct member *member)
 static bool is_better_successor(const struct member *a, const struct member *b)
 {
     return successor_rank(a) != successor_rank(b) ? successor_rank(a) > successor_rank(b)
-                                                  : a->replay_ms < b->replay_ms;
+                                                  : replay_ends_sooner(a, b);
 }
 
 const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)

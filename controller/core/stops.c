@@ -77,7 +77,7 @@ static bool expects_successor(const struct rollout_view *view, const struct pod 
     return hopeless < view->replicas && !view->cluster->paused;
 }
 
-/* Returns the possible successor with the shortest replay, or NULL if there is nothing to wait for.
+/* Returns the possible successor with the longest replay, or NULL if there is nothing to wait for.
  * A standby leader has no writes to interrupt. */
 static const struct member *lagging_successor(const struct rollout_view *view)
 {
@@ -86,17 +86,17 @@ static const struct member *lagging_successor(const struct rollout_view *view)
     if (leader == NULL || leader->role != MEMBER_ROLE_PRIMARY || leader->damaged ||
         leader->stalled || cluster->paused)
         return NULL;
-    const struct member *best = NULL;
+    const struct member *slowest = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         if (!scale_in_is_remaining_standby(view, pod) ||
             (sync_mode_is_active(&cluster->sync) && !sync_lists_member(&cluster->sync, pod->name)))
             continue;
         const struct member *member = cluster_member(cluster, pod->name);
-        if (best == NULL || member->replay_ms < best->replay_ms)
-            best = member;
+        if (slowest == NULL || member->replay_ms > slowest->replay_ms)
+            slowest = member;
     }
-    return best != NULL && best->replay_ms > 0 ? best : NULL;
+    return slowest != NULL && slowest->replay_ms > 0 ? slowest : NULL;
 }
 
 void stops_track(struct rollout_view *view)

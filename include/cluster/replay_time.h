@@ -50,3 +50,6 @@ void replay_trend_update(struct replay_trend *trend, const struct member *succes
 /* Has the estimate had a new low within `patience_ms`? True before the first update. */
 bool replay_trend_is_falling(const struct replay_trend *trend, struct mono now,
                              int64_t patience_ms);
+
+/* For the choice of a successor. Replay that is held up has no estimate, but may take long. */
+bool replay_ends_sooner(const struct member *a, const struct member *b);

@@ -115,3 +115,8 @@ bool replay_trend_is_falling(const struct replay_trend *trend, struct mono now, 
 {
     return !mono_true_for(trend->fell_at, now, patience_ms);
 }
+
+bool replay_ends_sooner(const struct member *a, const struct member *b)
+{
+    return a->replay_waits != b->replay_waits ? b->replay_waits : a->replay_ms < b->replay_ms;
+}

@@ -557,8 +557,10 @@ void backups_update(struct backups *backups)
     const struct archive_ledger *ledger =
         archiver_ledger_to_publish(postgres_archiver(backups->pg));
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
-                 view->pg.system_id == view->dcs.initialize;
-    bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
+                 view->pg.system_id == view->dcs.initialize && !view_is_halted(view);
+    /* A halted primary may have a successor already, which uses the repository (N2). */
+    bool follows = view_other_leads(view) || view_is_halted(view) ||
+                   view->pg.state == PG_STOPPING ||
                    (view->pg.state == PG_DOWN && is_primary(backups)) ||
                    (view->pg.state == PG_UP && view->pg.in_recovery);
     if (leads || follows)

@@ -134,6 +134,8 @@ bool short_grant_update_memory(struct view *view)
     struct short_grant *grant = &view->memory.grant;
     if (grant->revision != 0 && etcd_was_replaced(view))
         *grant = (struct short_grant){ .generation = grant->generation + 1 };
+    /* A later record has ended the lease, even if a restore of etcd brings this one back. */
+    grant->returned |= grant->revision != 0 && view->dcs.holder.mod_revision > grant->revision;
     unsigned unanswered = unanswered_probes(view);
     mono_track_since(&grant->silent_since, unanswered > 0, view->now);
     if (unanswered == 0)

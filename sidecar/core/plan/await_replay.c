@@ -26,6 +26,17 @@ static int64_t published_replay_ms(const struct view *view, const char *name)
     return peer != NULL && peer->has_key ? peer->member.replay_ms : 0;
 }
 
+const char *await_replay_slowest(const struct view *view, const char *successor)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (view_peer_can_take_over(view, peer) &&
+            peer->member.replay_ms > published_replay_ms(view, successor))
+            successor = peer->member.name;
+    }
+    return successor;
+}
+
 /* Has the successor received much WAL, for which it may have no estimate yet? */
 static bool has_received_burst(const struct view *view, const char *name)
 {

@@ -9,6 +9,8 @@ enum { AWAIT_REPLAY_MS = 60000 }; /* less than pgvigilctl waits for one phase of
 /* False for a failover, and for the way out of a stalled or damaged primary. */
 bool handover_can_wait(const struct view *view);
 
+/* A stop names no candidate, so it waits for the slowest of those that may win the leader race. */
+const char *await_replay_slowest(const struct view *view, const char *successor);
 /* Should the handover to this member begin to wait, or go on waiting? */
 bool await_replay_is_useful(const struct view *view, const char *successor);
 /* Once per cycle, before the decision. */

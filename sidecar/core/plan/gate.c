@@ -152,7 +152,8 @@ static struct gate gate_for_giving_up_data(const struct view *view, const struct
 static bool replaces_running_leader(const struct view *view, const struct plan *plan,
                                     enum step_kind kind)
 {
-    return (kind == STEP_PAUSE_POOLERS || kind == STEP_STOP_FAST || kind == STEP_KILL_TREE) &&
+    return (kind == STEP_BEFORE_STOP || kind == STEP_PAUSE_POOLERS || kind == STEP_STOP_FAST ||
+            kind == STEP_KILL_TREE) &&
            plan->successor[0] != '\0' && view->pg.state == PG_UP && view_is_primary(view) &&
            !view_is_told_to_stop(view) && (kind != STEP_KILL_TREE || plan->action == ACT_RELEASE);
 }

@@ -269,7 +269,7 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
 }
 
 /* Ranks successors by lag, direct streaming, logical slots, log, priority, replay time and received
- * LSN. Replay counts only in synchronous mode, where the choice cannot lose a commit. Slots count
+ * LSN. Replay counts only if either has every commit. Slots count
  * only while this server can still send its WAL to either. A cascading standby
  * receives the last WAL of a handover later than its upstream does. */
 static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
@@ -288,8 +288,10 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
         return b->member.log_blocked;
     if (successor_priority(a) != successor_priority(b))
         return successor_priority(a) > successor_priority(b);
-    if (a->member.replay_ms != b->member.replay_ms && sync_mode_is_active(&view->dcs.sync))
-        return a->member.replay_ms < b->member.replay_ms;
+    bool sooner = replay_ends_sooner(&a->member, &b->member);
+    if (sync_mode_is_active(&view->dcs.sync) && view->dcs.sync.quorum == 0 &&
+        sooner != replay_ends_sooner(&b->member, &a->member))
+        return sooner;
     return received_in_history(view, a) > received_in_history(view, b);
 }
 

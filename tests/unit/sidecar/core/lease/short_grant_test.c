@@ -167,6 +167,17 @@ START_TEST(a_returned_revision_is_not_granted_again)
     ck_assert(!request(SHORT_GRANT, SEED, RECORD, 2000));
 }
 
+START_TEST(nor_is_one_that_a_restore_brings_back)
+{
+    grant();
+    view.dcs.holder.mod_revision++;
+    (void)cycle(1, 0);
+    view.dcs.holder.mod_revision--;
+    (void)cycle(9000, 0);
+    ck_assert(!short_grant_probe_is_due(&view));
+    ck_assert(!request(SHORT_GRANT, SEED, RECORD, 2000));
+}
+
 START_TEST(a_replaced_etcd_makes_it_another_grantor)
 {
     grant();
@@ -206,6 +217,7 @@ int main(void)
     tcase_add_test(tcase, etcd_must_answer_between_the_probes);
     tcase_add_loop_test(tcase, nothing_is_released_without_every_condition, 0, 14);
     tcase_add_test(tcase, a_returned_revision_is_not_granted_again);
+    tcase_add_test(tcase, nor_is_one_that_a_restore_brings_back);
     tcase_add_test(tcase, a_replaced_etcd_makes_it_another_grantor);
     tcase_add_test(tcase, so_does_a_restore_that_only_its_revisions_show);
     suite_add_tcase(suite, tcase);

@@ -218,6 +218,12 @@ START_TEST(the_synchronous_standby_with_less_replay_is_chosen)
     (void)view_add_walsender(&view, "c");
     names_add(&view.dcs.sync.standbys, "c");
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+    view_edit_peer(&view, "c")->member.replay_waits = true;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
+    view_edit_peer(&view, "c")->member.replay_waits = false;
+    stop_with_grace(20000); /* either may win the leader race */
+    ck_assert(begin());
+    ck_assert_str_eq(run_current_step(&run)->name, "b");
     view.dcs.sync = (struct sync_state){ .exists = false };
     successor->streaming = view_edit_peer(&view, "c")->member.streaming = true;
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
