@@ -43,6 +43,9 @@ RUN apt-get update \
         patroni python3-requests python3-etcd python3-pg8000 haproxy check-patroni vip-manager2 \
         wrk valgrind strace tcpdump lsof jq xxd time \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+RUN apt-get update \
+    && apt-get install -y python3-jsonschema \
+    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM runtime AS demo
 RUN apt-get update \
