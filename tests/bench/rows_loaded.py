@@ -13,7 +13,7 @@ from bare import BareCluster
 from clusters import PatroniCluster, now, synchronous_on, wait_ready
 from load import CHECKPOINT_S, CLIENTS, PARAMETERS, Load, Template, any_primary
 from phases import fetch_seconds, phases, repair
-from samples import Row, median
+from samples import Row, median, share_of_patroni
 from writers import Writers
 
 from lab.cluster import IMAGE, Cluster, wait_for
@@ -26,7 +26,7 @@ FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed
 MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
 MEASURES = {"gap": "write gap", "multihost": "write gap with a multi-host URL", "sync": "until a synchronous standby"}
 # The goals: at most one in so many of Patroni's time.
-SHARES = {("crash", "sync"): 5, ("crash", "gap"): 2, ("lost", "sync"): 2,
+SHARES = {("crash", "sync"): 5, ("crash", "gap"): 2, ("lost", "sync"): 2, ("lost", "gap"): 4,
           ("switchover", "sync"): 2, ("switchover", "gap"): 3}
 AWAY_S = 10                        # from the promotion until a lost node returns
 
@@ -150,7 +150,7 @@ class Loaded:
         self.bench, self.samples = bench, bench.samples
         self.templates = {scale: Template(bench.name, scale) for scale in SCALES}
         self.pooled = rows_pooler.pooler_rows(self.samples, FULL_SCALE)
-        self.short = {ttl: rows_short_ttl.rows(self.samples, FULL_SCALE, ttl) for ttl in rows_short_ttl.TTLS}
+        self.short = {name: rows_short_ttl.rows(self.samples, FULL_SCALE, name) for name in rows_short_ttl.PRESETS}
         self.runs = [(who, scale) for scale in SCALES for who in MANAGERS
                      if who != "bare-" or scale == FULL_SCALE]
 
@@ -158,14 +158,10 @@ class Loaded:
         name = f"load{scale}-{fault}-{measure}"
         share = None if who else SHARES.get((fault, measure))
 
-        def beats_patroni(values):
-            theirs = self.samples.values(f"patroni-{name}")
-            return bool(theirs) and median(values) * share <= median(theirs)
-
         def nears_the_limit(values):
             by_hand = self.samples.values(f"bare-{name}")
             return bool(by_hand) and median(values) <= 1.25 * median(by_hand)
-        goals = [(f"median ≤ 1/{share} of Patroni's", beats_patroni)] if share else []
+        goals = [share_of_patroni(self.samples, name, share)] if share else []
         if (who, fault, measure) == ("", "crash", "gap"):
             goals += [("no rewind or clone", lambda _: all(run["repair"] == "none" for run in self.good(name))),
                       ("fetching WAL ≤ 1/10 of the rest", lambda values: bool(values) and median(sorted(
@@ -244,19 +240,19 @@ class Loaded:
         bench.repeat(self.pooled["throughput"], throughput, up)
         bench.repeat(self.pooled["memory"], lambda _: (bench.cluster.pooler.agent_private_kb() / 1024, {}), up)
 
-    def short_ttl(self, ttl):
+    def short_ttl(self, preset):
         bench = self.bench
-        needless, lost = self.short[ttl]
+        needless, lost = self.short[preset]
 
         def up():
-            self.up("", FULL_SCALE, ttl=ttl)
+            self.up("", FULL_SCALE, **rows_short_ttl.PRESETS[preset])
 
         def lose(_):
             seen = takeover_once(bench.cluster, "lost")
             return seen["gap"], {name: seen[name] for name in ("tps", "checked", "repair", "phases")}
         bench.repeat(needless, lambda _: rows_short_ttl.needless_failovers(bench.cluster), up)
         bench.repeat(lost, lose, up)
-        bench.save(os.path.dirname(self.samples.path), f"ttl{ttl}-")
+        bench.save(os.path.dirname(self.samples.path), f"{preset}-")
         bench.drop()
 
     def run(self):
@@ -268,8 +264,8 @@ class Loaded:
             if self.bench.cluster is not None:
                 self.bench.save(os.path.dirname(self.samples.path), f"{who}load{scale}-")
             self.bench.drop()
-        for ttl in self.short:
-            self.short_ttl(ttl)
+        for preset in self.short:
+            self.short_ttl(preset)
 
     def end(self):
         for template in self.templates.values():

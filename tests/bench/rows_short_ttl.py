@@ -1,27 +1,24 @@
-"""What a short ttl gains when a node is lost, and whether load alone then causes failovers."""
+"""What a shorter lease gains when a node is lost, and whether load alone then causes failovers."""
 import time
 
 from clusters import now, wait_ready
 from load import Load, any_primary
-from samples import Row, at_most, median
+from samples import Row, at_most, share_of_patroni
 from writers import Writers
 
 from scenarios.rejoin import timeline_of
 
-TTLS = (3, 5)
+PRESETS = {"quick": {"dcs": {"short_lease": 2}}, "ttl3": {"ttl": 3}}
+SHARES = {"quick": 9, "ttl3": 4}
 SAMPLES, LOAD_S = 3, 200  # ten minutes in all
-SHARE = 4
 
 
-def rows(samples, scale, ttl):
-    def beats_patroni(values):
-        theirs = samples.values(f"patroni-load{scale}-lost-gap")
-        return bool(theirs) and median(values) * SHARE <= median(theirs)
-    name = f"load{scale}-ttl{ttl}"
-    return (Row(f"{name}-needless", f"ttl {ttl}: failovers in {LOAD_S} s of load", "times", SAMPLES,
+def rows(samples, scale, preset):
+    name = f"load{scale}-{preset}"
+    return (Row(f"{name}-needless", f"{preset}: failovers in {LOAD_S} s of load", "times", SAMPLES,
                 at_most("times", worst=0)),
-            Row(f"{name}-lost-gap", f"ttl {ttl}, scale {scale}, lost: write gap", "s", SAMPLES,
-                [(f"median ≤ 1/{SHARE} of Patroni's", beats_patroni)]))
+            Row(f"{name}-lost-gap", f"{preset}, scale {scale}, lost: write gap", "s", SAMPLES,
+                [share_of_patroni(samples, f"load{scale}-lost-gap", SHARES[preset])]))
 
 
 def needless_failovers(cluster):

@@ -109,3 +109,11 @@ def at_most(unit, **limits):
     find = {"median": median, "mean": mean, "p99": lambda values: quantile(values, 0.99), "worst": lambda values: values[-1]}
     return [(f"{name} ≤ {limit:g} {unit}", lambda values, name=name, limit=limit: find[name](values) <= limit)
             for name, limit in limits.items()]
+
+
+def share_of_patroni(samples, name, share):
+    """A goal: the median is at most one in `share` of that of Patroni's row of this name."""
+    def met(values):
+        theirs = samples.values(f"patroni-{name}")
+        return bool(theirs) and median(values) * share <= median(theirs)
+    return f"median ≤ 1/{share} of Patroni's", met
