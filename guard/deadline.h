@@ -10,9 +10,9 @@
  * deadline. */
 #include <stdbool.h>
 
+#include "base/halt.h"
 #include "base/instant.h"
 #include "guard/cookie.h"
-#include "guard/halt.h"
 
 struct deadline {
     bool child;             /* the child or one of its descendants may be running */

@@ -32,7 +32,8 @@ LONG_OPTION = re.compile(r"(?<![\w-])--[a-z][a-z-]*")
 # An option with the name of its argument: "--socket S", "--stanza=NAME", "-c, --config-file FILE".
 WITH_ARGUMENT = re.compile(r"(?<![\w-])(?:(-[a-z]), )?(--[a-z][a-z-]*|-[a-zA-Z])[ =]([A-Z][\w.=]*|[a-z]+(?:\|[a-z]+)+)")
 # The same, described by its values: "-f, --format FORMAT   pretty (default), tsv or json".
-WITH_WORDS = re.compile(r"(?:(-[a-z]), )?(--[a-z-]+) [A-Z]+ +([a-z]+) \(default\)((?:(?:,| or) [a-z]+)+)$", re.MULTILINE)
+WITH_WORDS = re.compile(r"(?:(-[a-z]), )?(--[a-z-]+) [A-Z]+ +([a-z]+) \(default\)((?:(?:,| or) [a-z]+)+)$",
+                        re.MULTILINE)
 PATHS = {"FILE", "DIR", "PATH", "D", "F", "VIEW.json"}
 
 

@@ -10,10 +10,10 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "cluster/rest.h"
+#include "cluster/short_request_json.h"
 #include "etcd/etcd.h"
 #include "http/http.h"
 #include "sidecar/act/dcs_txn.h"
-#include "sidecar/act/short_request_json.h"
 #include "json/json.h"
 
 struct short_round {

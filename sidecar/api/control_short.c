@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "sidecar/act/short_request_json.h"
+#include "cluster/short_request_json.h"
 #include "sidecar/core/lease/short_grant.h"
 
 void control_short_answer(const struct view *view, int64_t seed, machine_send_fn *send, void *arg,

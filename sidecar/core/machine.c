@@ -96,7 +96,8 @@ static void update_memory(struct machine *machine)
     catch_up_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
-    await_replay_update_memory(view, &machine->run);
+    await_replay_update_memory(view, run_current_action(&machine->run),
+                               run_current_step(&machine->run));
     upgrade_update_memory(view, run_current_action(&machine->run));
     if (view_is_halted(view))
         view->memory.halted_at = view->now;

@@ -15,12 +15,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster/short_request.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/effects.h"
 #include "sidecar/core/election/record.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/lease/guard_watch.h"
-#include "sidecar/core/lease/short_request.h"
 #include "sidecar/core/operations/journal.h"
 #include "sidecar/core/run.h"
 

@@ -10,11 +10,11 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/halt.h"
 #include "base/instant.h"
 #include "base/limits.h"
 #include "guard/commands.h"
 #include "guard/cookie.h"
-#include "guard/halt.h"
 #include "loop/loop.h"
 
 struct guard_client;

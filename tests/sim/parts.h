@@ -1,8 +1,8 @@
 #pragma once
 /* What the parts of the simulation offer to each other: invariants, guard, faults. */
+#include "base/halt.h"
 #include "base/instant.h"
 #include "guard/cookie.h"
-#include "guard/halt.h"
 #include "tests/sim/dcs.h"
 #include "tests/sim/focus.h"
 

@@ -75,7 +75,8 @@ static void ask(struct sim *sim, int i)
     const struct short_lease *lease = &node->keeper.short_lease;
     const struct short_request *request = &lease->request;
     int64_t id = node->requests.short_request = ++node->requests.last_id;
-    int64_t sender = i | request->ask << 8 | (int64_t)sim->host[i].epoch[PROC_SIDECAR] << 16;
+    int64_t sender =
+        i | (int64_t)request->ask << 8 | (int64_t)sim->host[i].epoch[PROC_SIDECAR] << 16;
     sim->counters.situation[SITUATION_SHORT_RETURNED] += request->ask == SHORT_RETURN;
     net_send(sim, i,
              &(struct event){ .fn = on_asked,

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "sidecar/core/lease/short_request.h"
+#include "cluster/short_request.h"
 #include "sidecar/core/view/view.h"
 
 /* Returns the number by which the leader knows this grantor. `seed` is random, and fixed for the

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "guard/halt.h"
-#include "sidecar/core/lease/short_request.h"
+#include "base/halt.h"
+#include "cluster/short_request.h"
 #include "sidecar/core/plan/txn.h"
 #include "sidecar/core/view/view.h"
 

@@ -107,12 +107,11 @@ bool await_replay_is_useful(const struct view *view, const char *successor)
 }
 
 /* The memory outlasts the plan, so that an interruption extends no limit. */
-void await_replay_update_memory(struct view *view, const struct run *run)
+void await_replay_update_memory(struct view *view, enum action running, const struct step *step)
 {
     struct replay_wait_memory *wait = &view->memory.replay_wait;
-    const struct step *step = run_current_step(run);
     if (step == NULL || step->kind != STEP_AWAIT_REPLAY) {
-        if (run_current_action(run) == ACT_HANDOVER)
+        if (running == ACT_HANDOVER)
             wait->refusable = false;
         if (request_has_changed(view) || !view_is_primary(view))
             *wait = (struct replay_wait_memory){ .request_revision = 0 };

@@ -4,6 +4,7 @@ import json
 import re
 
 import yaml
+
 from lab import backup
 from lab.cluster import wait_for
 from scenarios.backups import VOLUME, begin
@@ -107,8 +108,8 @@ def openapi(context):
     api.call(old, "POST", "/reload", None, 202)
     api.call(new, "POST", "/restart", {"schedule": later, "role": "replica", "timeout": "1min"}, 202)
     api.call(old, "POST", "/switchover", {"leader": old.name, "candidate": new.name, "scheduled_at": later}, 202)
-    wait_for("the schedules and the pending restart", lambda: all(
-        key in json.dumps(old.rest("/cluster")[1]) for key in ("scheduled_switchover", "scheduled_restart", "new_value")), 30)
+    for key in ("scheduled_switchover", "scheduled_restart", "pending_restart_reason"):
+        wait_for(key, lambda key=key: key in json.dumps(old.rest("/cluster")[1]), 30)
     api.read_all(*cluster.nodes)
     api.call(old, "DELETE", "/switchover", None, 200)
     api.call(new, "DELETE", "/restart", None, 200)
@@ -121,14 +122,15 @@ def openapi(context):
     api.call(old, "POST", "/pgvigil/accept-loss", None, 409)
     api.call(old, "POST", "/pgvigil/dismiss", {"member": new.name, "undo": False})
     api.call(new, "POST", "/pgvigil/accept", {"dead": []})
-    api.call(old, "POST", "/pgvigil/upgrade", {"to": 18, "max_pause": 30, "accept": [], "check": True, "programs": False})
+    api.call(old, "POST", "/pgvigil/upgrade", {"to": 18, "max_pause": 30, "check": True, "programs": False})
     api.call(old, "POST", "/pgvigil/restore", {"latest": True, "check": True})
     api.call(old, "POST", "/pgvigil/relocate", {"as": "moved", "check": True})
     api.call(old, "DELETE", "/pgvigil/members/nobody", None, 404)
     api.call(old, "GET", "/pgvigil/operations/unknown", None, 404)
 
     record = api.call(old, "POST", "/switchover?async=1", {"leader": old.name, "candidate": new.name}, 202)
-    wait_for("the switchover", lambda: api.call(new, "GET", f"/pgvigil/operations/{record['id']}")["outcome"] == "succeeded", 60)
+    url = f"/pgvigil/operations/{record['id']}"
+    wait_for("the switchover", lambda: api.call(new, "GET", url)["outcome"] == "succeeded", 60)
     cluster.wait_sync(standby=old)
     old.kill()
     wait_for("the warning", lambda: "warning" in new.rest("/patroni")[1]["pgvigil"], 60)

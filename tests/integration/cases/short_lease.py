@@ -100,7 +100,8 @@ class Session:
         wait_for(statement, lambda: self.last, 10)
 
     def _run(self, statement):
-        with contextlib.suppress(psycopg2.OperationalError, psycopg2.InterfaceError), self.connection.cursor() as cursor:
+        with (contextlib.suppress(psycopg2.OperationalError, psycopg2.InterfaceError),
+              self.connection.cursor() as cursor):
             while not self.ended.wait(0.01):
                 with contextlib.suppress(psycopg2.errors.QueryCanceled):
                     cursor.execute(statement)
@@ -109,7 +110,7 @@ class Session:
 
 
 def partition(context, sidecar_stops):
-    cluster, old, new = up(context, 2, **LEAST)
+    _, old, new = up(context, 2, **LEAST)
     both = SideBySide(context, old, new)
     sessions = {"read": Session(old, "select count(*) from pg_class"),
                 "canceled wait": Session(old, "insert into pinned values ('canceled', 0)", cancels=True)}
@@ -129,7 +130,7 @@ def partition(context, sidecar_stops):
     old.heal()
     assert context.settle() is new
     for name, session in sessions.items():
-        assert began < session.last < both.new.acks[0], f"the last {name} ended {session.last - began:.2f} s after the cut"
+        assert began < session.last < both.new.acks[0], f"{name} ended {session.last - began:.2f} s after the cut"
     return both.judge()
 
 
@@ -217,7 +218,7 @@ def harmless_faults(context):
         assert primary.postmaster() == postmaster and RELEASE not in standby.logs(), name
         halted += [name] * (primary.logs().count(HALT) > halts)
     assert context.settle() is primary
-    assert not {"the standby's sidecar stopped", "the standby's sidecar killed", "the witness lost"} & set(halted), halted
+    assert not {"the standby's sidecar stopped", "the standby's sidecar killed", "the witness lost"} & set(halted)
     return f"halted by: {', '.join(halted)}"
 
 
@@ -249,7 +250,8 @@ def ordinary_day(context):
     started, began = primary.sql("select pg_postmaster_start_time()"), now()
     for node in primary, standby:
         restart_sidecar(node)
-        wait_for("the next short lease", lambda n=node: primary.logs().count("short lease: granted") > (n is standby) + 1, 30, 0.2)
+        wait_for("the next short lease",
+                 lambda n=node: primary.logs().count("short lease: granted") > (n is standby) + 1, 30, 0.2)
     primary.ctl("pause", "--wait")
     wait_for("suspended fencing", lambda: "lifted" in cluster.key("pgvigil/release"), 20, 0.2)
     wait_short_lease(primary, 0)
@@ -320,7 +322,8 @@ def load(context):
     environment = {**os.environ, "PGHOST": primary.ip, "PGUSER": "postgres", "PGPASSWORD": PASSWORDS["postgres"]}
     subprocess.run([f"{BIN}/pgbench", "-iqs20"], env=environment, check=True, capture_output=True, timeout=600)
     ends, rounds, samples = now() + 3600, 0, []
-    with subprocess.Popen([f"{BIN}/pgbench", "-c8", "-R150", "-T4000"], env=environment, stdout=subprocess.DEVNULL) as bench:
+    with subprocess.Popen([f"{BIN}/pgbench", "-c8", "-R150", "-T4000"], env=environment,
+                          stdout=subprocess.DEVNULL) as bench:
         context.more.append(bench.kill)
         try:
             while now() < ends:

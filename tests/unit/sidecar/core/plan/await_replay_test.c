@@ -24,18 +24,23 @@ static void set_up(void)
     successor->replay_ms = 9000;
 }
 
+static void update_memory(void)
+{
+    await_replay_update_memory(&view, run_current_action(&run), run_current_step(&run));
+}
+
 /* Returns true if the handover waits. */
 static bool begin(void)
 {
     struct effects effects = { .cycle_now = false };
     run.running = false;
-    await_replay_update_memory(&view, &run);
+    update_memory();
     const struct decision decision = decide(&view);
     ck_assert_int_eq(decision.action, ACT_HANDOVER);
     run.plan = plan_for_decision(&view, &decision);
     run_begin(&run, &view, &effects);
     run_step_has_no_operation(&run, &effects);
-    await_replay_update_memory(&view, &run);
+    update_memory();
     return run_current_step(&run)->kind == STEP_AWAIT_REPLAY;
 }
 
@@ -50,10 +55,10 @@ static int64_t wait_ms(int64_t change_ms, int64_t limit_ms)
         view.guard.deadline.ms += TICK_MS;
         view_edit_peer(&view, "b")->progress_at = view.now;
         successor->replay_ms += change_ms;
-        await_replay_update_memory(&view, &run);
+        update_memory();
         run_advance(&run, &view, &effects);
     }
-    await_replay_update_memory(&view, &run);
+    update_memory();
     return ms;
 }
 

@@ -4,7 +4,7 @@
 #include <stdbool.h>
 
 #include "base/text.h"
-#include "sidecar/core/lease/short_request.h"
+#include "cluster/short_request.h"
 
 void short_request_write(struct text *to, const struct short_request *request);
 /* Returns false if the body is not such a request. */

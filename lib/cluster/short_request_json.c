@@ -1,4 +1,4 @@
-#include "sidecar/act/short_request_json.h"
+#include "cluster/short_request_json.h"
 
 #include "base/clean.h"
 #include "json/json.h"
