@@ -109,10 +109,10 @@ class PatroniNode(Node):
 class PatroniCluster(Cluster):
     """Patroni at its floor (ttl 20, loop_wait 1, retry_timeout 3), synchronous as ours is, on three etcd members."""
 
-    def __init__(self, name, lane, etcd_image):
-        super().__init__(name, lane, ttl=20, image=PATRONI_IMAGE)
+    def __init__(self, name, lane, etcd_image, data=2, dcs=None):
+        super().__init__(name, lane, ttl=20, image=PATRONI_IMAGE, dcs=dcs)
         self.image_of_etcd = etcd_image
-        self.nodes = [PatroniNode(self, f"n{n}", n, False) for n in (1, 2)]
+        self.nodes = [PatroniNode(self, f"n{n}", n, False) for n in range(1, data + 1)]
         self.voters = []
         self.etcds = Etcds(self)
 
@@ -120,7 +120,7 @@ class PatroniCluster(Cluster):
         super().make()
         self.etcds.start()
 
-    def config_of(self, node):
+    def default_config(self, node):
         def account(name):
             return {"username": name, "password": PASSWORDS[name]}
         return {
@@ -130,9 +130,9 @@ class PatroniCluster(Cluster):
             "etcd3": {"hosts": ",".join(self.etcds.hosts)},
             "bootstrap": {
                 "dcs": {"ttl": self.ttl, "loop_wait": 1, "retry_timeout": 3, "maximum_lag_on_failover": 1048576,
-                        "synchronous_mode": True, "primary_start_timeout": 0,
+                        "synchronous_mode": True, "primary_start_timeout": 0, **self.dcs,
                         "postgresql": {"use_pg_rewind": True, "use_slots": True,
-                                       "parameters": {"max_connections": 60}}},
+                                       "parameters": {"max_connections": 60}, **self.dcs.get("postgresql", {})}},
                 "initdb": [{"encoding": "UTF8"}, "data-checksums"],
             },
             "postgresql": {
