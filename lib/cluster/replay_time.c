@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-enum { SAMPLE_MS = 500, ESTIMATE_MAX_MS = 86400000 };
+enum { SAMPLE_MS = 500 };
+#define ESTIMATE_MAX_MS 86400000.0
 
 static void drop_first(struct replay_sample *samples, size_t *n, size_t dropped)
 {
