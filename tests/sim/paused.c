@@ -110,6 +110,7 @@ static void fail_over(struct sim *sim, int candidate)
 {
     say_line(sim, candidate, "administrator: failover");
     sim->paused.requested = SITUATION_PAUSED_FAILOVER;
+    sim->paused.failed_over = true;
     operator_failover(sim, NODE_NONE, candidate);
 }
 
@@ -150,7 +151,7 @@ static void ask_for_primary(struct sim *sim)
     }
     bool promotes = kv->leader.exists && pg_tree_alive(&sim->pg[kv->leader.owner]);
     if (!promotes && (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
-                      !round->restarts))
+                      !round->restarts || round->failed_over))
         fail_over(sim, candidate);
 }
 

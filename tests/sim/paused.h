@@ -14,6 +14,7 @@ struct paused_round {
     bool demotes, repository;
     bool returns_short;        /* the last leader's data returns without its last WAL */
     bool restarts;             /* the administrator prefers a restart of the last leader */
+    bool failed_over;          /* a failover has been requested, and is repeated if it fails */
     enum remote_answer remote; /* of the standby cluster's host; REMOTE_UNASKED: it has none */
     struct wal_place kept;     /* V4: no server accepts writes without this */
     int64_t next_request_us;
