@@ -47,7 +47,7 @@ static const struct option_use uses[] = {
     { "query", "--format FORMAT", "tsv (default), pretty, json or yaml" },
     { "query", "--delimiter TEXT", "the column separator of tsv" },
     { "query", "-w, --watch SECONDS",
-      "repeat at that interval, and choose the member anew each time; -W is every 2 seconds" },
+      "repeat at that interval, and choose the member again each time; -W is every 2 seconds" },
 
     { "doctor", "--timeout SECONDS", "the limit for each request; default 3" },
 
