@@ -1,6 +1,7 @@
 #include "sidecar/core/election/archive_need.h"
 
 #include "sidecar/core/election/takeover.h"
+#include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum { RESTORE_TIMEOUT_MS = 10000 };
@@ -17,6 +18,15 @@ bool archive_need_exists(const struct view *view)
     bool races = view->dcs.loaded && !view->dcs.leader_exists && view_standby_is_running(view);
     return (view->lease.owns_key || races) && view_needs_promotion(view) &&
            !archive_is_given_up(view) && !takeover_has_all_commits(view);
+}
+
+bool archive_need_has_later_timeline(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    uint32_t latest = history_latest_timeline(&view->dcs);
+    bool reads = pg->standby.archive && !pg->held && !view_standby_is_closed(view);
+    return reads && archive_need_exists(view) && history_own_latest_timeline(pg) < latest &&
+           view_own_position_in_history(view) < view->dcs.optime;
 }
 
 bool archive_need_blocks_promotion(const struct view *view)

@@ -110,8 +110,10 @@ bool takeover_has_all_commits(const struct view *view)
     const struct promotion_memory *memory = &view->memory.promotion;
     if (memory->cleared_for != 0)
         return memory->complete;
+    /* The memory lags by a cycle, in which a new request could already acquire the key. */
+    bool races = !view->dcs.leader_exists && !view->lease.owns_key;
     if (sync_mode_is_active(&view->dcs.sync))
-        return !memory->outside_sync;
+        return !memory->outside_sync && (!races || sync_guarantees_commits(view));
     bool handed_over = takeover_is_named(view) && !asks_for_failover(view) &&
                        !view->dcs.failover.scheduled && !memory->no_handover;
     return handed_over || takeover_is_of_intact_primary(view);

@@ -168,8 +168,8 @@ static enum await check_leader_checkpointed(const struct view *view, const struc
     return done_if(!leader->member.checkpoint_pending);
 }
 
-/* Returns AWAIT_FAILED if a running before_stop or pre_promote script must be aborted. */
-static enum await check_script_may_continue(const struct view *view, enum step_kind kind)
+/* Returns AWAIT_FAILED if before_stop, or a step that delays a promotion, must be aborted. */
+static enum await check_long_step_may_continue(const struct view *view, enum step_kind kind)
 {
     if (!view->guard.tree_alive || view->pg.state == PG_STOPPING)
         return AWAIT_FAILED;
@@ -337,9 +337,12 @@ enum await step_check_condition(const struct view *view, const struct step *step
         return check_upgrade_step(view, step->kind);
     case STEP_PAUSE_POOLERS:
         return check_poolers_paused(view, memory);
+    case STEP_READ_ARCHIVE:
+        return view->requests.accept_loss ? AWAIT_FAILED
+                                          : check_long_step_may_continue(view, step->kind);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
-        return check_script_may_continue(view, step->kind);
+        return check_long_step_may_continue(view, step->kind);
         STEPS_WITHOUT_CONDITION(STEP_CASE)
     case STEP_MAX:
         return AWAIT_YES;

@@ -363,6 +363,7 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
     if (role->cancel_blocking_queries) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");
         conf_add_setting(conf, "max_standby_streaming_delay", "0");
+        conf_add_setting(conf, "recovery_min_apply_delay", "0"); /* for STEP_READ_ARCHIVE */
     }
 }
 

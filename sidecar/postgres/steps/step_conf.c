@@ -418,7 +418,7 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
     if (op_fail_if_error(op, answer->code, answer->err))
         return;
     if (strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0 && !op->memory->wal_appended &&
-        !op->step.repeated) {
+        !op->step.more_wal) {
         op_done(op);
         return;
     }

@@ -9,7 +9,7 @@
 #include "sidecar/postgres/storage/archiver.h"
 #include "sidecar/postgres/unmanaged.h"
 
-op_fn pg_start_primary, pg_promote, pg_list_timelines;
+op_fn pg_start_primary, pg_promote, pg_list_timelines, pg_read_archive;
 op_fn pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover, pg_rewind,
     pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;

@@ -239,6 +239,7 @@ static const struct {
     [STEP_FETCH_WAL] = { .begin = fetch_wal, .writes = true },
     [STEP_CATCH_UP] = { .begin = catch_up, .writes = true },
     [STEP_PROMOTE] = { .begin = pg_promote },
+    [STEP_READ_ARCHIVE] = { .begin = pg_read_archive },
     [STEP_LIST_TIMELINES] = { .begin = pg_list_timelines },
     [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
     [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiting_commits },

@@ -249,6 +249,67 @@ def failover_reads_repository(context):
     assert not context.writer.missing(standby)
 
 
+def lose_primary_of_second_timeline(context, paused, **settings):
+    """Returns the standby, which was stopped on timeline 1. Only the repository has the commits since."""
+    cluster = with_backups(context)
+    primary, standby = roles(cluster)
+    hold_shared_volume(cluster)
+    standby.stop()
+    context.writer.wait_writes()
+    write_segments(primary, 20)  # fetching them outlasts the steps before a promotion
+    archive_all(primary)
+    primary.kill()  # after a clean stop, it would continue timeline 1
+    primary.start()
+    wait_for("timeline 2 in the repository", lambda: ledger(cluster)["timeline"] == 2
+             and not ledger(cluster)["history_pending"], 90, 0.3)
+    context.writer.wait_writes()
+    context.writer.stop()
+    archive_all(primary)
+    cluster.wait_published(primary.sql("select (pg_current_wal_flush_lsn() - '0/0')::bigint")[0][0])
+    for name, value in settings.items():
+        primary.ctl("edit-config", "--force", "-s", f"{name}={value}")
+    if paused:
+        primary.ctl("pause", "--wait")
+    primary.kill()
+    standby.start()
+    wait_for("the leader key to expire", lambda: not cluster.key("leader"), 60, 0.3)
+    return standby
+
+
+@case("failover-reads-later-timeline")
+def failover_reads_later_timeline(context):
+    """A member on timeline 1 replays timeline 2 from the repository without a request."""
+    standby = lose_primary_of_second_timeline(context, paused=False)
+    wait_for("every row", lambda: not context.writer.missing(standby), 90, 0.3)
+    standby.ctl("failover", "--candidate", standby.name, "--force")
+    assert timeline(standby) == 3 and not context.writer.missing(standby)
+
+
+def fail_over_in_pause(context, **settings):
+    """The member begins to read only after the request."""
+    standby = lose_primary_of_second_timeline(context, paused=True, **settings)
+    # A promotion that interrupts an attempt to connect would make recovery look for a timeline.
+    in_network_of(standby.container, "nft", "-f", "-", stdin=(
+        "add table inet cut\nadd chain inet cut out { type filter hook output priority 0; }\n"
+        "add rule inet cut out oifname != lo tcp dport 5432 reject with tcp reset\n"))
+    standby.ctl("restart", standby.name, "--force")
+    assert context.writer.missing(standby)
+    standby.ctl("failover", "--candidate", standby.name, "--force")
+    assert timeline(standby) == 3 and not context.writer.missing(standby)
+
+
+@case("failover-awaits-later-timeline")
+def failover_awaits_later_timeline(context):
+    """The promotion waits for timeline 2, also beyond primary_start_timeout."""
+    fail_over_in_pause(context, primary_start_timeout=1)
+
+
+@case("failover-awaits-later-timeline-delayed")
+def failover_awaits_later_timeline_delayed(context):
+    """It does not wait for recovery_min_apply_delay."""
+    fail_over_in_pause(context, **{"postgresql.recovery_conf.recovery_min_apply_delay": "1h"})
+
+
 @case("skipped-timeline-restored")
 def skipped_timeline(context):
     """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""

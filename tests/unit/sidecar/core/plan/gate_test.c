@@ -247,6 +247,38 @@ START_TEST(damage_that_the_leader_has_too_holds_nothing)
 }
 END_TEST
 
+static bool promotion_reads_archive(void)
+{
+    const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_ACQUIRE });
+    for (size_t i = 0; i < plan.n; i++)
+        if (plan.steps[i].kind == STEP_READ_ARCHIVE) {
+            ck_assert_int_eq(plan.steps[1].kind, STEP_LIST_TIMELINES);
+            ck_assert_int_eq(plan.steps[i - 1].kind, STEP_END_REPLAY_BLOCKERS);
+            ck_assert_int_eq(plan.steps[i + 1].kind, STEP_GUARD_DEADLINE);
+            return true;
+        }
+    return false;
+}
+
+START_TEST(only_a_member_that_may_lack_a_timeline_waits_for_the_archive)
+{
+    view_of_leaderless(&view);
+    view.pg.standby.archive = view.memory.promotion.outside_sync = true;
+    view.dcs.optime = view.pg.position + 2;
+    ck_assert(!promotion_reads_archive());
+    view.dcs.history_end = (struct timeline_entry){ view.pg.timeline.tli, view.pg.position + 1 };
+    ck_assert(promotion_reads_archive());
+    if (_i == 0)
+        view.memory.promotion.outside_sync = false;
+    view.pg.standby.archive = _i != 1;
+    view.pg.held = _i == 2;
+    view.requests.accept_loss = _i == 3;
+    if (_i == 4)
+        view.dcs.optime = view.pg.position;
+    ck_assert(!promotion_reads_archive());
+}
+END_TEST
+
 START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
 {
     view_of_standby(&view);
@@ -428,6 +460,7 @@ int main(void)
     tcase_add_test(tests, a_damaged_leader_replaces_no_data);
     tcase_add_test(tests, a_handover_needs_its_successor_and_fencing_nothing);
     tcase_add_test(tests, damage_that_the_leader_has_too_holds_nothing);
+    tcase_add_loop_test(tests, only_a_member_that_may_lack_a_timeline_waits_for_the_archive, 0, 5);
     tcase_add_test(tests, only_a_cold_start_asks_the_archive_for_timelines);
     tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
     tcase_add_loop_test(tests, a_reinit_ends_when_its_data_or_source_changes, 0, 4);

@@ -139,6 +139,20 @@ START_TEST(a_later_timeline_is_read_without_a_request)
 }
 END_TEST
 
+/* A member of /sync has returned with an older volume. */
+START_TEST(the_first_cycle_with_a_request_enables_the_repository)
+{
+    view_of_leaderless(&view);
+    facts.has_repository = view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    view.dcs.optime = view.dcs.confirmed_lsn = view.pg.position + 1;
+    ck_assert(!after(1).fetching);
+    view.dcs.failover.exists = true;
+    copy_member_name(view.dcs.failover.candidate, view.self);
+    ck_assert(after(1).fetching && view.pg.standby.archive_skipped);
+}
+END_TEST
+
 START_TEST(an_exit_without_the_command_clears_it)
 {
     exit_is_fatal();
@@ -173,6 +187,7 @@ int main(void)
     tcase_add_test(tests, a_candidate_that_streams_reads_the_repository_while_it_is_behind);
     tcase_add_loop_test(tests, a_member_that_needs_a_request_reads_the_repository_only_then, 0, 2);
     tcase_add_test(tests, a_later_timeline_is_read_without_a_request);
+    tcase_add_test(tests, the_first_cycle_with_a_request_enables_the_repository);
     tcase_add_test(tests, an_exit_without_the_command_clears_it);
     tcase_add_test(tests, recovery_learns_only_of_timelines_that_this_cluster_archived);
     suite_add_tcase(suite, tests);
