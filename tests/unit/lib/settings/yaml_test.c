@@ -185,7 +185,7 @@ START_TEST(floods_are_refused_at_once)
     struct text yaml = text_new(LIMIT_FILE);
     text_add(&yaml, floods[_i].start);
     for (int i = 0; i < 100000; i++)
-        text_add(&yaml, floods[_i].more_wal);
+        text_add(&yaml, floods[_i].repeated);
     ck_assert_int_eq(yaml_parse(text_str(&yaml), yaml.len, "f", &tree, &err), ERR_LIMIT);
     text_done(&yaml);
 }
