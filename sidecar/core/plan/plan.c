@@ -49,8 +49,7 @@ static void plan_promote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
-    bool lacks_timeline = archive_need_has_later_timeline(view);
-    if (lacks_timeline || gate_asks_archive(view))
+    if (gate_asks_archive(view))
         add_optional_step(plan, STEP_LIST_TIMELINES, READ_ARCHIVE_MS);
     /* The script runs first: the lease and the guard's deadline are checked after it (L4), and
      * /sync is still untouched if it fails (S4). */
@@ -58,11 +57,13 @@ static void plan_promote(struct plan_builder *plan)
         add_step(plan, STEP_PRE_PROMOTE, PRE_PROMOTE_MS);
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     bool closed = view_standby_is_closed(view);
+    bool lacks_timeline = archive_need_has_later_timeline(view);
+    if (lacks_timeline)
+        add_step(plan, STEP_FOLLOW, QUICK_MS)->more_wal = true;
     add_optional_step(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS)->more_wal =
         lacks_timeline || view->lease.owns_key || strcmp(view->dcs.holder.name, view->self) == 0;
     if (lacks_timeline) {
-        add_step(plan, STEP_READ_ARCHIVE, READ_ARCHIVE_MS)->timeline =
-            history_latest_timeline(&view->dcs);
+        add_step(plan, STEP_READ_ARCHIVE, UNBOUNDED);
         add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     }
     /* A member lacks the confirmed position here only after an accepted loss. The position is then

@@ -84,7 +84,7 @@
     X(READ_WAL, "read local WAL") /* from the latest checkpoint to the confirmed position */       \
     /* fails with ERR_CONFLICT if the archive has WAL from after the shutdown checkpoint (V2) */   \
     X(CHECK_ARCHIVE, "check the archive")                                                          \
-    /* waits until recovery has found the latest archived timeline up to step.timeline (I2) */     \
+    /* waits until recovery has no more WAL, on any timeline (I2) */                               \
     X(READ_ARCHIVE, "replay the archive")                                                          \
     X(LIST_TIMELINES, "list archived timelines") /* before the promotion chooses one (V3) */       \
     /* puts the later histories in a standby cluster's archive into pg_wal */                      \
@@ -159,7 +159,7 @@ struct step {
      * as it is, and the race follows the rules for a lost leader. */
     bool needs_clean_stop;
     /* END_REPLAY_BLOCKERS: more WAL than was received may follow, from the archive or from an
-     * earlier attempt to promote (W1). */
+     * earlier attempt to promote (W1). FOLLOW: prepare STEP_READ_ARCHIVE. */
     bool more_wal;
     bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
@@ -170,7 +170,7 @@ struct step {
     /* CHECK_WAL_PAST_FORK: where the leader's timeline forked. CATCH_UP: the source's position. */
     lsn_t lsn;
     /* REACH_LEADER: fails if the leader is on another one. ARCHIVE_WAL: the leader's history has no
-     * later one of this member; 0: any. READ_ARCHIVE: the cluster's latest. */
+     * later one of this member. 0: any. */
     uint32_t timeline;
     char name[LIMIT_NAME];
     enum sync_names_kind sync_names; /* SET_SYNC_NAMES, AWAIT_SYNC_NAMES, START_PRIMARY */

@@ -352,18 +352,20 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
         conf_add_setting(conf, "hot_standby_feedback", "on");
     if (input->slot_sync && slot[0] != '\0' && input->server_version >= 170000)
         conf_add_setting(conf, "sync_replication_slots", "on");
-    /* The probe detects the end of WAL (S9) while recovery waits between two attempts to fetch
+    /* The end of WAL (S9, I2) is detected while recovery waits between two attempts to fetch
      * more. PostgreSQL skips that wait if restore_command alone takes longer than the interval. A
      * reload or promotion ends the wait. */
-    if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
+    if (role->reads_to_end ||
+        (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM))
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
+    if (role->reads_to_end) /* the promotion ignores it too */
+        conf_add_setting(conf, "recovery_min_apply_delay", "0");
     override_restore_command(conf, input);
     if (leaves_restart_to_sidecar(input))
         conf_add_setting(conf, "restart_after_crash", "off");
     if (role->cancel_blocking_queries) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");
         conf_add_setting(conf, "max_standby_streaming_delay", "0");
-        conf_add_setting(conf, "recovery_min_apply_delay", "0"); /* for STEP_READ_ARCHIVE */
     }
 }
 

@@ -18,6 +18,7 @@ struct conf_role {
     char upstream_host[LIMIT_URL];
     int upstream_port;
     bool without_slot;    /* the upstream is a standby that this successor catches up with (W5) */
+    bool reads_to_end;    /* this successor waits for the end of the archive (STEP_READ_ARCHIVE) */
     bool without_archive; /* only while the files are written for a start (W3) */
     enum sync_names_kind sync_names; /* see conf_sync_names_kind */
     struct names sync_names_list;

@@ -238,8 +238,9 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     pg->standby.own_sync_names = !view->policy.sync_on && watch_names_standbys(conf);
     pg->standby.archive_due = conf->archive_due;
-    if (conf->role.without_slot && !view->lease.owns_key) { /* the promotion was abandoned */
-        conf->role.without_slot = false;
+    bool for_promotion = conf->role.without_slot || conf->role.reads_to_end;
+    if (for_promotion && !view->lease.owns_key) { /* it was abandoned */
+        conf->role.without_slot = conf->role.reads_to_end = false;
         conf_compare_with_disk(conf);
     }
     upstream_address_resolve_members(conf->upstream_address, view);

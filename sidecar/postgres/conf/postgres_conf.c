@@ -305,7 +305,7 @@ void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery)
     if (!role->standby) {
         role->upstream[0] = '\0';
         role->upstream_host[0] = '\0';
-        role->cancel_blocking_queries = false;
+        role->cancel_blocking_queries = role->reads_to_end = false;
         role->held_on = 0;
     }
     role_changed(conf);

@@ -399,6 +399,7 @@ void pg_follow_upstream(struct pg_op *op, struct upstream *upstream)
     memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));
     role.upstream_port = op->port;
     role.without_slot = op->step.kind == STEP_CATCH_UP;
+    role.reads_to_end = op->step.more_wal;
     role.cancel_blocking_queries = false;
     role.sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
     conf_set_role(op->conf, &role);

@@ -310,6 +310,27 @@ def failover_awaits_later_timeline_delayed(context):
     fail_over_in_pause(context, **{"postgresql.recovery_conf.recovery_min_apply_delay": "1h"})
 
 
+@case("failover-without-later-timeline")
+def failover_without_later_timeline(context):
+    """A slow archive that lacks timeline 2 does not hold the promotion, and neither does a silent upstream."""
+    cluster = context.up(dcs={"postgresql": {"recovery_conf": {"restore_command": "sleep 0.5; false"}}})
+    primary, standby = roles(cluster)
+    context.load().wait_writes()
+    context.writer.stop()
+    standby.stop()
+    primary.kill()
+    primary.start()
+    wait_for("timeline 2", lambda: cluster.key("history") and timeline(primary) == 2, 90, 0.3)
+    primary.sql("create table lost as select 1", timeout=60)
+    cluster.wait_published(primary.sql("select (pg_current_wal_flush_lsn() - '0/0')::bigint")[0][0])
+    primary.kill()
+    standby.start()
+    wait_alarm(standby, "no-primary", "pgvigilctl failover")
+    standby.ctl("failover", "--candidate", standby.name, "--force")
+    assert timeline(standby) == 3 and "replay the archive" in standby.logs()
+    assert not context.writer.missing(standby)
+
+
 @case("skipped-timeline-restored")
 def skipped_timeline(context):
     """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""

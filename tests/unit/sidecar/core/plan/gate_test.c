@@ -252,7 +252,7 @@ static bool promotion_reads_archive(void)
     const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_ACQUIRE });
     for (size_t i = 0; i < plan.n; i++)
         if (plan.steps[i].kind == STEP_READ_ARCHIVE) {
-            ck_assert_int_eq(plan.steps[1].kind, STEP_LIST_TIMELINES);
+            ck_assert(plan.steps[i - 2].kind == STEP_FOLLOW && plan.steps[i - 2].name[0] == '\0');
             ck_assert_int_eq(plan.steps[i - 1].kind, STEP_END_REPLAY_BLOCKERS);
             ck_assert_int_eq(plan.steps[i + 1].kind, STEP_GUARD_DEADLINE);
             return true;

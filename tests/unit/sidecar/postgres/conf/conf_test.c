@@ -156,6 +156,7 @@ START_TEST(test_end_blockers)
     render(&role, &files);
     ck_assert_ptr_nonnull(strstr(files.conf, "max_standby_streaming_delay = '0'"));
     ck_assert_ptr_nonnull(strstr(files.conf, "max_standby_archive_delay = '0'"));
+    ck_assert_ptr_null(strstr(files.conf, "recovery_min_apply_delay"));
     conf_files_done(&files);
 }
 END_TEST
