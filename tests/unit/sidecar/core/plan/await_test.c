@@ -41,6 +41,7 @@ static bool only_operates(enum step_kind kind)
         STEP_AWAIT_CHECKPOINT,
         STEP_AWAIT_REPLAY,
         STEP_PAUSE_POOLERS,
+        STEP_READ_ARCHIVE,
         STEP_PRE_PROMOTE,
         STEP_BEFORE_STOP,
         STEP_PG_UPGRADE,
@@ -60,6 +61,16 @@ START_TEST(operations)
     for (int kind = 0; kind <= STEP_MAX; kind++)
         if (only_operates((enum step_kind)kind))
             ck_assert_int_eq(ask(&view, (enum step_kind)kind), AWAIT_YES);
+}
+END_TEST
+
+START_TEST(an_accepted_loss_ends_the_wait_for_the_archive)
+{
+    struct view view;
+    view_of_leader(&view);
+    ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_YES);
+    view.requests.accept_loss = true;
+    ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_FAILED);
 }
 END_TEST
 
@@ -406,6 +417,7 @@ int main(void)
     Suite *suite = suite_create("core/await");
     TCase *tests = tcase_create("await");
     tcase_add_test(tests, operations);
+    tcase_add_test(tests, an_accepted_loss_ends_the_wait_for_the_archive);
     tcase_add_test(tests, unknown_kind);
     tcase_add_test(tests, data);
     tcase_add_loop_test(tests, guard_deadline, 0, 6);

@@ -40,6 +40,11 @@ static void vary(struct view *view, int bits)
     view->pg.state = bits & 2048 ? PG_STARTING : PG_UP;
     view->dcs.confirmed_exists = bits & 4096; /* nowhere near */
     view->dcs.confirmed_lsn = view->pg.position + 1;
+    if ((bits & 4096) && (bits & 1024)) { /* the archive may have a later timeline */
+        view->pg.standby.archive = true;
+        view->dcs.timeline = view->pg.timeline.tli + 1;
+        view->dcs.optime = view->pg.position + 1;
+    }
     if (bits & 64) { /* a crashed former primary, and a standby that replays slowly */
         view->lease.owns_key = view->pg.down.clean_stop = false;
         view->pg.down.was_primary = view->pg.held = true;
@@ -101,7 +106,8 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
         bool as_long_as_data = step->kind == STEP_BASE_BACKUP || step->kind == STEP_REWIND ||
                                step->kind == STEP_ARCHIVE_WAL || step->kind == STEP_SET_ASIDE ||
                                step->kind == STEP_REMOVE_DATA || step->kind == STEP_RECOVER ||
-                               step->kind == STEP_RESTORE || of_user || recovers;
+                               step->kind == STEP_RESTORE || step->kind == STEP_READ_ARCHIVE ||
+                               of_user || recovers;
         if (as_long_as_data != (step->deadline_ms == 0) || step->deadline_ms < 0)
             ck_abort_msg("%s: deadline of %d ms", step_name(step->kind), (int)step->deadline_ms);
     }
