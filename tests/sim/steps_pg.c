@@ -594,7 +594,7 @@ static const struct {
     [STEP_REJECT_HISTORY] = { change_histories, 2, 20 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_CHECK_ARCHIVE] = { nothing, 1, 500 },
-    [STEP_READ_ARCHIVE] = { nothing, 1, 10000 },
+    [STEP_READ_ARCHIVE] = { nothing, 300, 3000 },
     [STEP_LIST_TIMELINES] = { nothing, 1, 4000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_BYPASS_ARCHIVE] = { bypass_archive, 0, 1 },
