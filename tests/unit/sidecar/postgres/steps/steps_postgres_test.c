@@ -403,7 +403,7 @@ static void take_over(const char *settings)
 
 static lsn_t whole_to(struct pg_node *node, lsn_t confirmed)
 {
-    const struct step step = { .kind = STEP_READ_WAL };
+    const struct step step = { .kind = STEP_READ_WAL, .lsn = confirmed };
     look(node);
     node->view.dcs.confirmed_lsn = confirmed;
     ck_assert_msg(pg_node_step(node, &step) == ERR_OK, "read WAL: %s", node->err.text);
