@@ -31,6 +31,8 @@ BUILD   ?= build
 PLAIN_BUILD := $(BUILD)
 PREFIX  ?= /usr/local
 MUSL_CC ?= musl-gcc
+# What musl-gcc calls. Its own default is the distribution's compiler, which may be older than the one in PATH.
+export REALGCC ?= gcc
 # Empty where there is none.
 CCACHE  := $(shell command -v ccache)
 
@@ -94,7 +96,9 @@ PACKAGE_LIBS   := $(shell pkg-config --libs $(PACKAGES) 2>/dev/null) -lresolv
 
 DEFINES  := -D_GNU_SOURCE -DPGVIGIL_VERSION='"$(VERSION)"'
 INCLUDES := -Iinclude -I.
-STANDARD := -std=gnu17
+STANDARD := -std=gnu23
+# From GCC 15 on, {0} would otherwise clear only the first member of a union, and no padding.
+STANDARD += $(shell $(CC) -fzero-init-padding-bits=all -fsyntax-only -x c /dev/null 2>/dev/null && echo -fzero-init-padding-bits=all)
 HARDEN   := -fstack-protector-strong -fPIE
 
 OPTIMIZE := -O2 -g
@@ -332,6 +336,9 @@ MISSING := $(shell for program in $(CC) $(firstword $(MUSL_CC)) pkg-config; do c
 	for package in $(PACKAGES); do pkg-config --exists $$package 2>/dev/null || echo $$package; done)
 ifneq ($(MISSING),)
 $(error missing build dependencies: $(MISSING). On Debian 12 or 13, run: apt-get install $(DEBIAN_PACKAGES))
+endif
+ifeq ($(shell $(CC) $(STANDARD) -fsyntax-only -x c /dev/null 2>/dev/null && echo yes),)
+$(error $(CC) does not support C23. Put GCC 14 or later first in PATH, or build in a container with "make deb" or "make images")
 endif
 ifneq ($(file <$(FLAGS_STAMP)),$(strip $(FLAGS_NOW)))
 $(shell mkdir -p $(BUILD))

@@ -1,7 +1,6 @@
 #pragma once
 /* Turns the output of pgBackRest into the status of pgvigil-backup, and the facts for backup/core. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "backup/core/keep.h"

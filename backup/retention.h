@@ -2,7 +2,6 @@
 /* Reads the retention from `pgbackrest help`. A configuration can set it for one command only, and
  * a separate expire must remove what the backup command would have. Also plans the expiry around a
  * backup that has to stay. */
-#include <stdbool.h>
 
 #include "pgbackrest/stanza.h"
 #include "program/subprocess.h"

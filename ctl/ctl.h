@@ -2,7 +2,6 @@
 /* pgvigilctl, the administrator's command-line client. Each subcommand is a function that receives
  * the parsed arguments. The program is interactive, so its requests block. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

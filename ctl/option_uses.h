@@ -1,7 +1,6 @@
 #pragma once
 /* Which subcommands accept each option, and what it means there. --help, the manual pages, shell
  * completion and docs/reference/cli.md are generated from this table. */
-#include <stdbool.h>
 #include <stddef.h>
 
 struct option_use {

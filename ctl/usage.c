@@ -198,7 +198,7 @@ enum {
     POSITIONAL = 1,   /* getopt_long's result for an argument that is not an option */
     FIRST_LONG = 256, /* its result for a long option is this plus the index in the table */
 };
-_Static_assert((int)N_OPTIONS <= CTL_OPTIONS_MAX, "ctl_args.given has an entry for each option");
+static_assert((int)N_OPTIONS <= CTL_OPTIONS_MAX, "ctl_args.given has an entry for each option");
 
 static const struct ctl_option *option_named(const char *name)
 {

@@ -2,7 +2,6 @@
 /* Manages the guard's single child and all its descendants, called its tree (G1, G3). The guard is
  * a child subreaper, so orphaned descendants become its own children. ECHILD from wait() therefore
  * proves that the whole tree is gone. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,7 @@ const char *deadline_verdict_text(enum deadline_verdict verdict)
 #define DEADLINE_TEXT(name, text) [DEADLINE_##name] = (text),
     static const char *const texts[] = { DEADLINE_VERDICTS(DEADLINE_TEXT) };
 #undef DEADLINE_TEXT
-    _Static_assert(sizeof(texts) / sizeof(texts[0]) == DEADLINE_MAX, "one text per verdict");
+    static_assert(sizeof(texts) / sizeof(texts[0]) == DEADLINE_MAX, "one text per verdict");
     return verdict < DEADLINE_MAX ? texts[verdict] : "?";
 }
 

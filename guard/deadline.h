@@ -8,7 +8,6 @@
  * suspension (L8). If it passes while a child exists, that is final until the tree is gone. Every
  * function that takes `now` checks for expiry first, so a delayed message cannot revive an expired
  * deadline. */
-#include <stdbool.h>
 
 #include "base/halt.h"
 #include "base/instant.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Combines the environment of a request with the guard's own, as env_filter.h describes. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "guard/proto.h"

@@ -4,7 +4,6 @@
  * A killed process first unmaps its memory, which takes tens of milliseconds for each backend of a
  * server with large shared buffers. The kernel marks it as exiting before that, once it can no
  * longer return to user space. */
-#include <stdbool.h>
 
 /* Returns true only if /proc shows that every descendant of this process is exiting. The caller
  * must be a child subreaper, and must call from the thread that reaps. */

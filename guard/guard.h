@@ -3,7 +3,6 @@
  * depending on any other process (L3). It runs one poll loop, checks the clock before it reads any
  * message, and allocates no memory. It also reports when all processes are gone (G1), handles stop
  * signals (G2), locks the data directory (G3) and drives the watchdog (G4). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "guard/child.h"

@@ -6,7 +6,6 @@
  * LOG_BLOCKED_MS, or needs more than LOG_SLOW_MS for a full queue, is blocked. Lines that do not fit
  * into the queue are then dropped and counted, because a server that cannot log cannot be promoted
  * or commit. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,14 +22,14 @@ struct job {
     int fd;
     char data_dir[LIMIT_PATH];
 };
-_Static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
+static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
 
 /* `failure.child` is 0 unless a job has ended. */
 struct result {
     struct log_state state;
     struct proto_failure failure;
 };
-_Static_assert(sizeof(struct result) <= PIPE_BUF, "a result is written atomically");
+static_assert(sizeof(struct result) <= PIPE_BUF, "a result is written atomically");
 
 static void send_result(struct log_relay *relay, struct result *result)
 {

@@ -4,7 +4,6 @@
  * Other threads do the copying, because writing a log can block and fencing must not (L3, G1). They
  * share no lock with the main thread: jobs and results pass through pipes. Nothing is stored on
  * disk, so a full volume does not lose the message. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "guard/log_queue.h"

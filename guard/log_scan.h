@@ -1,7 +1,6 @@
 #pragma once
 /* Finds the message in a server log that explains why the postmaster exited. Reads the stderr,
  * csvlog and jsonlog formats. No I/O, no allocation. A zeroed struct is an empty scan. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "guard/proto.h"

@@ -157,7 +157,7 @@ bool os_list_directory(const char *path, os_entry_fn *visit, void *arg)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return false;
-    _Alignas(struct os_dirent) char batch[BATCH];
+    alignas(struct os_dirent) char batch[BATCH];
     long got = 0;
     while ((got = syscall(SYS_getdents64, fd, batch, sizeof(batch))) > 0) {
         const struct os_dirent *entry = NULL;

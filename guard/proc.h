@@ -2,7 +2,6 @@
 /* Finds and kills processes by their ancestry in /proc. Nothing is allocated or cached: each
  * process is killed as soon as it is identified. A pass can miss processes that are forked
  * meanwhile, so callers repeat it until wait() reports ECHILD (G1). */
-#include <stdbool.h>
 
 /* Returns false if /proc belongs to another PID namespace, whose PIDs are not valid for kill(). */
 bool proc_in_own_pid_namespace(void);

@@ -2,7 +2,6 @@
 /* The guard's socket. One sidecar is connected at a time, and a second one fences the first (L7).
  * This module handles the handshake and transports frames, but does not interpret requests. It
  * queues at most one frame of each kind, and reads no further request while a reply is unsent. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -31,7 +31,7 @@ static bool spawn_redirect_stdio(const struct spawn *spawn)
 }
 
 /* Runs between fork and exec, so it may use only async-signal-safe calls. */
-static _Noreturn void spawn_child(const struct spawn *spawn, pid_t parent, int result_fd)
+[[noreturn]] static void spawn_child(const struct spawn *spawn, pid_t parent, int result_fd)
 {
     spawn_reset_signals();
     if (spawn->own_session)

@@ -1,7 +1,6 @@
 #pragma once
 /* Forks and executes a program with default signal dispositions. The result of exec arrives later
  * through a pipe, because a program file on a stalled disk must not delay fencing. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -5,7 +5,6 @@
  * s, or only min(10 s, half) of the grace period remains, it requests a fast shutdown itself, and
  * kills the child before the grace period ends. etcd's guard waits until PostgreSQL has been handed
  * over, or stops at once if no sidecar is connected. */
-#include <stdbool.h>
 
 #include "base/instant.h"
 

@@ -2,7 +2,6 @@
 /* Runs a one-shot tool such as pg_basebackup or pg_rewind for the sidecar, in PostgreSQL's image
  * (PROTO_RUN). Output is read one chunk at a time, and only after the previous chunk has been sent
  * to the sidecar. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

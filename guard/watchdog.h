@@ -2,7 +2,6 @@
 /* Keeps the watchdog device armed while a process under a fencing deadline can run code (G4). The
  * device is pinged only on a request from the sidecar, and only if it then expires before the lease
  * does. A zeroed struct means "off". */
-#include <stdbool.h>
 
 #include "base/instant.h"
 #include "guard/deadline.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* The Linux watchdog API, or the byte protocol of Patroni's `testing` driver on a FIFO. Nothing
  * here blocks. Functions set errno on failure. */
-#include <stdbool.h>
 
 struct watchdog_device {
     bool open;

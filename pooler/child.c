@@ -59,7 +59,7 @@ static bool is_supervised(void)
 
 /* Executes PgBouncer in the forked process. Unless pgvigil-guard supervises the agent, PgBouncer
  * dies with it, because no new agent would end a PAUSE (P2). */
-static _Noreturn void exec_pgbouncer(const char *bin, const char *ini, bool supervised)
+[[noreturn]] static void exec_pgbouncer(const char *bin, const char *ini, bool supervised)
 {
     struct rlimit files;
     if (!supervised)

@@ -3,7 +3,6 @@
  * PgBouncer's own user without a password. Rows are delivered singly, so memory does not grow with
  * the number of clients. */
 #include <libpq-fe.h>
-#include <stdbool.h>
 
 #include "loop/loop.h"
 

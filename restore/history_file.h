@@ -1,6 +1,5 @@
 #pragma once
 /* Corrects the text of a timeline history file. Does no I/O. */
-#include <stdbool.h>
 
 #include "base/text.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The command line of pgvigil-restore. Strings point into argv, and are NULL if absent. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

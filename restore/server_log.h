@@ -1,6 +1,5 @@
 #pragma once
 /* Parses a recovering server's log, which must be in English and use SERVER_LOG_PREFIX. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/limits.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The recovery target and its parser. Does no I/O. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

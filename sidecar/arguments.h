@@ -1,7 +1,6 @@
 #pragma once
 /* The command line of pgvigil-sidecar. It is parsed in a file of its own, because <getopt.h> and
  * settings/option.h both define struct option. */
-#include <stdbool.h>
 
 /* The values are also what getopt_long returns; it reports an unknown option as '?'. */
 enum arg_mode {

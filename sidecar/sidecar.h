@@ -2,7 +2,6 @@
 /* The sidecar and its cycle of observe, decide, publish, plan and act (docs/internals/design.md).
  * It is one process with one event loop. A witness has no PostgreSQL: it keeps a lease, reports the
  * cluster's state, and manages its etcd member. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "loop/loop.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The command line of pgvigil-upgrade. The strings point into argv. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Schedules in the five-field syntax of crontab(5), in UTC. Times are seconds since 1970. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #define CRON_NEVER INT64_MAX

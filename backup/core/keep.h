@@ -1,6 +1,5 @@
 #pragma once
 /* Decides which backups stay, whatever the retention says. No I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* The controller's configuration: its environment (docs/internals/controller.md), checked once at
  * start. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/log.h"

@@ -2,7 +2,6 @@
 /* Decides whether the chart's values may change the site's role, which is either that of a primary
  * cluster or that of a standby cluster. An administrator can change it too, with pgvigilctl, so the
  * controller compares the values and /config with what it has applied before. No I/O. */
-#include <stdbool.h>
 
 /* What the values say. */
 enum site_wish {

@@ -1,7 +1,6 @@
 #pragma once
 /* Decides whether the chart's tls.mode can be applied to the running cluster. Helm cannot always
  * tell, so the controller checks before it changes a setting or replaces a pod. No I/O. */
-#include <stdbool.h>
 
 #include "cluster/tls.h"
 

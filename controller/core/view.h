@@ -1,7 +1,6 @@
 #pragma once
 /* The input of the controller's decisions: snapshots of the pods from the Kubernetes API and of the
  * cluster state from etcd. Plain data, without pointers to live objects. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

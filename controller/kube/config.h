@@ -2,7 +2,6 @@
 /* Loads the Kubernetes API address and credentials, from the service account inside a cluster or
  * from a kubeconfig outside. Reading the files blocks, so reloads of rotated tokens and CAs run in
  * the thread pool. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

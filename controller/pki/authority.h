@@ -7,7 +7,6 @@
  *
  * The age of the pods matters because etcd reads the bundle only at startup. PostgreSQL clients
  * that verify the server have the sixth in between to fetch the new bundle. */
-#include <stdbool.h>
 
 #include "base/instant.h"
 #include "base/text.h"

@@ -2,7 +2,6 @@
 /* Chooses the first leader of a copied cluster (E7). Volumes are copied at different moments, so
  * neither the former roles nor /sync show which has the most WAL. Each member replays its WAL to the
  * end, and cannot become leader until it is accepted (S6). */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,5 @@
 #include "ctl/core/row_versions.h"
 
-#include <stdbool.h>
-
 /* Advances `at`, so the hashes must be asked for in ascending order. */
 static bool seek(struct row_versions versions, size_t *at, int64_t hash)
 {

@@ -2,7 +2,6 @@
 /* Sizes the statements of a table scan by their duration. One page can point to gigabytes of TOAST
  * values, so the unit is a slot: a page's number times PAGE_SLOTS, plus an item's number. A page's
  * last slot stands for all further items. No I/O. */
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

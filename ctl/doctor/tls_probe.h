@@ -1,7 +1,6 @@
 #pragma once
 /* The validity period of the certificates that a server presents or a file holds. Nothing is
  * verified, and nothing but the TLS handshake is sent. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

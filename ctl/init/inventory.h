@@ -3,7 +3,6 @@
  * etcd votes. Every name and host in an inventory has been checked, so it is safe as a file name,
  * in a URL, in a certificate and in a shell command. No I/O. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -25,7 +25,7 @@ static inline void clean_close(const int *fd)
 /* Transfers ownership: returns the pointer and sets the variable to NULL. */
 #define take(pointer)                                                                              \
     ({                                                                                             \
-        __typeof__(pointer) taken_ = (pointer);                                                    \
+        typeof(pointer) taken_ = (pointer);                                                        \
         (pointer) = NULL;                                                                          \
         taken_;                                                                                    \
     })

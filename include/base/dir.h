@@ -13,11 +13,9 @@ void dir_done(struct dir *dir);
 #define auto_dir __attribute__((cleanup(dir_done)))
 
 /* `dir` must be zeroed or a former listing. After an error (ERR_SYSTEM or ERR_LIMIT) it has no names. */
-enum err_code dir_list(const char *path, struct dir *dir, struct err *err)
-    __attribute__((warn_unused_result));
+[[nodiscard]] enum err_code dir_list(const char *path, struct dir *dir, struct err *err);
 /* The same, but a directory that certainly does not exist has no names. */
-enum err_code dir_list_if_exists(const char *path, struct dir *dir, struct err *err)
-    __attribute__((warn_unused_result));
+[[nodiscard]] enum err_code dir_list_if_exists(const char *path, struct dir *dir, struct err *err);
 
 /* The next name other than "." and "..", in no particular order; NULL at the end. */
 const char *dir_next(struct dir *dir);

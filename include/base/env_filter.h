@@ -1,6 +1,5 @@
 #pragma once
 /* Which environment variables PostgreSQL and its tools inherit. Used by guard and sidecar. */
-#include <stdbool.h>
 #include <string.h>
 
 /* In the environment of a start or run request to the guard, one of these entries is replaced by

@@ -1,7 +1,6 @@
 #pragma once
 /* File and directory operations. They may block on the disk, so call them only at startup, during a
  * reload, or in the thread pool (loop_work). */
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/err.h"

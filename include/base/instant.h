@@ -4,7 +4,6 @@
  * struct mono is CLOCK_BOOTTIME in milliseconds, which all containers of a node share. It is used
  * for every deadline and duration. struct wall is milliseconds since 1970 UTC, the time that users
  * see. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct mono {

@@ -21,8 +21,8 @@ void named_sort(void *items, size_t n, size_t size);
 
 /* Returns the item with this name, or NULL. */
 #define named_find(items, n, name)                                                                 \
-    ((__typeof__(&(items)[0]))named_search((items), (n), sizeof(*(items)), (name)))
+    ((typeof(&(items)[0]))named_search((items), (n), sizeof(*(items)), (name)))
 /* Finds or inserts the item with this name, which must fit. A new item is otherwise zeroed. */
 #define named_add(items, n, capacity, name)                                                        \
     (list_reserve(items, capacity, (n) + 1),                                                       \
-     (__typeof__(items))named_insert((items), &(n), sizeof(*(items)), (name)))
+     (typeof(items))named_insert((items), &(n), sizeof(*(items)), (name)))

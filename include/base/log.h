@@ -5,7 +5,6 @@
  * The format is `2026-01-31T23:59:59.123Z LEVEL  member topic: fact; consequence`. Libraries
  * normally log only at debug level, and programs log decisions. Never pass a secret as an
  * argument. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

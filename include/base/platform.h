@@ -1,6 +1,5 @@
 #pragma once
 /* Where the program runs, for remedies that differ under the Helm chart. */
-#include <stdbool.h>
 #include <stdlib.h>
 
 static inline bool platform_is_kubernetes(void)

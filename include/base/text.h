@@ -4,7 +4,6 @@
  * The content is NUL-terminated once anything has been added. Text beyond `max` is dropped and sets
  * `overflow`, so the owner can check once at the end instead of after every call. */
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 struct text {

@@ -1,7 +1,6 @@
 #pragma once
 /* URLs of members and etcd endpoints, parsed by libcurl. Any scheme is accepted. These functions
  * allocate, so core/ and the guard cannot call them. */
-#include <stdbool.h>
 
 #include "base/limits.h"
 #include "base/text.h"

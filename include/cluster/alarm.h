@@ -2,7 +2,6 @@
 /* Conditions of a member that an administrator should know about. Codes are stable: REST, metrics,
  * alerts and the runbook use them. Messages appear in anonymous replies, so they must not contain
  * secrets. */
-#include <stdbool.h>
 
 /* The codes are ordered by urgency, with a cause before its consequence, because the REST key
  * "alarm" shows only the first active one. */

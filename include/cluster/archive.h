@@ -3,7 +3,6 @@
  * failover PostgreSQL never retries the files that the old primary had not archived. The leader
  * therefore records its archiver's progress in etcd, and its successor archives the remaining
  * files. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* JSON formats of three etcd keys that decide who may be promoted: pgvigil/confirmed (S7),
  * pgvigil/release and pgvigil/renewed (L7). */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* The /failover key, which holds an administrator's switchover or failover request in Patroni's
  * format. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
  * shown to users and gives the cluster's current timeline. Members' histories are compared with
  * struct timeline. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

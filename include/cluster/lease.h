@@ -2,7 +2,6 @@
 /* The state of the leader lease: when a renewal extends it (L1), and how long it is held without
  * renewals in failsafe mode or a pause (L6 to L8). These functions do no I/O, so the sidecar and
  * the simulation run the same code. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

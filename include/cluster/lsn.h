@@ -1,6 +1,5 @@
 #pragma once
 /* WAL positions (PostgreSQL's pg_lsn). */
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef uint64_t lsn_t;

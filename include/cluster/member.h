@@ -1,7 +1,6 @@
 #pragma once
 /* A data member as described by its etcd key, which is compatible with Patroni's. The JSON format
  * is in cluster/member_json.h. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"

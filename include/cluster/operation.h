@@ -1,7 +1,6 @@
 #pragma once
 /* The record of an administrator's request, from its acceptance to its outcome. Its JSON form is in
  * cluster/operation_json.h. Records appear in anonymous replies, so they contain no secrets. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* The state that a data member reports to connection poolers (P1, P2). The JSON format is in
  * cluster/pooler_json.h. */
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The body of GET /pgvigil/pooler, and the credential that goes with the request. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -2,7 +2,6 @@
 /* The time that a standby needs to replay the WAL that it has received, and so adds to its promotion.
  * The standby estimates it, and publishes it as member.replay_ms. It only chooses the moment of a
  * planned handover, and never decides what is safe. No I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* The paths of a member's REST API, for the server and its clients. Health checks such as /primary
  * are matched by substring and have no constant. */
-#include <stdbool.h>
 
 /* Shared with Patroni. */
 #define REST_PATRONI "/patroni" /* also the path of a member's api_url */

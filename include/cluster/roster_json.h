@@ -11,7 +11,6 @@
  *   status      its reply to ROSTER_PATH, if any
  *   error       otherwise, why there is no reply */
 #include <jansson.h>
-#include <stdbool.h>
 
 /* Members that predate `details` ignore the argument and still answer. */
 #define ROSTER_PATH "/patroni?details=1"

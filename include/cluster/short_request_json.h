@@ -1,7 +1,6 @@
 #pragma once
 /* The body of POST /pgvigil/short-lease. */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "base/text.h"
 #include "cluster/short_request.h"

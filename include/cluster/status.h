@@ -1,6 +1,5 @@
 #pragma once
 /* The /status key: {"optime":int,"slots":{"slot":int,…},"retain_slots":["slot",…]}. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* The /sync key, which lists the members that have every acknowledged commit (S1), and the matching
  * value of synchronous_standby_names. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* A member's tags, as in Patroni. Built-in tags are parsed into fields. All tags are also kept as
  * ordered pairs, for publication and for the tag_* filters of the health checks. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"

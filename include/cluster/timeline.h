@@ -1,7 +1,6 @@
 #pragma once
 /* Timeline histories. They are compared by content, never by number alone, because two interrupted
  * promotions can create different timelines with the same number. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

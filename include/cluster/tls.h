@@ -1,7 +1,6 @@
 #pragma once
 /* A member's progress in enabling TLS (docs/configure/tls.md). Members publish it in their etcd
  * keys. */
-#include <stdbool.h>
 
 /* The stages, in order. A member never goes back from VERIFIED or ON. */
 enum tls_stage {

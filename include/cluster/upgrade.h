@@ -1,7 +1,6 @@
 #pragma once
 /* The record of the last major upgrade, pgvigil/upgrade (U1 to U6 in docs/internals/design.md). A
  * restore in place takes the same steps with the same record, so the two exclude each other (T1 to T3). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"

@@ -45,8 +45,8 @@ struct waldump_lines {
 
 /* Needs only the first kilobyte of a line. Returns false if the line is not understood; the caller must
  * then treat that WAL as unread. */
-bool wal_record_parse(struct waldump_lines *lines, const char *line, struct wal_record *ret_record)
-    __attribute__((warn_unused_result));
+[[nodiscard]] bool wal_record_parse(struct waldump_lines *lines, const char *line,
+                                    struct wal_record *ret_record);
 
 /* Whether a run that exited with 1 found no record from its start on, or stopped after the last. */
 bool waldump_found_no_record(const char *output);

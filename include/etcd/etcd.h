@@ -9,7 +9,6 @@
  * A request goes to the current endpoint. If it certainly had no effect there (no connection, no
  * raft leader, a learner), it is retried on the next endpoint until the deadline. A request with an
  * unknown outcome is retried only if it is a read or otherwise safe to repeat. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
  * order, because the caller's writes, reads and the watch run concurrently, so only an update with
  * a higher revision changes an entry. A deleted key stays as a tombstone until no older update can
  * arrive. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

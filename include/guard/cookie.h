@@ -2,7 +2,6 @@
 /* Identifies one tenure of the leader key, under which the guard lets a primary run. A member name
  * or lease ID alone could also match an earlier tenure (L7). The guard, the sidecar and the
  * simulation share this type. All zero means no cookie. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct guard_cookie {

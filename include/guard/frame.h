@@ -1,7 +1,6 @@
 #pragma once
 /* Reads and writes the frames of proto.h. Every read is checked against the number of bytes
  * received. Nothing is allocated; returned strings point into the receive buffer. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

@@ -86,7 +86,7 @@ struct proto_header {
     uint32_t id;
     uint32_t length; /* bytes that follow */
 };
-_Static_assert(sizeof(struct proto_header) == 16, "fixed layout");
+static_assert(sizeof(struct proto_header) == 16, "fixed layout");
 
 struct proto_welcome {
     int64_t started_ms; /* CLOCK_BOOTTIME; distinguishes successive guards on this socket */
@@ -106,7 +106,7 @@ struct proto_status {
     int64_t halt_revision;
 };
 enum { PROTO_STATUS_MIN = 56 };
-_Static_assert(sizeof(struct proto_status) == 72, "fixed layout");
+static_assert(sizeof(struct proto_status) == 72, "fixed layout");
 
 struct proto_deadline {
     int64_t at_ms;
@@ -130,14 +130,14 @@ struct proto_start {
     uint32_t envc;
     uint32_t reserved;
 };
-_Static_assert(sizeof(struct proto_start) == 32, "fixed layout");
+static_assert(sizeof(struct proto_start) == 32, "fixed layout");
 
 struct proto_run {
     int64_t deadline_ms;
     uint32_t argc;
     uint32_t envc;
 };
-_Static_assert(sizeof(struct proto_run) == 16, "fixed layout");
+static_assert(sizeof(struct proto_run) == 16, "fixed layout");
 
 enum proto_watchdog_mode { PROTO_WATCHDOG_OFF, PROTO_WATCHDOG_AUTOMATIC, PROTO_WATCHDOG_REQUIRED };
 
@@ -148,7 +148,7 @@ struct proto_watchdog {
     int32_t slack_ms; /* the device may expire this long after the deadline */
     char device[PROTO_DEVICE_MAX];
 };
-_Static_assert(sizeof(struct proto_watchdog) == 528, "fixed layout");
+static_assert(sizeof(struct proto_watchdog) == 528, "fixed layout");
 
 struct proto_signal {
     int32_t signum;

@@ -1,6 +1,5 @@
 #pragma once
 /* Validates a certificate as a TLS peer would, before it is put into use. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

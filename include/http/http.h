@@ -2,7 +2,6 @@
 /* An asynchronous HTTP client on libcurl's multi interface, used for etcd, other members' REST APIs
  * and Kubernetes. Proxy environment variables are ignored and redirects are not followed. Names are
  * resolved in separate threads, and the last good addresses are used while DNS is slow or down. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

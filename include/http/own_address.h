@@ -1,7 +1,6 @@
 #pragma once
 /* Resolves a host name to an address of this machine, where a server that listens on that name can
  * be reached. An address of another machine is never returned. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "loop/loop.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The request line and header fields of HTTP/1 (RFC 9112), for pgvigil's servers. No I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"

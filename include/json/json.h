@@ -4,7 +4,6 @@
  * described in jansson's terms (new and borrowed references), and callers also use jansson
  * directly. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

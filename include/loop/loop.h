@@ -3,7 +3,6 @@
  * signal or job is a source that its owner frees. Freeing a source stops it at once, and no
  * callback runs afterwards; libuv's two-phase close is hidden. Callbacks run only from loop_run,
  * never from inside the call that armed them. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Parses pgBackRest's log and error messages. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

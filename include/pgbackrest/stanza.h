@@ -4,7 +4,6 @@
  * Each stanza-upgrade begins a generation, which pgBackRest calls a database. It has its own
  * backups, WAL archive and timelines, and recovery never leads from one to the next. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The key of an annotation on a backup whose primary reported damage (H2). Its value is "true". */

@@ -1,6 +1,5 @@
 #pragma once
 /* Which release of pgBackRest can read a major version's WAL and control file. No I/O. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Generates a cluster's CA and leaf certificates (ECDSA P-256, PEM). Keeps no state. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/instant.h"

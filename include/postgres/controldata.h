@@ -1,7 +1,6 @@
 #pragma once
 /* Parses the output of pg_controldata (LC_ALL=C). The callers run the program through the guard;
  * there is no I/O here. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

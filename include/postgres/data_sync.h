@@ -1,7 +1,6 @@
 #pragma once
 /* Makes a whole data directory durable with syncfs, which takes no longer for many files than for
  * few. All of it blocks. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

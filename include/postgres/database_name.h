@@ -1,7 +1,6 @@
 #pragma once
 /* A login must give a database's name as it is stored, which is in the encoding of the database in
  * which it was created. Configuration and command lines have it in UTF-8. */
-#include <stdbool.h>
 
 #include "base/text.h"
 

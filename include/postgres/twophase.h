@@ -3,7 +3,6 @@
  * at which its recovery starts. PostgreSQL means to remove them, and to replay their PREPARE. Since
  * version 17 it removes a name with the wrong epoch, then skips the record because the file exists, and
  * so forgets the transaction (ProcessTwoPhaseBuffer, PrepareRedoAdd). They are removed here beforehand. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "cluster/wal_record.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Progress lines on standard output. The sidecar logs them and shows the latest one that begins
  * with "restoring" or "replaying" in its status. */
-#include <stdbool.h>
 
 #include "base/instant.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Runs programs and waits for them, without an event loop. A child does not outlive this process. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/limits.h"

@@ -6,7 +6,6 @@
  * The struct owns all of its data. Strings are NULL when not set, unless the comment names a
  * default. A reload creates a new struct and does not modify the old one. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

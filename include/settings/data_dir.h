@@ -1,6 +1,5 @@
 #pragma once
 /* File system checks for postgresql.data_dir. All of these functions block. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

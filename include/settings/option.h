@@ -3,7 +3,6 @@
  * docs/reference/configuration.md are all derived from it, so a new option needs one row and one
  * field. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
  * values that pgvigil enforces. Other modules set synchronous_standby_names (in synchronous mode),
  * primary_conninfo, primary_slot_name and recovery_target*, and also hba_file and ident_file unless
  * the user sets them. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

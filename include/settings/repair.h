@@ -3,7 +3,6 @@
  * anyway, only that entry is affected: it keeps its last valid value, or gets a conservative value
  * if none is known. Does no I/O. */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "settings/config.h"

@@ -3,7 +3,6 @@
  * the local file's `postgresql` section overrides /config. A struct settings is never modified:
  * each change of /config creates a new one. settings/repair.h handles invalid entries. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -3,7 +3,6 @@
  * value there, so an invalid entry in /config is skipped without affecting the others. A request
  * that writes one is refused. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

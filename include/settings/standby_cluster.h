@@ -1,7 +1,6 @@
 #pragma once
 /* The section standby_cluster of the dynamic settings. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

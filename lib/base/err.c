@@ -6,7 +6,7 @@
 
 #define ERR_CODE_NAME(name, text) [ERR_##name] = (text),
 static const char *const err_names[] = { ERR_CODES(ERR_CODE_NAME) };
-_Static_assert(sizeof(err_names) / sizeof(err_names[0]) == ERR_MAX, "a name for every code");
+static_assert(sizeof(err_names) / sizeof(err_names[0]) == ERR_MAX, "a name for every code");
 
 const char *err_code_name(enum err_code code)
 {

@@ -109,7 +109,7 @@ static void format_fields(char to[FIELDS_MAX], const struct log_fields *fields)
         { "outcome", fields->outcome }, { "alarm", fields->alarm },   { "event", fields->event },
     };
     enum { N_PAIRS = sizeof(pairs) / sizeof(pairs[0]) };
-    _Static_assert(FIELDS_MAX / N_PAIRS >= FIELD_VALUE_MAX + 32, "room for every key and value");
+    static_assert(FIELDS_MAX / N_PAIRS >= FIELD_VALUE_MAX + 32, "room for every key and value");
     size_t len = 0;
     to[0] = '\0';
     for (size_t i = 0; i < N_PAIRS; i++) {

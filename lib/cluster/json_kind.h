@@ -1,7 +1,6 @@
 #pragma once
 /* jansson's type tests and iterators as functions. NULL, an absent value, matches no type. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline bool is_json_type(const json_t *value, json_type kind)

@@ -125,8 +125,8 @@ static const char *const verdict_names[] = {
     [LEASE_GONE] = "lease expired or revoked",
     [LEASE_KEY_LOST] = "leader key lost",
 };
-_Static_assert(sizeof(verdict_names) / sizeof(verdict_names[0]) == LEASE_VERDICT_MAX,
-               "every verdict has a name");
+static_assert(sizeof(verdict_names) / sizeof(verdict_names[0]) == LEASE_VERDICT_MAX,
+              "every verdict has a name");
 
 const char *lease_verdict_name(enum lease_verdict verdict)
 {

@@ -10,8 +10,8 @@ static const char *const state_names[] = {
     MEMBER_STATES(MEMBER_STATE_NAME)[MEMBER_STATE_UNKNOWN] = "unknown",
 };
 #undef MEMBER_STATE_NAME
-_Static_assert(sizeof(state_names) / sizeof(state_names[0]) == MEMBER_STATE_UNKNOWN + 1,
-               "every state has a name");
+static_assert(sizeof(state_names) / sizeof(state_names[0]) == MEMBER_STATE_UNKNOWN + 1,
+              "every state has a name");
 
 static const char *const role_names[] = {
     [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
@@ -20,8 +20,8 @@ static const char *const role_names[] = {
     [MEMBER_ROLE_DEMOTED] = "demoted",
     [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader",
 };
-_Static_assert(sizeof(role_names) / sizeof(role_names[0]) == MEMBER_ROLE_MAX,
-               "every role has a name");
+static_assert(sizeof(role_names) / sizeof(role_names[0]) == MEMBER_ROLE_MAX,
+              "every role has a name");
 
 const char *member_state_name(enum member_state state)
 {

@@ -8,8 +8,8 @@
 
 #define ETCD_FAILURE_NAME(name, text) [ETCD_FAIL_##name] = (text),
 static const char *const failure_names[] = { ETCD_FAILURES(ETCD_FAILURE_NAME) };
-_Static_assert(sizeof(failure_names) / sizeof(failure_names[0]) == ETCD_FAILURE_MAX,
-               "a name for every failure");
+static_assert(sizeof(failure_names) / sizeof(failure_names[0]) == ETCD_FAILURE_MAX,
+              "a name for every failure");
 
 const char *etcd_failure_name(enum etcd_failure failure)
 {

@@ -1,6 +1,5 @@
 #pragma once
 /* Looks up and parses etcd's DNS SRV records. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

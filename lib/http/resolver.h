@@ -3,7 +3,6 @@
  * expires. Here a look-up always finishes, at most one runs per name, and the last good addresses
  * stay in use while DNS is slow or down. */
 #include <netinet/in.h>
-#include <stdbool.h>
 
 #include "base/limits.h"
 #include "http/http.h"

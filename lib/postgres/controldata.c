@@ -12,7 +12,7 @@ static const char *const state_names[] = {
     [CONTROL_IN_ARCHIVE_RECOVERY] = "in archive recovery",
     [CONTROL_IN_PRODUCTION] = "in production",
 };
-_Static_assert(sizeof(state_names) / sizeof(state_names[0]) == CONTROL_STATE_MAX, "a name each");
+static_assert(sizeof(state_names) / sizeof(state_names[0]) == CONTROL_STATE_MAX, "a name each");
 
 enum { VALUE_MAX = 128 };
 

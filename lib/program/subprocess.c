@@ -84,7 +84,7 @@ static int stop_signal(const struct subprocess_spec *spec)
     return spec->stop_signal != 0 ? spec->stop_signal : SIGTERM;
 }
 
-static _Noreturn void exec_child(const struct subprocess *child, pid_t parent)
+[[noreturn]] static void exec_child(const struct subprocess *child, pid_t parent)
 {
     const struct subprocess_spec *spec = child->spec;
     int output = spec->output != NULL ? child->output : child->errors[1];

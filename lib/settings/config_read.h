@@ -1,7 +1,6 @@
 #pragma once
 /* Reads the configuration from files and the environment into one JSON tree. */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/text.h"

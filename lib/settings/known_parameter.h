@@ -1,7 +1,6 @@
 #pragma once
 /* A catalog of PostgreSQL's built-in parameters. It lets a typo in /config be reported at once,
  * instead of preventing every server in the cluster from starting at its next restart. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/text.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The PostgreSQL parameters that pgvigil enforces or restricts. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -26,7 +26,7 @@ static const struct {
     { "postgresql.pg_hba", NULL, "pg_hba.conf is left as it is" },
     { "postgresql.pg_ident", NULL, "pg_ident.conf is left as it is" },
 };
-_Static_assert(LIMIT_MEMBERS - 1 == 15, "synchronous_node_count above");
+static_assert(LIMIT_MEMBERS - 1 == 15, "synchronous_node_count above");
 
 /* The settings that decide whether this is a standby cluster, which must have no primary. */
 static const char *const role_paths[] = { STANDBY, STANDBY ".host", STANDBY ".port",

@@ -1,7 +1,6 @@
 #pragma once
 /* Detects non-ASCII lookalikes of ASCII characters, which editors, word processors and web pages
  * put into YAML. Messages name the character and its position, and never quote the text. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <yaml.h>
 

@@ -1,6 +1,5 @@
 #include "yaml_limits.h"
 
-#include <stdbool.h>
 #include <yaml.h>
 
 enum { ANCHORS_MAX = 1000, TAG_BYTES_MAX = 1024 };

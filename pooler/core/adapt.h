@@ -1,7 +1,6 @@
 #pragma once
 /* Decides the PgBouncer settings that follow the load: the limits that fit max_connections, and
  * whether a departing pooler closes idle clients. Does no I/O. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

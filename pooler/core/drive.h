@@ -4,7 +4,6 @@
  *
  * PAUSE returns only when no transaction is running, so it has a connection of its own. The other
  * commands run one at a time on a second connection. */
-#include <stdbool.h>
 
 #include "base/instant.h"
 #include "pooler/core/follow.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Decides which member is the primary and whether new transactions are held (P2). Does no I/O, so
  * both the agent and the simulation run it. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/instant.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* The etcd key pgvigil/confirmed: a WAL position that the synchronous standbys have flushed
  * (S7). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/text.h"

@@ -3,7 +3,6 @@
  * to all members of /failsafe in parallel. Rounds have their own timer, independent of the cycle.
  * core/lease/failsafe_rounds.h decides when a round starts and whether it is valid. A confirmed renewal
  * ends the rounds. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"

@@ -7,7 +7,6 @@
  * The owner must call lease_keeper_report_progress() whenever a cycle completes.
  * Renewal stops after stall_limit without such a call, so a hung sidecar cannot keep the leader
  * key. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -23,7 +23,7 @@ enum {
     STATUS_MS = 1000,         /* minimum interval between writes of /status */
     STATUS_BYTES_PER_MS = 32, /* a long /status is written less often: etcd keeps every revision */
 };
-_Static_assert(LIMIT_PERMANENT_SLOTS *(LIMIT_NAME + 24) < LIMIT_FILE / 2, "/status is never cut");
+static_assert(LIMIT_PERMANENT_SLOTS * (LIMIT_NAME + 24) < LIMIT_FILE / 2, "/status is never cut");
 
 enum topic {
     TOPIC_MEMBER,

@@ -5,7 +5,6 @@
  *
  * The owner supplies the desired values; this module compares, writes and retries from the loop.
  * The leader's keys are written only in transactions that compare the leader key's revision. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

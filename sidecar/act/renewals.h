@@ -2,7 +2,6 @@
 /* Runs up to two concurrent lease renewal attempts (etcd/renewal.h) and chooses their endpoints.
  * Each reply also updates the cached cluster state. core/lease/keeper.h decides when to start an attempt
  * and what its reply means. */
-#include <stdbool.h>
 
 #include "sidecar/core/lease/keeper.h"
 #include "sidecar/observe/cluster.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Sends the leader's requests for its short lease, on a timer of its own, and rewrites the holder record
  * to end one. core/lease/short_lease.h makes the decisions. */
-#include <stdbool.h>
 
 #include "loop/loop.h"
 #include "settings/config.h"

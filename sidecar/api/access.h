@@ -1,7 +1,6 @@
 #pragma once
 /* Access control for protected routes, such as those that change state. Pure functions. */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "sidecar/api/routes.h"
 #include "sidecar/api/server.h"

@@ -19,7 +19,7 @@
 
 #define API_REQUEST_NAME(name, text) [API_##name] = (text),
 static const char *const request_names[] = { API_CONTROL_REQUESTS(API_REQUEST_NAME) };
-_Static_assert(sizeof(request_names) / sizeof(request_names[0]) == API_CONTROL_MAX, "every order");
+static_assert(sizeof(request_names) / sizeof(request_names[0]) == API_CONTROL_MAX, "every order");
 
 const char *api_control_name(enum api_control_kind kind)
 {

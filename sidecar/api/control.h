@@ -6,7 +6,6 @@
  * return a control request. The server passes it to the operation registered for its kind, which
  * replies exactly once, possibly later, through api_pending_reply. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/clock.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Maps a method and path to a reply. Handlers are pure functions of a state and a request, with no
  * clock or I/O. They follow docs/reference/patroni.md. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/instant.h"

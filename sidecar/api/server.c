@@ -151,8 +151,8 @@ static enum err_code create_lws_context(struct api_server *server, struct err *e
         .options = LWS_SERVER_OPTION_LIBUV | LWS_SERVER_OPTION_EXPLICIT_VHOSTS,
         .foreign_loops = loops,
         .user = server,
-        .gid = (__typeof__(info.gid))-1, /* int in libwebsockets 4.1, gid_t later */
-        .uid = (__typeof__(info.uid))-1,
+        .gid = (typeof(info.gid))-1, /* int in libwebsockets 4.1, gid_t later */
+        .uid = (typeof(info.uid))-1,
         .fd_limit_per_thread = LIMIT_API_CONNECTIONS + 32,
         .timeout_secs = SERVER_HEADER_TIMEOUT_S,
         .pcontext = &server->context,

@@ -5,7 +5,6 @@
  *
  * The server never waits for PostgreSQL or etcd, so it responds while they hang. Only the replies
  * to control requests are deferred (control.h). */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

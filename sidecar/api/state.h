@@ -6,7 +6,6 @@
  * Unless noted otherwise, a string may be NULL for "unknown". Displayed times are microseconds
  * since 1970 UTC, or 0 for "unknown". */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The settings in force: etcd's /config merged with the local configuration. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/text.h"

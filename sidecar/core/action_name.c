@@ -3,7 +3,7 @@
 
 #define ACTION_NAME(name, text) [ACT_##name] = (text),
 static const char *const action_names[] = { ACTIONS(ACTION_NAME) };
-_Static_assert(sizeof(action_names) / sizeof(action_names[0]) == ACT_MAX, "a name for each action");
+static_assert(sizeof(action_names) / sizeof(action_names[0]) == ACT_MAX, "a name for each action");
 
 const char *action_name(enum action action)
 {

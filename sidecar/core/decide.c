@@ -86,7 +86,7 @@ static const struct {
 };
 
 enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };
-_Static_assert((int)N_RULES <= (int)DECIDE_RULES_MAX, "raise DECIDE_RULES_MAX");
+static_assert((int)N_RULES <= (int)DECIDE_RULES_MAX, "raise DECIDE_RULES_MAX");
 
 const char *decide_rule_name(size_t index)
 {

@@ -1,6 +1,5 @@
 #pragma once
 /* What a rule decides: an action, its arguments and the reason. */
-#include <stdbool.h>
 
 #include "base/limits.h"
 #include "sidecar/core/view/view.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* What the caller of machine_step (core/machine.h) must do, in the order of the fields. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

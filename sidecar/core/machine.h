@@ -12,7 +12,6 @@
  * The other events may come at any time between these. Callers read the machine but never write it.
  * The same holds for the parts of the view that last from cycle to cycle: memory, requests and
  * accept_restored. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/short_request.h"

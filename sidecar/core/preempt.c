@@ -73,7 +73,7 @@ static const struct {
     [ACT_DEMOTE] = { URGENCY_DEMOTE, URGENCY_FENCE },
     [ACT_FENCE] = { URGENCY_FENCE, URGENCY_FENCE },
 };
-_Static_assert(sizeof(levels) / sizeof(levels[0]) == ACT_MAX, "levels for each action");
+static_assert(sizeof(levels) / sizeof(levels[0]) == ACT_MAX, "levels for each action");
 
 bool action_interrupts(enum action running, enum action wanted)
 {

@@ -2,7 +2,6 @@
 /* Decides whether a newly wanted action interrupts the running plan. An action that does not waits
  * until the plan has completed or failed. tests/golden/interruptions.txt and
  * interruption-exceptions.txt list the result. */
-#include <stdbool.h>
 
 #include "sidecar/core/plan/plan.h"
 

@@ -4,7 +4,6 @@
  * step that fails or whose deadline passes ends the plan, unless it is optional. Part of
  * core/machine.h, which alone calls the functions that change a run.
  */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
  * Its parts have their own state and share the view: observe.h and listens.h poll, recover.h holds
  * an administrator's request, and act.h carries out the decision.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/alarm.h"

@@ -3,7 +3,6 @@
  * The files that the etcd member's decisions depend on (E1): etcd's data, PGDATA, and the marker
  * file on both volumes. Jobs run in the thread pool, one at a time.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/limits.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The member list of a stopped etcd member, read from its database. */
-#include <stdbool.h>
 
 #include "base/err.h"
 

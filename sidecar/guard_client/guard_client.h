@@ -5,7 +5,6 @@
  * sidecar. This module connects to the guard's socket, retrying as needed, caches the last status,
  * and calls `changed` after every update. It makes no decisions. All callbacks run from the event
  * loop, and each except `output` may free the client. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

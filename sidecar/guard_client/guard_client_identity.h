@@ -1,7 +1,6 @@
 #pragma once
 /* Determines which PostgreSQL instance a guard serves. These functions block, so call them before
  * the event loop runs. */
-#include <stdbool.h>
 
 #include "base/limits.h"
 

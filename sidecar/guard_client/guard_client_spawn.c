@@ -60,7 +60,7 @@ static void join_cgroup(const char *procs)
 }
 
 /* Runs after fork in a multithreaded process, so it may use only async-signal-safe calls. */
-static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int exec_result_fd)
+[[noreturn]] static void spawn_exec(char *const *argv, const char *cgroup, int exec_result_fd)
 {
     for (int signum = 1; signum < NSIG; signum++)
         (void)signal(signum, SIG_DFL);

@@ -2,7 +2,6 @@
 /* Starts a detached guard when no guard socket is configured, and kills the processes that a dead
  * guard left behind. These functions block, so once the event loop runs, call them from the thread
  * pool (loop_work). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Connects to PostgreSQL's guard and handles its loss (G1, G3). If no guard socket is configured,
  * the sidecar starts a detached guard, so that PostgreSQL survives when the sidecar is killed. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "loop/loop.h"

@@ -16,7 +16,7 @@ enum {
     CHECK_MS = 2000,
 };
 
-_Static_assert((int)CONFIG_WATCHDOG_DEVICE_MAX <= (int)PROTO_DEVICE_MAX, "a valid path must fit");
+static_assert((int)CONFIG_WATCHDOG_DEVICE_MAX <= (int)PROTO_DEVICE_MAX, "a valid path must fit");
 
 struct watchdog_link {
     struct guard_client *client;

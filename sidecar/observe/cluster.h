@@ -6,7 +6,6 @@
  * This process's own writes enter the table at once (cluster_cache_write), so their later watch
  * events change nothing. If the watch is lost or compacted, or a read shows that it lags, the
  * prefix is read again and the watch is reopened on another endpoint. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

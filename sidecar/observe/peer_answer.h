@@ -1,6 +1,5 @@
 #pragma once
 /* The parts of a peer's response to GET /patroni that are needed to choose a new leader. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

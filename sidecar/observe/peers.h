@@ -2,7 +2,6 @@
 /* Queries the other members' REST APIs for their WAL positions: before a new leader is chosen, and
  * while a handover waits for the standby (AWAIT_RECEIVED). Requests are sent only on demand and in
  * parallel. They time out after one second, so unreachable peers do not block a failover. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -2,7 +2,6 @@
 /* The role and the function through which PgBouncer looks up its clients' passwords. Each primary
  * sets them up, and again when they or pooler.password have changed. Without that option nothing
  * happens. */
-#include <stdbool.h>
 
 #include "cluster/alarm.h"
 #include "sidecar/postgres/server.h"

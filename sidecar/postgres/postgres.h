@@ -5,7 +5,6 @@
  *
  * Nothing here blocks: queries run on the event loop, files are accessed in the thread pool, and
  * programs run through the guard, because the sidecar's image has no PostgreSQL. */
-#include <stdbool.h>
 
 #include "base/instant.h"
 #include "cluster/alarm.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* PostgreSQL versions in the format of server_version_num: 170004 is 17.4. No I/O. */
-#include <stdbool.h>
 
 #include "base/limits.h"
 

@@ -1,7 +1,6 @@
 #pragma once
 /* The default state directory of an instance that may not create one beside its data directory. It
  * is in /var/lib/pgvigil or in ~/.pgvigil, and is named after the data directory. Blocks. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/limits.h"

@@ -2,7 +2,6 @@
 /* <state_dir>/state.json, in which a data member records the identity of etcd (S6):
  * {"etcd_cluster_id": "…", "sync_revision": n, "members": {name: api_url}}.
  * It is written atomically and fsynced, in the thread pool. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
  * named by their paths; resourceVersion, uid, list in pages, watch with bookmarks, merge patch, 409 on
  * another uid or version, 410 for what is compacted, dry runs of a POST; and faults on order. */
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "loop/loop.h"
 

@@ -2,7 +2,6 @@
 /* A model of etcd: three members on hosts that partitions take along, raft terms and elections, a
  * deposed leader that goes on answering for a while, leases that an election extends by ttl + election
  * timeout, one linear history of the keys. The keys are values of the simulation, not text. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

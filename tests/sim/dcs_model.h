@@ -1,6 +1,5 @@
 #pragma once
 /* The state of the etcd model: members of the raft, leases, requests under way. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/dcs.h"

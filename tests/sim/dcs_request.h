@@ -1,6 +1,5 @@
 #pragma once
 /* What is asked of the etcd model, and what it answers. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

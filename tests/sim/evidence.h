@@ -1,7 +1,6 @@
 #pragma once
 /* I2: each irreversible action is checked against the simulated world when it takes effect. No check reads the
  * view of the member that acts. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/core/machine.h"

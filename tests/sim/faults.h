@@ -1,6 +1,5 @@
 #pragma once
 /* What may go wrong: name, and what it does when it begins and ends. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

@@ -1,7 +1,6 @@
 #pragma once
 /* Which booleans of the view were ever true. Special cases go inside rules, so a rule that has fired
  * proves little about them. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "sidecar/core/view/view.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Named mixes of faults. Each makes a situation frequent that the default mix brings about once in a
  * hundred thousand seeds. `pgvigil-sim --focus NAME` selects one; mutations.toml refers to them. */
-#include <stdbool.h>
 
 #include "tests/sim/dcs_request.h"
 #include "tests/sim/rng.h"

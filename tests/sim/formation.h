@@ -2,7 +2,6 @@
 /* The membership of etcd itself, compactly (E1, E3): three nodes with a volume each, their sidecars'
  * real member_decide(), a list of members that needs a quorum to change. Its own dice and its own time;
  * the rest of the simulation begins where this one ends, with three voters. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct sim;

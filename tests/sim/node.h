@@ -1,7 +1,6 @@
 #pragma once
 /* One sidecar: the product's machine, and the models that fill its view from knowledge that may be
  * stale and that carry out its effects. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "guard/cookie.h"

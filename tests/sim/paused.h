@@ -2,7 +2,6 @@
 /* A last round, in every third seed, that heals everything except a pause. An administrator then asks
  * for a primary by a failover, a restart of the last leader or a promotion, and must get one. In the
  * other rounds, the end of the pause hides a request that is stuck. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/pg.h"

@@ -3,7 +3,6 @@
  * checkpointer's delayed flag of synchronous replication, walsenders that obey a reload each at its own
  * time, the acknowledgement rules of synchronous_commit = on. Truth; what a node knows of it is
  * observed (observe.c). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/sync_state.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* What will happen: events in the order of their time, then of their creation. Nothing is allocated
  * while the simulation runs. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The requests to etcd and to other members that a node has under way. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/lease_sequence.h"

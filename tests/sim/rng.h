@@ -1,6 +1,5 @@
 #pragma once
 /* The dice of a seed (xorshift64*): the same seed always gives the same run. */
-#include <stdbool.h>
 #include <stdint.h>
 
 struct rng {

@@ -1,7 +1,6 @@
 #pragma once
 /* A whole cluster from a seed: hosts with clocks, the network between them, etcd, Postgres, guards and
  * sidecars; faults; the invariants. One struct, no globals, reused from seed to seed. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "guard/deadline.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* The sources from which a sidecar fills its view. A fault makes any set of them late or unavailable. The
  * observers ask here before they take a reading or accept a message, and know no particular fault. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "tests/sim/queue.h"

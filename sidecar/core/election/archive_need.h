@@ -1,7 +1,6 @@
 #pragma once
 /* When a takeover must read the WAL archive, and when it may go on without a restore_command that
  * hangs or is fatal (I2). */
-#include <stdbool.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The leader race: which member may become leader (docs/internals/design.md, "Leader race"). */
-#include <stdbool.h>
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view/view.h"

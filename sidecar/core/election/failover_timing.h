@@ -2,7 +2,6 @@
 /* Tracks when a /failover request was written. A request can accept a loss of commits only if it is
  * recent and was written after the leader key disappeared (docs/internals/design.md, "Leader
  * race"). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

@@ -2,7 +2,6 @@
 /* Detects a replaced or restored etcd by comparing it with the cluster ID and /sync revision in the
  * state file (S6). A member does not try to acquire the leader key until the newest revision of
  * /sync is in that file. Part of core/machine.h. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/core/operations/accept.h"

@@ -2,7 +2,6 @@
 /* This member's way to the leader key, and on to a primary. The phase and the mandate are derived from
  * the view in every cycle and never stored, so a restarted sidecar finds the same ones. A rule that
  * works towards leading asks for the mandate, and does not read policy.pause. */
-#include <stdbool.h>
 
 #include "sidecar/core/view/view.h"
 

@@ -1,7 +1,6 @@
 #pragma once
 /* The leader race when /sync has a quorum above 0 (S9). No single voter is then known to have every
  * acknowledged commit, so a candidate needs votes: the final WAL positions of other voters. */
-#include <stdbool.h>
 
 #include "sidecar/core/view/view.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Decides what a failed login to the local server says about other clients (H1). */
-#include <stdbool.h>
 
 #include "base/err.h"
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Decisions about disk space. All sizes are in bytes. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

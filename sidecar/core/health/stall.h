@@ -1,7 +1,6 @@
 #pragma once
 /* Decides when a PostgreSQL that runs but makes no progress is reported, and when such a leader is
  * replaced (H1). The functions are pure. The rule is rule_stalled. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/alarm.h"

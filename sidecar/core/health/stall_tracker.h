@@ -1,6 +1,5 @@
 #pragma once
 /* Detects a stalled PostgreSQL from successive results of the SQL probe (H1). Does no I/O. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/lsn.h"

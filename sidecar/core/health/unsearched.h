@@ -1,6 +1,5 @@
 #pragma once
 /* The databases that the search for damage has yet to cover (H2), by OID. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

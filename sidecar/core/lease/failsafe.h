@@ -6,7 +6,6 @@
  *
  * No second primary can arise (I1): a member missing from /failsafe cannot lead (acquiring the key
  * compares /failsafe), and a round is valid only if every listed member has acknowledged it. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/core/decide.h"

@@ -3,7 +3,6 @@
  * (L6). A round that all accept extends the lease to the round's start + ttl, and the next round
  * starts ttl/4 after this one. One refusal or timeout fails the round, and the next one starts
  * after ttl/16. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

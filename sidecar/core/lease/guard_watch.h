@@ -1,7 +1,6 @@
 #pragma once
 /* While PostgreSQL may be running and no guard confirms its state, the lease is neither renewed nor
  * released, so that it expires after the guard's deadline (G1). Part of core/machine.h. */
-#include <stdbool.h>
 
 #include "sidecar/core/effects.h"
 #include "sidecar/core/view/view.h"

@@ -2,7 +2,6 @@
 /* Determines when a leader that did not release its key can no longer be accepting writes (L7).
  * etcd can end a lease early, so the lease must be gone and one ttl must have passed since its last
  * renewal was seen. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

@@ -8,7 +8,6 @@
  * endpoint after each ttl/8 without a valid reply. The first valid reply ends the round. Other
  * members renew every 2/5 of the ttl and try again after ttl/16, so that one missing reply does not
  * make etcd count as unreachable (ttl/2). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

@@ -5,7 +5,6 @@
  * The guard's deadline never moves back, so the key may move to a shorter lease only if that lease
  * outlasts the time already held under the longer one. Renewals use the shorter ttl from the change
  * on, and the move waits until this condition is met. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/lease.h"

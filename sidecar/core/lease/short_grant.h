@@ -1,7 +1,6 @@
 #pragma once
 /* The standby's side of the short lease: which requests it agrees to (N1), and when it may release the
  * leader key of a lost node (N4). Its state is view->memory.grant. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/short_request.h"

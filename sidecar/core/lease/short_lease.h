@@ -5,7 +5,6 @@
  *
  * The timer fires eight times in a lease's length. Without a short lease, each request asks the standby
  * for its process, which also shows whether it answers in time. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/halt.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* The input of member_decide: plain data, observed at `now`. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,7 +1,6 @@
 #pragma once
 /* Detects that a member's volumes were moved or copied from another address, and decides what that
  * means for etcd (E7). Addresses are "host:port", so that turning TLS on changes none. No I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"

@@ -4,7 +4,6 @@
  * suspension (L8). A primary can therefore still be running, and accepting would create a second
  * one. Every known member is first asked whether it is primary. This module computes a member's own
  * reply and evaluates the replies of the others. It does no I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

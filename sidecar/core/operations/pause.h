@@ -1,7 +1,6 @@
 #pragma once
 /* Which stopped servers are started in a pause (docs/operate/maintenance.md). What a paused member may
  * do towards leading is its mandate (core/election/takeover.h). */
-#include <stdbool.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"

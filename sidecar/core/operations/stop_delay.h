@@ -3,7 +3,6 @@
  * pgvigil/stops, so that terminating members leave one at a time. The controller rewrites that key
  * every second while it holds a member. If it is silent, the member stops. The guard's grace period
  * runs meanwhile (G2). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* An *unmanaged* server runs on this member's data directory without being the guard's child, usually
  * because an administrator ran pg_ctl start in a pause. No deadline fences it (L8). */
-#include <stdbool.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"

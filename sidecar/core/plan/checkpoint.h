@@ -1,6 +1,5 @@
 #pragma once
 /* Decides when to request checkpoints before a planned stop and after a promotion. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "sidecar/core/view/view.h"

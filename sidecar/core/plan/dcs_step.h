@@ -4,7 +4,6 @@
  * effect of its result on the lease and the plan. act/steps_dcs.c and the simulation send the
  * requests. Every call here may leave effects in the keeper.
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/err.h"

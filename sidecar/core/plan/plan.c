@@ -20,7 +20,7 @@
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
 static const char *const step_names[] = { STEPS(STEP_NAME) };
-_Static_assert(sizeof(step_names) / sizeof(step_names[0]) == STEP_MAX, "a name for each step");
+static_assert(sizeof(step_names) / sizeof(step_names[0]) == STEP_MAX, "a name for each step");
 
 const char *step_name(enum step_kind kind)
 {
@@ -503,7 +503,7 @@ static plan_fn *const planners[] = {
     [ACT_RELOAD] = plan_reload,
     [ACT_POST_PROMOTION] = plan_post_promotion,
 };
-_Static_assert(sizeof(planners) / sizeof(planners[0]) == ACT_MAX, "a plan for each action");
+static_assert(sizeof(planners) / sizeof(planners[0]) == ACT_MAX, "a plan for each action");
 
 struct plan plan_for_decision(const struct view *view, const struct decision *decision)
 {

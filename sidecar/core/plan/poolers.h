@@ -2,7 +2,6 @@
 /* Tracks which connection poolers are registered with this member and which have paused, and builds
  * the report that they receive. Poolers can only delay a planned stop, and only until the deadline
  * of STEP_PAUSE_POOLERS (P1). */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "cluster/pooler.h"

@@ -3,7 +3,6 @@
  * The interface for carrying out a step of a plan. A step is an optional operation followed by a
  * condition (core/plan/await.h). The operations are in act/steps_dcs.c and postgres/steps/.
  */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "sidecar/core/plan/await.h"

@@ -3,7 +3,6 @@
  * An etcd transaction as data: comparisons, and writes that apply if all of them hold. The sidecar
  * encodes it for etcd (act/txn_wire.h); the simulated etcd evaluates it directly.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

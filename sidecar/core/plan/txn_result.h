@@ -4,7 +4,6 @@
  * deadline. That is safe: once one attempt has applied, the comparisons fail every other one, and
  * the keys that come back with the failure show that our own write is there.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 /* Chooses the member that a standby streams from, according to the tags `replicatefrom` and
  * `nostream` (docs/replication/standbys.md). Results point into the view. Timelines are always
  * compared with the leader's, and pg_rewind always uses the leader. */
-#include <stdbool.h>
 
 #include "sidecar/core/view/view.h"
 

@@ -15,7 +15,6 @@
  *   report a stall            the leader        DIVERGED, from a running leader in a trusted etcd
  *   report a conflict         the archive       DIVERGED; it may be a copy's, so nothing is repaired
  *   bar it from leading       etcd              DIVERGED, because no leader is left to ask */
-#include <stdbool.h>
 
 #include "cluster/timeline_reuse.h"
 #include "sidecar/core/decide.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Tells from the WAL and the files whether pg_rewind has left a wrong copy (W4). */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/wal_record.h"

@@ -9,7 +9,6 @@
  * It also looks for commits that no failover explains on the timelines that the standby has left or passed
  * over (core/remote/branches.h), before and after that earlier segment. If it finds any, it ends in
  * STAGE_BRANCHES with ARCHIVE_HAS_MORE. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/archive.h"

@@ -6,7 +6,6 @@
  * (policy.promoting). The standby leader stops using that copy, and is promoted, once it has all
  * WAL of the remote, of the archive and of the other members. The copy is deleted when the cluster
  * has a primary. */
-#include <stdbool.h>
 
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"

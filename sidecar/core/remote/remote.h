@@ -3,7 +3,6 @@
  * Standby clusters (docs/replication/standby-clusters.md): the leader stays in recovery and follows
  * a server or an archive outside the cluster, called the remote.
  */
-#include <stdbool.h>
 
 #include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/core/view/view.h"

@@ -1,7 +1,6 @@
 #pragma once
 /* Why a running server is restarted. Each cause is one row of a table, which also states what a pause
  * does to it and whether it comes before a promotion. */
-#include <stdbool.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/takeover.h"

@@ -3,7 +3,6 @@
  * The decision rules, implemented in rules_*.c. A rule returns false if it does not apply to the
  * view. Otherwise it fills in the decision and returns true. Only decide.c defines their order.
  */
-#include <stdbool.h>
 
 #include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"

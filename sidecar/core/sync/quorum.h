@@ -3,7 +3,6 @@
  * Quorum commit on the primary (S8): which standbys are voters, how many of them a commit waits
  * for, and the contents of /sync while that changes. The leader race is in core/election/vote.h.
  */
-#include <stdbool.h>
 
 #include "cluster/sync_state.h"
 #include "sidecar/core/view/view.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Decides which standbys belong in the synchronous set (S1, S2, S5). */
-#include <stdbool.h>
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/plan/plan.h"

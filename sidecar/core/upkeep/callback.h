@@ -2,7 +2,6 @@
 /* Decides which of the user's callbacks to run next. It compares the view with the state that was
  * last reported to the callbacks. A restarted sidecar inherits that state, so it neither repeats
  * nor misses a callback. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/member.h"

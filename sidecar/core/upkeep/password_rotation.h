@@ -3,7 +3,6 @@
  * new password at different times, so a mismatch alone does not show whether the member or the
  * server is out of date. The member's accepted password, which is the one that it last saw in force
  * in pg_authid, resolves that. */
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Longer than a kubelet takes to update a Secret volume. */

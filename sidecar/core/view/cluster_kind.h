@@ -3,7 +3,6 @@
  * "Standby clusters"). A rule or plan that serves both asks for the property that it depends on,
  * and does not read policy.standby_cluster. What only a standby cluster does is in core/remote/
  * and rules_remote.c. */
-#include <stdbool.h>
 
 #include "sidecar/core/view/view.h"
 

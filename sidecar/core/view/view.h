@@ -5,7 +5,6 @@
  * positions of other members are the last ones read from etcd. view_struct.h explains the lists of
  * fields.
  */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* Part of the view (core/view/view.h): the cluster's keys in etcd, and the peers' responses. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

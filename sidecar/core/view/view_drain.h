@@ -3,7 +3,6 @@
  * Part of the view (core/view/view.h): the WAL that a standby leader may still lack before its promotion
  * (core/remote/promotion.h). The zero values mean "not observed".
  */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/instant.h"

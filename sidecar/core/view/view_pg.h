@@ -1,6 +1,5 @@
 #pragma once
 /* Part of the view (core/view/view.h): the state of the local PostgreSQL. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,5 @@
 #pragma once
 /* The list of a member's lost files (H2), and its form in member.lost. No I/O. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,6 @@
 /* Generates the contents of postgresql.conf, pg_hba.conf, pg_ident.conf and the password file. As
  * in Patroni, the original postgresql.conf is kept as postgresql.base.conf and included. No I/O;
  * conf_write.h writes the files. */
-#include <stdbool.h>
 
 #include "cluster/sync_state.h"
 #include "settings/config.h"

@@ -2,7 +2,6 @@
 /* Attributes PostgreSQL's configuration errors to the setting or file that caused them, so that the
  * next write omits it. */
 #include <libpq-fe.h>
-#include <stdbool.h>
 
 #include "settings/parameters.h"
 #include "sidecar/postgres/conf/conf.h"

@@ -1,6 +1,5 @@
 #pragma once
 /* Reads a configuration file with the files that it includes, in PostgreSQL's order. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

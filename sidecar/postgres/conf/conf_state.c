@@ -32,8 +32,8 @@ static void parse_upstream_comment(const char *line, struct conf_state *state)
     char host[LIMIT_URL];
     char hostaddr[CONF_HOSTADDR_MAX] = "";
     int port;
-    _Static_assert(LIMIT_NAME == 64 && LIMIT_URL == 256 && CONF_HOSTADDR_MAX == 128,
-                   "the widths below");
+    static_assert(LIMIT_NAME == 64 && LIMIT_URL == 256 && CONF_HOSTADDR_MAX == 128,
+                  "the widths below");
     if (sscanf(line, "# upstream: %63s %255s %d%*[ ]%127[0-9a-f.:,]", name, host, &port, hostaddr) <
         3)
         return;

@@ -1,7 +1,6 @@
 #pragma once
 /* Reads the role-dependent settings back from the generated postgresql.conf after a restart of the
  * sidecar. The file, not the sidecar's memory, determines the next start of PostgreSQL (S2). */
-#include <stdbool.h>
 
 #include "base/limits.h"
 #include "cluster/sync_state.h"

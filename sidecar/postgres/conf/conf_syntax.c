@@ -1,6 +1,5 @@
 #include "sidecar/postgres/conf/conf_syntax.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define DIGITS "0123456789"

@@ -1,7 +1,6 @@
 #pragma once
 /* Inspects and classifies the data directory and the files beside it, without changing them. For
  * use in the thread pool. */
-#include <stdbool.h>
 
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"

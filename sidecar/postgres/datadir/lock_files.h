@@ -2,7 +2,6 @@
 /* PostgreSQL's lock files: postmaster.pid, and one beside each Unix socket (thread pool only).
  * After a crash their PID can belong to an unrelated process, and then every start fails. A
  * socket's lock file is removed only if it names this PGDATA, or if a crash left it empty. */
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "sidecar/postgres/datadir/paths.h"

@@ -7,7 +7,6 @@
  * directory <data>.new, which gets a marker file, then `data`, then a file that declares it
  * complete. initdb and pg_basebackup require an empty directory, so the marker cannot be inside
  * `data`. If PGDATA cannot be renamed, the staging directory is inside it. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -86,7 +86,7 @@ static bool is_valid_identifier(const json_t *value)
     return len > 0 && len < LIMIT_NAME && strlen(json_string_value(value)) == len;
 }
 
-_Static_assert(LIMIT_DECLARED == 4096, "the message below names it");
+static_assert(LIMIT_DECLARED == 4096, "the message below names it");
 
 /* Returns what the value should have been, for an error message; NULL if it is valid. */
 static const char *describe_type_mismatch(const json_t *value, enum value_type type)

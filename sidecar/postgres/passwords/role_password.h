@@ -1,7 +1,6 @@
 #pragma once
 /* Compares a password with pg_authid.rolpassword, and sets it if it differs. The password itself is
  * never sent to the server. */
-#include <stdbool.h>
 
 #include "base/text.h"
 #include "settings/config.h"

@@ -2,7 +2,6 @@
 /* Facts about the local PostgreSQL server that the REST API, metrics and the member key publish,
  * and that decisions do not need. The values are as of `answered_at`. The lists belong to the probe
  * and are valid until the next iteration of the loop. */
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

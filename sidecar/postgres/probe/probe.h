@@ -2,7 +2,6 @@
 /* Polls the running PostgreSQL server. Each round runs one combined query on a persistent session.
  * On a standby it also runs IDENTIFY_SYSTEM, the only exact source of the timeline. The timeline
  * history is read from the disk. The results of a round are published together or not at all. */
-#include <stdbool.h>
 
 #include "loop/loop.h"
 #include "settings/config.h"

@@ -106,7 +106,7 @@ enum column {
     COL_COMMIT_LEVEL,
     COL_MAX
 };
-_Static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
+static_assert((int)COL_MAX == (int)PROBE_MAIN_COLUMNS, "as many as are selected");
 
 /* OFFSET 0 makes the planner evaluate `rec` only once. The probe commit of S2 waits on purpose and
  * is not counted. Before PostgreSQL 17, a slot has no `failover` and `synced`, and those names

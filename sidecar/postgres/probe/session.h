@@ -12,7 +12,6 @@
  * Host names are not resolved, because libpq would block: the host is a socket directory or an IP
  * address. */
 #include <libpq-fe.h>
-#include <stdbool.h>
 
 #include "base/err.h"
 #include "base/instant.h"

@@ -94,7 +94,7 @@ static struct reply parse_reply(const struct drain *drain, const char *line)
     char *rest;
     int len = 0;
     reply.host = (unsigned)strtoul(line, &rest, 10);
-    _Static_assert(LIMIT_NAME == 64, "the width below");
+    static_assert(LIMIT_NAME == 64, "the width below");
     (void)sscanf(rest, " %63s %n", reply.address, &len);
     if (is_unreachable(line))
         reply.answer = REMOTE_UNREACHABLE;

@@ -27,7 +27,7 @@ bool remote_parse_identity(const char *row, struct remote_identity *ret)
     char id[24], tli[12], position[LSN_TEXT_MAX];
     int len = 0;
     lsn_t lsn;
-    _Static_assert(LSN_TEXT_MAX >= 18, "the width below");
+    static_assert(LSN_TEXT_MAX >= 18, "the width below");
     if (sscanf(row, "%23[0-9]|%11[0-9]|%17[^|]|%n", id, tli, position, &len) != 3 || len == 0 ||
         !lsn_parse(position, &lsn))
         return false;

@@ -1,6 +1,5 @@
 #pragma once
 /* Files of logical slots that a standby copies from the primary. Writing them may block. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

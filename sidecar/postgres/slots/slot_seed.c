@@ -111,7 +111,7 @@ static void on_spare_settled(void *arg, const struct session_answer *answer)
 static void read_blocker(struct slot_seed *seed)
 {
     const char *words = strstr(seed->err.text, "same name slot \"");
-    _Static_assert(LIMIT_NAME == 64, "the width below");
+    static_assert(LIMIT_NAME == 64, "the width below");
     seed->blocker[0] = '\0';
     if (words != NULL && text_equal(seed->sqlstate, "55000"))
         (void)sscanf(words, "same name slot \"%63[a-z0-9_]", seed->blocker);

@@ -6,7 +6,7 @@
 #include "json/json.h"
 
 enum { SLOTS_MAX = 128, RESULT_BYTES = LIMIT_PROCESS_OUTPUT - 8192 };
-_Static_assert(2 * (LIMIT_SLOT_SNAPSHOT + LIMIT_SLOT_STATE) + 1024 < RESULT_BYTES, "one slot fits");
+static_assert(2 * (LIMIT_SLOT_SNAPSHOT + LIMIT_SLOT_STATE) + 1024 < RESULT_BYTES, "one slot fits");
 
 /* This runs as the rewind role, which may call pg_read_binary_file. PostgreSQL 19 pads an LSN with
  * zeros, but not the snapshot's name. Names are sent as bytes, because they need not be UTF-8. */

@@ -3,7 +3,6 @@
  * drop: slots that this node created for a member, listed in a file beside PGDATA, and slots that
  * another manager created for a member. A user's slot is never touched. slot_rules.h covers
  * standbys, and uses a second instance of this struct for the names of permanent slots. */
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"

@@ -2,7 +2,6 @@
 /* Builds argument vectors. Options of initdb and pg_basebackup are in the format of Patroni's
  * configuration: a list of strings and one-key objects, or one object. */
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/limits.h"

@@ -5,7 +5,6 @@
  * environment, directory and log, works on a standby, and does not occupy the guard's tool slot.
  * Marking the file .ready instead would block the archiver forever if the file is already archived
  * and the command refuses to overwrite it; that is done only for archive_library. */
-#include <stdbool.h>
 
 #include "sidecar/postgres/server.h"
 

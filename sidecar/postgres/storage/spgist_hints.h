@@ -1,7 +1,6 @@
 #pragma once
 /* An SP-GiST metapage names recently used pages, and changes without WAL. pg_rewind therefore keeps
  * it, but truncates the index. An insert that follows such a hint fails (W4). Thread pool only. */
-#include <stdbool.h>
 #include <time.h>
 
 #include "base/err.h"

@@ -3,7 +3,6 @@
  * well; the delay of each call, or 0 for as long as the file exists; and the directory that is affected. */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

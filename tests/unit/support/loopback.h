@@ -1,6 +1,5 @@
 #pragma once
 /* Sockets on loopback. What cannot be made fails the test. */
-#include <stdbool.h>
 
 /* A listener at a port that nobody else has; the caller closes it. */
 int loopback_listen(int *ret_port);

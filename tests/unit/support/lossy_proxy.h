@@ -1,7 +1,6 @@
 #pragma once
 /* A TCP proxy on the loop in front of one etcd, that can let a request through and lose its answer:
  * "done, but the reply is lost". */
-#include <stdbool.h>
 
 #include "loop/loop.h"
 

@@ -2,7 +2,6 @@
 /* A node's Postgres half for tests: the real guard in a process of its own, a real PostgreSQL, and
  * struct postgres with its steps over them. PostgreSQL refuses root: pg_node_become_postgres first. */
 #include <libpq-fe.h>
-#include <stdbool.h>
 
 #include "loop/loop.h"
 #include "settings/config.h"

@@ -21,8 +21,8 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 {
     (void)name, (void)service, (void)hints;
     static const char *const texts[] = { "203.0.113.1", "127.0.0.1" };
-    static _Thread_local struct sockaddr_in addresses[2];
-    static _Thread_local struct addrinfo list[2];
+    static thread_local struct sockaddr_in addresses[2];
+    static thread_local struct addrinfo list[2];
     for (size_t i = 0; i < 2; i++) {
         addresses[i].sin_family = AF_INET;
         inet_pton(AF_INET, texts[i], &addresses[i].sin_addr);

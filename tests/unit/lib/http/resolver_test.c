@@ -21,9 +21,9 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
                 struct addrinfo **ret_list)
 {
     (void)name, (void)service, (void)hints;
-    static _Thread_local struct sockaddr_in v4;
-    static _Thread_local struct sockaddr_in6 v6;
-    static _Thread_local struct addrinfo list[2];
+    static thread_local struct sockaddr_in v4;
+    static thread_local struct sockaddr_in6 v6;
+    static thread_local struct addrinfo list[2];
     running++;
     lookups++;
     while (hangs)

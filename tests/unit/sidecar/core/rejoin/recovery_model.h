@@ -2,7 +2,6 @@
 /* A model of one data directory under PostgreSQL's recovery (xlogrecovery.c) and pg_rewind. It knows
  * what is really in the files, and nothing of what the sidecar believes. The directory was written
  * by the primary or a standby of timeline 2, and timeline 3 has forked from that. */
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "postgres/controldata.h"

@@ -29,8 +29,8 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
                 struct addrinfo **ret_list)
 {
     (void)hints;
-    static _Thread_local struct sockaddr_in v4;
-    static _Thread_local struct addrinfo entry;
+    static thread_local struct sockaddr_in v4;
+    static thread_local struct addrinfo entry;
     bool ours = strcmp(name, NAME) == 0;
     v4 = (struct sockaddr_in){
         .sin_family = AF_INET,
