@@ -2,7 +2,7 @@
 // Argo CD's replace directives are repeated here, because they apply only in the main module.
 module pgvigil/tests/kube/argo-cd
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/argoproj/argo-cd/v3/cmd/argocd-repo-server/commands
 

@@ -1,6 +1,6 @@
 module pgvigil.test/cert-manager
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/cert-manager/cert-manager/pkg/controller
 

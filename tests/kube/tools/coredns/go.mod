@@ -1,6 +1,6 @@
 module pgvigil/tests/kube/coredns
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/coredns/coredns
 

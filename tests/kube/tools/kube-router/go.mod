@@ -1,6 +1,6 @@
 module pgvigil.test/kube-router
 
-go 1.26.8
+go 1.27.0
 
 tool github.com/cloudnativelabs/kube-router/cmd/kube-router
 

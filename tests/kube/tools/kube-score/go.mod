@@ -1,6 +1,6 @@
 module pgvigil/tests/kube/kube-score
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/zegl/kube-score/cmd/kube-score
 

@@ -2,7 +2,7 @@
 // replaces of ./staging/… are said again here, since a replace counts only in the main module.
 module pgvigil/tests/kube/kubernetes
 
-go 1.26.0
+go 1.27.0
 
 tool (
 	k8s.io/kubernetes/cmd/kube-apiserver
