@@ -2,7 +2,7 @@
 FROM debian:trixie-slim
 RUN mkdir -p /usr/share/man/man1 \
     && apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends default-jdk-headless \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends openjdk-25-jdk-headless \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 WORKDIR /consumer
 ENV CLASSPATH=.:lib/*

@@ -4,7 +4,7 @@
   <artifactId>consumer</artifactId>
   <version>1</version>
   <properties>
-    <debezium>3.7.1.Final</debezium>
+    <debezium>3.8.0.Final</debezium>
   </properties>
   <dependencies>
     <dependency>
@@ -20,7 +20,7 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>

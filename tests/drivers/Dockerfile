@@ -4,7 +4,7 @@ ENV LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive
 RUN mkdir -p /usr/share/man/man1 \
     && apt-get update \
     && apt-get install -y --no-install-recommends \
-        default-jdk-headless libpostgresql-jdbc-java libslf4j-java python3-psycopg-pool \
+        openjdk-25-jdk-headless libpostgresql-jdbc-java libslf4j-java python3-psycopg-pool \
         php-cli php-pgsql ruby ruby-activerecord ruby-pg nodejs node-pg python3-asyncpg python3-sqlalchemy \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # Unpacked, because its dependencies are for the web interface.
