@@ -35,16 +35,12 @@ FROM check-packages AS check
 COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 
 # Static analysis; Patroni and the tools of its users, which must work unchanged; benchmarks and debugging.
-# pip fetches ruff if the host could not (scripts/setup/ruff.sh).
 FROM check AS dev
 RUN apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold \
-        clang clang-tidy clang-format libclang-rt-19-dev gdb shellcheck mypy python3-pip promtool systemd \
-        patroni python3-requests python3-etcd python3-pg8000 haproxy check-patroni vip-manager2 \
+        clang clang-tidy clang-format libclang-rt-19-dev gdb shellcheck promtool systemd \
+        patroni python3-requests python3-etcd haproxy check-patroni vip-manager2 \
         wrk valgrind strace tcpdump lsof jq xxd time \
-    && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-RUN apt-get update \
-    && apt-get install -y python3-jsonschema \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 FROM runtime AS demo

@@ -21,7 +21,7 @@ remove() {
 
 if [ -e "/var/tmp/$name.$(id -u)" ]; then
 	found=1
-	PGVIGIL_NATIVE=1 /usr/bin/python3 scripts/demo/demo.py down
+	scripts/setup/native.sh demo python3 scripts/demo/demo.py down
 fi
 if [ "${PGVIGIL_NATIVE:-}" != 1 ] && docker version >/dev/null 2>&1; then
 	remove container -aq -f -v

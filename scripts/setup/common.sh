@@ -103,7 +103,7 @@ need_go() {
 	fi && find_go
 }
 
-# uses_debian_etcd STAGE: work in this image need not wait for etcd to be compiled.
-uses_debian_etcd() {
+# needs_only_debian STAGE: work in this image uses Debian's etcd and Python, so it needs only Docker and starts sooner.
+needs_only_debian() {
 	[ "$1" = demo ] || [ "$1" = check-packages ]
 }

@@ -15,11 +15,16 @@ fi
 
 # On a new machine etcd compiles while the engine and the base image are installed.
 stage=${PGVIGIL_STAGE:-dev}
-uses_debian_etcd "$stage" || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+needs_only_debian "$stage" || "$repo/scripts/setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 "$repo/scripts/setup/engine.sh"
 "$repo/scripts/setup/base.sh"
 [ "$stage" = demo ] || docker image inspect "pgvigil/$stage" >/dev/null 2>&1 || "$repo/scripts/setup/images.sh" check-packages
+if ! needs_only_debian "$stage"; then
+	python=$("$repo/scripts/setup/python.sh")
+	# shellcheck disable=SC2016 # the container's PATH
+	set -- sh -c 'PATH=$0:$PATH exec "$@"' "$python" "$@"
+fi
 wait "$etcd_build"
 "$repo/scripts/setup/images.sh" "$stage"
 

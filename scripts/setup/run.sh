@@ -27,10 +27,8 @@ containers_work() {
 # the stage that needs a program tries again and reports the error.
 fetch_tools() {
 	[ "${PGVIGIL_STAGE:-}" != check-packages ] || return 0
-	case $target in check | check-quick | check-all | lint)
-		! python3 -m pip --version >/dev/null 2>&1 || "$setup/ruff.sh" >/dev/null || true
-		;;
-	esac
+	"$setup/python.sh" >/dev/null || true
+	case "$target: ${STAGES:-} " in check:*" lint "* | check-quick:* | check-all:* | lint:*) "$setup/gcc.sh" >/dev/null || true ;; esac
 	case $target in
 	check | check-long | check-ci) families=helm ;;
 	check-kube | check-all) families= ;;
@@ -51,7 +49,7 @@ check:* | check-long:* | results:*) export PGVIGIL_STAGE=check ;;
 esac
 
 # Go compiles while packages are downloaded and installed.
-uses_debian_etcd "$PGVIGIL_STAGE" || "$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
+needs_only_debian "$PGVIGIL_STAGE" || "$setup/etcd.sh" --optional "${ETCD:-3.5}" >/dev/null &
 etcd_build=$!
 
 if ! containers_work; then
@@ -75,7 +73,7 @@ deb) "$setup/images.sh" deb ;;
 check-quick) ;;
 # The first of these does not wait for etcd.
 check | check-* | integration)
-	if uses_debian_etcd "$PGVIGIL_STAGE"; then nodes=demo-base; else nodes=node-base; fi
+	if needs_only_debian "$PGVIGIL_STAGE"; then nodes=demo-base; else nodes=node-base; fi
 	"$setup/images.sh" check-packages "$PGVIGIL_STAGE" "$nodes"
 	;;
 esac
