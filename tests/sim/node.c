@@ -136,9 +136,6 @@ static void follow_archive(struct sim *sim, int i)
                                          .streams = pg->standby.streaming,
                                          .has_repository = sim->paused.repository,
                                          .reads_archive = !node->archive.access.bypassed };
-    /* The archive's files are not modelled, so it is shown only to a successor. */
-    node->view.pg.standby.archive =
-        facts.reads_archive && pg->state == PG_UP && !pg->held && !view_other_leads(&node->view);
     sim->counters.situation[SITUATION_ARCHIVE_FATAL] +=
         archive_use_update(&node->archive, &facts, &node->view).fatal;
     if (archive_need_exists(&node->view) && pg->standby.restore_stalled_ms > 0)

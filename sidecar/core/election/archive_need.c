@@ -24,7 +24,8 @@ bool archive_need_has_later_timeline(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     uint32_t latest = history_latest_timeline(&view->dcs);
-    bool reads = pg->standby.archive && !pg->held && !view_standby_is_closed(view);
+    /* standby.archive may predate the reload that has enabled restore_command, so the step asks. */
+    bool reads = !pg->held && !view_standby_is_closed(view);
     return reads && archive_need_exists(view) && history_own_latest_timeline(pg) < latest &&
            view_own_position_in_history(view) < view->dcs.optime;
 }

@@ -179,6 +179,16 @@ static enum await check_long_step_may_continue(const struct view *view, enum ste
     return lost || view_is_told_to_stop(view) ? AWAIT_FAILED : AWAIT_YES;
 }
 
+/* The rules take over if the server has left recovery, the cluster is demoted, or replay needs a
+ * restart. */
+static enum await check_archive_is_still_needed(const struct view *view)
+{
+    if (!view_needs_promotion(view) || view->requests.accept_loss ||
+        view->pg.standby.needs_higher_limits)
+        return AWAIT_FAILED;
+    return check_long_step_may_continue(view, STEP_READ_ARCHIVE);
+}
+
 static enum await check_server_is_primary(const struct view *view)
 {
     /* The rules can repair a primary that refuses the sidecar, but only after this plan. */
@@ -338,8 +348,7 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_PAUSE_POOLERS:
         return check_poolers_paused(view, memory);
     case STEP_READ_ARCHIVE:
-        return view->requests.accept_loss ? AWAIT_FAILED
-                                          : check_long_step_may_continue(view, step->kind);
+        return check_archive_is_still_needed(view);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
         return check_long_step_may_continue(view, step->kind);

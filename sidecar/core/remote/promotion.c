@@ -254,16 +254,34 @@ static void raise_alarm_for_member(struct alarms *alarms, const struct view *vie
             absent, absent);
 }
 
-void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
+static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
+
+static void raise_alarm_for_archive(struct alarms *alarms, const struct view *view)
 {
-    static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
-    if (view->lease.owns_key && archive_need_exists(view) &&
-        view->pg.standby.restore_stalled_ms > BLOCKED_MS)
+    enum replay_wait wait = view->pg.standby.replay_wait;
+    bool lasts = mono_diff(view->now, view->memory.promotion.raced_at) > BLOCKED_MS;
+    if (view->pg.standby.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "restore_command does not return, and the archive may have commits that this "
                     "member lacks, so the cluster has no primary. Repair the archive or, to give "
                     "up its WAL, %s",
                     give_up);
+    else if (lasts && (wait == REPLAY_PAUSED || wait == REPLAY_DELAYED) &&
+             archive_need_has_later_timeline(view))
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "replay stands before a later timeline that the archive may have, so the "
+            "cluster has no primary. On this member, run %s or, to give up that timeline, %s",
+            wait == REPLAY_PAUSED
+                ? "SELECT pg_wal_replay_resume()"
+                : "ALTER SYSTEM RESET recovery_min_apply_delay and SELECT pg_reload_conf()",
+            give_up);
+}
+
+void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
+{
+    if (view->lease.owns_key && archive_need_exists(view))
+        raise_alarm_for_archive(alarms, view);
     if (promotion_is_waiting_for_wal(view) && remote_has_other_wal(view)) {
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,

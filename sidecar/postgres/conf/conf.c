@@ -355,11 +355,12 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
     /* The end of WAL (S9, I2) is detected while recovery waits between two attempts to fetch
      * more. PostgreSQL skips that wait if restore_command alone takes longer than the interval. A
      * reload or promotion ends the wait. */
-    if (role->reads_to_end ||
-        (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM))
+    if (role->reads_to_end) {
+        conf_add_setting(conf, "wal_retrieve_retry_interval", "5min");
+        conf_add_setting(conf, "recovery_min_apply_delay", "0"); /* the promotion ignores it too */
+    } else if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM) {
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
-    if (role->reads_to_end) /* the promotion ignores it too */
-        conf_add_setting(conf, "recovery_min_apply_delay", "0");
+    }
     override_restore_command(conf, input);
     if (leaves_restart_to_sidecar(input))
         conf_add_setting(conf, "restart_after_crash", "off");

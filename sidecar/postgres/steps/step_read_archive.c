@@ -1,7 +1,6 @@
 /* STEP_READ_ARCHIVE. Recovery looks for a later timeline when all its sources have failed, and then
  * sleeps. A promotion during the replay of the archive would end it on the present timeline instead
  * (WaitForWALToBecomeAvailable in xlogrecovery.c). */
-#include "base/log.h"
 #include "base/text.h"
 #include "sidecar/postgres/steps/step_list.h"
 
@@ -16,11 +15,7 @@ static void after_recovery_polled(struct pg_op *op, const struct session_answer 
 {
     if (op_fail_if_error(op, answer->code, answer->err))
         return;
-    const char *event = PQgetvalue(answer->result, 0, 0);
-    if (text_equal(event, "RecoveryPause") || text_equal(event, "RecoveryApplyDelay")) {
-        log_warn("promotion: replay is paused or delayed, so it may not reach the latest timeline, "
-                 "whose commits then remain only in the archive");
-    } else if (!text_equal(event, "RecoveryRetrieveRetryInterval")) {
+    if (!text_equal(PQgetvalue(answer->result, 0, 0), "t")) {
         op_run_after(op, POLL_MS, poll_recovery);
         return;
     }
@@ -30,10 +25,12 @@ static void after_recovery_polled(struct pg_op *op, const struct session_answer 
 
 static void poll_recovery(struct pg_op *op)
 {
-    op_query_prepared(
-        op,
-        "SELECT (SELECT wait_event FROM pg_stat_get_activity(NULL) WHERE backend_type = 'startup')",
-        1, after_recovery_polled);
+    op_query_prepared(op,
+                      "SELECT current_setting('restore_command') = ''"
+                      " OR EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
+                      " WHERE backend_type = 'startup'"
+                      " AND wait_event = 'RecoveryRetrieveRetryInterval')",
+                      1, after_recovery_polled);
 }
 
 void pg_read_archive(struct pg_op *op)

@@ -1,4 +1,6 @@
 """V2, V3: no name in the archive gets two contents, and any restore reaches the latest timeline."""
+from concurrent.futures import ThreadPoolExecutor
+
 from lab import backup
 from lab.cluster import wait_for
 from lab.docker import docker, in_network_of
@@ -285,8 +287,8 @@ def failover_reads_later_timeline(context):
     assert timeline(standby) == 3 and not context.writer.missing(standby)
 
 
-def fail_over_in_pause(context, **settings):
-    """The member begins to read only after the request."""
+def restart_in_pause(context, **settings):
+    """Returns the standby, which begins to read only after a request."""
     standby = lose_primary_of_second_timeline(context, paused=True, **settings)
     # A promotion that interrupts an attempt to connect would make recovery look for a timeline.
     in_network_of(standby.container, "nft", "-f", "-", stdin=(
@@ -294,6 +296,11 @@ def fail_over_in_pause(context, **settings):
         "add rule inet cut out oifname != lo tcp dport 5432 reject with tcp reset\n"))
     standby.ctl("restart", standby.name, "--force")
     assert context.writer.missing(standby)
+    return standby
+
+
+def fail_over_in_pause(context, **settings):
+    standby = restart_in_pause(context, **settings)
     standby.ctl("failover", "--candidate", standby.name, "--force")
     assert timeline(standby) == 3 and not context.writer.missing(standby)
 
@@ -310,10 +317,43 @@ def failover_awaits_later_timeline_delayed(context):
     fail_over_in_pause(context, **{"postgresql.recovery_conf.recovery_min_apply_delay": "1h"})
 
 
+def block_failover(context, statements, advice, remedy):
+    """Returns the standby after `remedy` has made it the primary."""
+    standby = restart_in_pause(context, **{"postgresql.parameters.allow_alter_system": "on"})
+    for statement in statements:
+        standby.sql(statement)
+    with ThreadPoolExecutor() as pool:
+        pool.submit(standby.ctl, "failover", "--candidate", standby.name, "--force")
+        wait_alarm(standby, "promotion-blocked", advice)
+        assert standby.sql("select pg_is_in_recovery()") == [(True,)]
+        remedy(standby)
+        wait_for("the promotion", lambda: standby.sql("select pg_is_in_recovery()") == [(False,)], 90, 0.3)
+    wait_for("the end of the alarm", lambda: "promotion-blocked" not in standby.alarms(), 30, 0.3)
+    return standby
+
+
+@case("failover-awaits-paused-replay")
+def failover_awaits_paused_replay(context):
+    """The alarm's statement saves the commits of timeline 2."""
+    resume = "SELECT pg_wal_replay_resume()"
+    standby = block_failover(context, ["select pg_wal_replay_pause()"], resume, lambda node: node.sql(resume))
+    assert timeline(standby) == 3 and not context.writer.missing(standby)
+
+
+@case("failover-gives-up-delayed-replay")
+def failover_gives_up_delayed_replay(context):
+    """The alarm's other command ends the wait."""
+    delay = ["alter system set recovery_min_apply_delay = '1h'", "select pg_reload_conf()"]
+    standby = block_failover(context, delay, "ALTER SYSTEM RESET",
+                             lambda node: node.ctl("promote-cluster", "--accept-loss", "--force"))
+    assert timeline(standby) == 3
+
+
 @case("failover-without-later-timeline")
 def failover_without_later_timeline(context):
-    """A slow archive that lacks timeline 2 does not hold the promotion, and neither does a silent upstream."""
-    cluster = context.up(dcs={"postgresql": {"recovery_conf": {"restore_command": "sleep 0.5; false"}}})
+    """A slow archive that lacks timeline 2 does not hold the promotion, which is planned again meanwhile."""
+    slow = "test ! -e /tmp/slow || sleep 3; false"
+    cluster = context.up(dcs={"postgresql": {"recovery_conf": {"restore_command": slow}}})
     primary, standby = roles(cluster)
     context.load().wait_writes()
     context.writer.stop()
@@ -323,10 +363,13 @@ def failover_without_later_timeline(context):
     wait_for("timeline 2", lambda: cluster.key("history") and timeline(primary) == 2, 90, 0.3)
     primary.sql("create table lost as select 1", timeout=60)
     cluster.wait_published(primary.sql("select (pg_current_wal_flush_lsn() - '0/0')::bigint")[0][0])
+    primary.ctl("edit-config", "--force", "-s", "primary_start_timeout=1")
     primary.kill()
     standby.start()
     wait_alarm(standby, "no-primary", "pgvigilctl failover")
-    standby.ctl("failover", "--candidate", standby.name, "--force")
+    standby.exec("touch", "/tmp/slow")
+    standby.ctl("failover", "--candidate", standby.name, "--force", ok=None)  # the promotion outlasts its wait
+    wait_for("the new primary to clear the request", lambda: not cluster.key("failover"), 120, 0.3)
     assert timeline(standby) == 3 and "replay the archive" in standby.logs()
     assert not context.writer.missing(standby)
 

@@ -64,12 +64,16 @@ START_TEST(operations)
 }
 END_TEST
 
-START_TEST(an_accepted_loss_ends_the_wait_for_the_archive)
+START_TEST(the_wait_for_the_archive_ends_when_it_is_useless)
 {
     struct view view;
     view_of_leader(&view);
+    view.pg.in_recovery = true;
     ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_YES);
-    view.requests.accept_loss = true;
+    view.requests.accept_loss = _i == 0;
+    view.pg.in_recovery = _i != 1;
+    view.policy.standby_cluster = _i == 2;
+    view.pg.standby.needs_higher_limits = _i == 3;
     ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_FAILED);
 }
 END_TEST
@@ -417,7 +421,7 @@ int main(void)
     Suite *suite = suite_create("core/await");
     TCase *tests = tcase_create("await");
     tcase_add_test(tests, operations);
-    tcase_add_test(tests, an_accepted_loss_ends_the_wait_for_the_archive);
+    tcase_add_loop_test(tests, the_wait_for_the_archive_ends_when_it_is_useless, 0, 4);
     tcase_add_test(tests, unknown_kind);
     tcase_add_test(tests, data);
     tcase_add_loop_test(tests, guard_deadline, 0, 6);

@@ -263,14 +263,15 @@ static bool promotion_reads_archive(void)
 START_TEST(only_a_member_that_may_lack_a_timeline_waits_for_the_archive)
 {
     view_of_leaderless(&view);
-    view.pg.standby.archive = view.memory.promotion.outside_sync = true;
+    view.memory.promotion.outside_sync = true;
     view.dcs.optime = view.pg.position + 2;
     ck_assert(!promotion_reads_archive());
     view.dcs.history_end = (struct timeline_entry){ view.pg.timeline.tli, view.pg.position + 1 };
     ck_assert(promotion_reads_archive());
     if (_i == 0)
         view.memory.promotion.outside_sync = false;
-    view.pg.standby.archive = _i != 1;
+    if (_i == 1)
+        view.dcs.history_end = (struct timeline_entry){ 0 };
     view.pg.held = _i == 2;
     view.requests.accept_loss = _i == 3;
     if (_i == 4)

@@ -41,7 +41,6 @@ static void vary(struct view *view, int bits)
     view->dcs.confirmed_exists = bits & 4096; /* nowhere near */
     view->dcs.confirmed_lsn = view->pg.position + 1;
     if ((bits & 4096) && (bits & 1024)) { /* the archive may have a later timeline */
-        view->pg.standby.archive = true;
         view->dcs.timeline = view->pg.timeline.tli + 1;
         view->dcs.optime = view->pg.position + 1;
     }
