@@ -30,6 +30,12 @@ bool archive_need_has_later_timeline(const struct view *view)
            view_own_position_in_history(view) < view->dcs.optime;
 }
 
+bool archive_need_replay_stands(const struct view *view)
+{
+    enum replay_wait wait = view->pg.standby.replay_wait;
+    return wait == REPLAY_PAUSED || wait == REPLAY_DELAYED;
+}
+
 bool archive_need_blocks_promotion(const struct view *view)
 {
     return view->pg.standby.archive_fatal && archive_need_exists(view);

@@ -9,6 +9,8 @@
 bool archive_need_exists(const struct view *view);
 /* It may have a later timeline, which recovery must find before a promotion is requested. */
 bool archive_need_has_later_timeline(const struct view *view);
+/* Replay is paused or delayed, so recovery does not get to the end of the archive. */
+bool archive_need_replay_stands(const struct view *view);
 /* This member needs the archive, and restore_command makes its server exit. */
 bool archive_need_blocks_promotion(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */

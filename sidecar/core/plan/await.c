@@ -180,11 +180,12 @@ static enum await check_long_step_may_continue(const struct view *view, enum ste
 }
 
 /* The rules take over if the server has left recovery, the cluster is demoted, or replay needs a
- * restart. */
+ * restart. So they do if replay stands on the latest timeline, since a promotion moves it on. */
 static enum await check_archive_is_still_needed(const struct view *view)
 {
     if (!view_needs_promotion(view) || view->requests.accept_loss ||
-        view->pg.standby.needs_higher_limits)
+        view->pg.standby.needs_higher_limits ||
+        (archive_need_replay_stands(view) && !archive_need_has_later_timeline(view)))
         return AWAIT_FAILED;
     return check_long_step_may_continue(view, STEP_READ_ARCHIVE);
 }

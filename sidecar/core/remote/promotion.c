@@ -258,7 +258,6 @@ static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-lo
 
 static void raise_alarm_for_archive(struct alarms *alarms, const struct view *view)
 {
-    enum replay_wait wait = view->pg.standby.replay_wait;
     bool lasts = mono_diff(view->now, view->memory.promotion.raced_at) > BLOCKED_MS;
     if (view->pg.standby.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
@@ -266,13 +265,12 @@ static void raise_alarm_for_archive(struct alarms *alarms, const struct view *vi
                     "member lacks, so the cluster has no primary. Repair the archive or, to give "
                     "up its WAL, %s",
                     give_up);
-    else if (lasts && (wait == REPLAY_PAUSED || wait == REPLAY_DELAYED) &&
-             archive_need_has_later_timeline(view))
+    else if (lasts && archive_need_replay_stands(view) && archive_need_has_later_timeline(view))
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
             "replay stands before a later timeline that the archive may have, so the "
             "cluster has no primary. On this member, run %s or, to give up that timeline, %s",
-            wait == REPLAY_PAUSED
+            view->pg.standby.replay_wait == REPLAY_PAUSED
                 ? "SELECT pg_wal_replay_resume()"
                 : "ALTER SYSTEM RESET recovery_min_apply_delay and SELECT pg_reload_conf()",
             give_up);

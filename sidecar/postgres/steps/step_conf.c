@@ -399,9 +399,12 @@ void pg_follow_upstream(struct pg_op *op, struct upstream *upstream)
     memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));
     role.upstream_port = op->port;
     role.without_slot = op->step.kind == STEP_CATCH_UP;
-    role.reads_to_end = op->step.more_wal;
+    role.reads_to_end = op->step.more_wal && role.standby;
     role.cancel_blocking_queries = false;
-    role.sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
+    /* They may be left from an abandoned promotion. One that is planned again may still take effect,
+     * and its first commits must then wait (S2). */
+    if (!op->step.more_wal)
+        role.sync_names = SYNC_NAMES_EMPTY;
     conf_set_role(op->conf, &role);
     probe_reset_streaming(op->server->probe);
     upstream_reset(upstream);

@@ -363,14 +363,17 @@ def failover_without_later_timeline(context):
     wait_for("timeline 2", lambda: cluster.key("history") and timeline(primary) == 2, 90, 0.3)
     primary.sql("create table lost as select 1", timeout=60)
     cluster.wait_published(primary.sql("select (pg_current_wal_flush_lsn() - '0/0')::bigint")[0][0])
-    primary.ctl("edit-config", "--force", "-s", "primary_start_timeout=1")
+    primary.ctl("edit-config", "--force", "-s", "primary_start_timeout=1", "-s", "synchronous_mode_strict=true")
     primary.kill()
     standby.start()
     wait_alarm(standby, "no-primary", "pgvigilctl failover")
     standby.exec("touch", "/tmp/slow")
     standby.ctl("failover", "--candidate", standby.name, "--force", ok=None)  # the promotion outlasts its wait
-    wait_for("the new primary to clear the request", lambda: not cluster.key("failover"), 120, 0.3)
+    wait_for("the new primary to clear the request", lambda: standby.name not in (cluster.key("failover") or ""), 120)
     assert timeline(standby) == 3 and "replay the archive" in standby.logs()
+    assert standby.sql("show synchronous_standby_names") != [("",)]
+    as_primary = standby.logs().rpartition("received promote request")[2]
+    assert 'parameter "synchronous_standby_names"' not in as_primary, "strict mode was lifted"
     assert not context.writer.missing(standby)
 
 

@@ -74,6 +74,8 @@ START_TEST(the_wait_for_the_archive_ends_when_it_is_useless)
     view.pg.in_recovery = _i != 1;
     view.policy.standby_cluster = _i == 2;
     view.pg.standby.needs_higher_limits = _i == 3;
+    if (_i == 4) /* on the latest timeline */
+        view.pg.standby.replay_wait = REPLAY_DELAYED;
     ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_FAILED);
 }
 END_TEST
@@ -421,7 +423,7 @@ int main(void)
     Suite *suite = suite_create("core/await");
     TCase *tests = tcase_create("await");
     tcase_add_test(tests, operations);
-    tcase_add_loop_test(tests, the_wait_for_the_archive_ends_when_it_is_useless, 0, 4);
+    tcase_add_loop_test(tests, the_wait_for_the_archive_ends_when_it_is_useless, 0, 5);
     tcase_add_test(tests, unknown_kind);
     tcase_add_test(tests, data);
     tcase_add_loop_test(tests, guard_deadline, 0, 6);
