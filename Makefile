@@ -31,8 +31,6 @@ BUILD   ?= build
 PLAIN_BUILD := $(BUILD)
 PREFIX  ?= /usr/local
 MUSL_CC ?= musl-gcc
-# What musl-gcc calls. Its own default is the distribution's compiler, which may be older than the one in PATH.
-export REALGCC ?= gcc
 # Empty where there is none.
 CCACHE  := $(shell command -v ccache)
 
@@ -63,6 +61,10 @@ override BUILD := $(BUILD)-coverage
 endif
 
 IS_CLANG := $(findstring clang,$(shell $(CC) --version 2>/dev/null))
+# The one word that musl-gcc calls. Its own default is the distribution's compiler, which may be too old.
+export REALGCC := $(if $(IS_CLANG)$(word 2,$(CC)),gcc,$(CC))
+# accepted COMPILER,FLAG: the flag, if that compiler knows it.
+accepted = $(shell $(1) $(2) -fsyntax-only -x c /dev/null 2>/dev/null && echo $(2))
 
 WARNINGS := -Wall -Wextra
 WARNINGS += -Wconversion          # LSNs and milliseconds must not be cut silently
@@ -98,7 +100,8 @@ DEFINES  := -D_GNU_SOURCE -DPGVIGIL_VERSION='"$(VERSION)"'
 INCLUDES := -Iinclude -I.
 STANDARD := -std=gnu23
 # From GCC 15 on, {0} would otherwise clear only the first member of a union, and no padding.
-STANDARD += $(shell $(CC) -fzero-init-padding-bits=all -fsyntax-only -x c /dev/null 2>/dev/null && echo -fzero-init-padding-bits=all)
+ZERO_INIT       := $(call accepted,$(CC),-fzero-init-padding-bits=all)
+GUARD_ZERO_INIT := $(call accepted,$(REALGCC),-fzero-init-padding-bits=all)
 HARDEN   := -fstack-protector-strong -fPIE
 
 OPTIMIZE := -O2 -g
@@ -120,7 +123,7 @@ endif
 # tests/lint/purity follows calls from section to section. With the same flags, lint gets its objects from ccache.
 SECTIONS := -ffunction-sections -fdata-sections
 
-COMPILE_FLAGS = $(STANDARD) $(OPTIMIZE) $(HARDEN) $(SECTIONS) $(WARNINGS) $(DEFINES) $(INCLUDES) $(PACKAGE_CFLAGS) $(CFLAGS)
+COMPILE_FLAGS = $(STANDARD) $(ZERO_INIT) $(OPTIMIZE) $(HARDEN) $(SECTIONS) $(WARNINGS) $(DEFINES) $(INCLUDES) $(PACKAGE_CFLAGS) $(CFLAGS)
 LINK_FLAGS    = -pie -Wl,-z,relro,-z,now -Wl,--as-needed $(SANITIZE_LIBS) $(LDFLAGS)
 
 # ---- sources ----------------------------------------------------------------------
@@ -187,7 +190,7 @@ $(BUILD)/pgvigilctl: $(call objects,ctl/main.c) $(call library,ctl pgvigil)
 # musl-gcc sees musl's headers only; the kernel's are put in by name, glibc's stay out.
 KERNEL_HEADERS := $(BUILD)/musl/kernel
 MULTIARCH := $(shell $(CC) -print-multiarch 2>/dev/null)
-GUARD_FLAGS = $(STANDARD) -Os -g -fstack-protector-strong $(SECTIONS) \
+GUARD_FLAGS = $(STANDARD) $(GUARD_ZERO_INIT) -Os -g -fstack-protector-strong $(SECTIONS) \
 	$(filter-out -Wlogical-op,$(WARNINGS)) $(DEFINES) $(INCLUDES) -isystem $(KERNEL_HEADERS)
 
 $(KERNEL_HEADERS)/.done:
@@ -337,8 +340,8 @@ MISSING := $(shell for program in $(CC) $(firstword $(MUSL_CC)) pkg-config; do c
 ifneq ($(MISSING),)
 $(error missing build dependencies: $(MISSING). On Debian 12 or 13, run: apt-get install $(DEBIAN_PACKAGES))
 endif
-ifeq ($(shell $(CC) $(STANDARD) -fsyntax-only -x c /dev/null 2>/dev/null && echo yes),)
-$(error $(CC) does not support C23. Put GCC 14 or later first in PATH, or build in a container with "make deb" or "make images")
+ifeq ($(call accepted,$(CC),$(STANDARD)),)
+$(error $(CC) does not support C23. Put GCC 14 or later first in PATH. With Docker, "make deb" and "make images" need no compiler)
 endif
 ifneq ($(file <$(FLAGS_STAMP)),$(strip $(FLAGS_NOW)))
 $(shell mkdir -p $(BUILD))
