@@ -39,7 +39,7 @@ FROM check AS dev
 RUN apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold \
         clang clang-tidy clang-format libclang-rt-19-dev gdb shellcheck promtool systemd \
-        patroni python3-requests python3-etcd haproxy check-patroni vip-manager2 \
+        patroni python3-requests python3-etcd python3-pg8000 python3-jsonschema haproxy check-patroni vip-manager2 \
         wrk valgrind strace tcpdump lsof jq xxd time \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 

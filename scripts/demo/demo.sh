@@ -21,7 +21,9 @@ remove() {
 
 if [ -e "/var/tmp/$name.$(id -u)" ]; then
 	found=1
-	scripts/setup/native.sh demo python3 scripts/demo/demo.py down
+	python=/usr/bin
+	! grep -qx 'VERSION_ID="12"' /etc/os-release || python=$(scripts/setup/python.sh) # as for its start
+	PGVIGIL_NATIVE=1 "$python/python3" scripts/demo/demo.py down
 fi
 if [ "${PGVIGIL_NATIVE:-}" != 1 ] && docker version >/dev/null 2>&1; then
 	remove container -aq -f -v

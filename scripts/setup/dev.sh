@@ -21,9 +21,9 @@ etcd_build=$!
 "$repo/scripts/setup/base.sh"
 [ "$stage" = demo ] || docker image inspect "pgvigil/$stage" >/dev/null 2>&1 || "$repo/scripts/setup/images.sh" check-packages
 if ! needs_only_debian "$stage"; then
-	python=$("$repo/scripts/setup/python.sh")
+	python=$("$repo/scripts/setup/python.sh" --optional)
 	# shellcheck disable=SC2016 # the container's PATH
-	set -- sh -c 'PATH=$0:$PATH exec "$@"' "$python" "$@"
+	[ -z "$python" ] || set -- sh -c 'PATH=$0:$PATH exec "$@"' "$python" "$@"
 fi
 wait "$etcd_build"
 "$repo/scripts/setup/images.sh" "$stage"

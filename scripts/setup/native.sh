@@ -40,7 +40,7 @@ demo:* | deb:* | check:* | check-long:* | results:*) all_tools= ;;
 esac
 if [ -n "$all_tools" ]; then
 	packages="$packages clang-$clang clang-format-$clang clang-tidy-$clang libclang-rt-$clang-dev
-		gdb shellcheck systemd haproxy patroni python3-etcd"
+		gdb shellcheck systemd haproxy patroni python3-etcd python3-pg8000"
 	[ "$debian" = 12 ] || packages="$packages promtool"
 fi
 
@@ -73,13 +73,11 @@ unpack() {
 
 # As in the containers, the demo and the short check make do with Debian 13's Python and its modules.
 case $target$debian${STAGES:-} in
-demo13 | check13)
-	python=$PGVIGIL_CACHE/debian-$debian/python
-	mkdir -p "$python"
-	ln -sf /usr/bin/python3 "$python/python3"
-	;;
-*) python=$("$repo/scripts/setup/python.sh") ;;
+demo13 | check13) python= ;;
+*) if [ "$debian" = 12 ]; then python=$("$repo/scripts/setup/python.sh"); else python=$("$repo/scripts/setup/python.sh" --optional); fi ;;
 esac
+# Another python3 on PATH (pyenv, a virtual environment) would not find those modules.
+ln -sf /usr/bin/python3 "$bin/python3"
 if [ -n "$all_tools" ]; then
 	for program in clang clang-format clang-tidy; do
 		ln -sf "/usr/bin/$program-$clang" "$bin/$program"
@@ -103,7 +101,7 @@ fi
 
 # Separate from the dev container's cache, whose files belong to root.
 export CCACHE_DIR="${CCACHE_DIR:-$PGVIGIL_CACHE/debian-$debian/ccache}" CCACHE_MAXSIZE=1G
-export PATH="$python:$bin:$etcd:/usr/lib/postgresql/$pg/bin:$PATH:/usr/sbin"
+export PATH="${python:+$python:}$bin:$etcd:/usr/lib/postgresql/$pg/bin:$PATH:/usr/sbin"
 export PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 PG="$pg" LANG=C.UTF-8
 unset LC_ALL
 [ "$target" != demo ] || exec "$@"

@@ -27,7 +27,7 @@ containers_work() {
 # the stage that needs a program tries again and reports the error.
 fetch_tools() {
 	[ "${PGVIGIL_STAGE:-}" != check-packages ] || return 0
-	"$setup/python.sh" >/dev/null || true
+	"$setup/python.sh" --optional >/dev/null || true
 	case "$target: ${STAGES:-} " in check:*" lint "* | check-quick:* | check-all:* | lint:*) "$setup/gcc.sh" >/dev/null || true ;; esac
 	case $target in
 	check | check-long | check-ci) families=helm ;;

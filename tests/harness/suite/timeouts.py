@@ -59,7 +59,7 @@ class Timeouts:
             self.thread = None
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_teardown(self, item: pytest.Item) -> Generator[None, None]:
+    def pytest_runtest_teardown(self, item: pytest.Item) -> Generator[None]:
         hooks = item.config.hook
         if SETTINGS in item.stash:
             hooks.pytest_timeout_set_timer(item=item, settings=item.stash[SETTINGS]._replace(timeout=self.teardown))
