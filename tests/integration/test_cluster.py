@@ -54,6 +54,8 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          *(name for name in CASES if name.startswith("partition-")))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew")
+# These files use drivers that refuse fewer than 4096 iterations of SCRAM.
+STRICT_DRIVERS = {"pooler_advisories", "pooler_drivers", "pooler_logins", "pooler_parameters"}
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
 FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
              "short_lease", "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")
@@ -127,6 +129,7 @@ def context(case, lane, build, failure, record_property, pytestconfig):
     meter = CpuMeter(lane.name, has_containers=not cases.processes)
     file = case.function.__module__.removeprefix("cases.")
     pace.relaxed = not (option.timed or file in FULL_RATE)
+    pace.cheap_logins = pace.relaxed and file not in STRICT_DRIVERS
     faults.injected = faults.Faults()
     lane.prepare()
     if case.demo:  # it creates its own

@@ -1,6 +1,7 @@
 """Cases share the CPU. Where no time is measured, the harness polls less often and the members use less of it."""
 
 relaxed = False
+cheap_logins = False
 
 
 def poll_pause(waited: float, poll_took: float) -> float:
@@ -15,7 +16,7 @@ def docker_options() -> list[str]:
 
 def initdb_options() -> list[dict[str, str]]:
     """For PostgreSQL 16 and later. The default of 4096 iterations is most of the cost of a login."""
-    return [{"set": "scram_iterations=64"}] if relaxed else []
+    return [{"set": "scram_iterations=64"}] if cheap_logins else []
 
 
 def writer_options() -> dict[str, float]:

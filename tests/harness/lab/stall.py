@@ -18,7 +18,8 @@ def install(nodes: list[Any]) -> None:
     """Preloads hang.c into every program of these containers, from their next start."""
     with tempfile.TemporaryDirectory() as folder:
         library, preload = f"{folder}/hang.so", f"{folder}/ld.so.preload"
-        _run("cc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", library, f"{os.path.dirname(__file__)}/hang.c")
+        _run("cc", "-std=gnu23", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", library,
+             f"{os.path.dirname(__file__)}/hang.c")
         with open(preload, "w") as file:
             file.write("/usr/local/lib/hang.so\n")
         for node in nodes:

@@ -180,7 +180,6 @@ def survives(pooler, probe):
 def advisories(context):
     """Our PgBouncer withstands each. The result names those that Debian's package does not."""
     (cluster,) = set_up(context, poolers=0)
-    cluster.leader().sql(f"set scram_iterations = 4096; alter role {APP} password '{APP_PASSWORD}'")
     cluster.docker_options = ("-e", "MALLOC_PERTURB_=165")  # overwrites what is freed
     debian = start_pooler(cluster, pgbouncer=CONFIG | DEBIANS)
     shipped = start_pooler(cluster, 2, pgbouncer=CONFIG)

@@ -116,8 +116,6 @@ PROGRAMS = {
 def defaults(context):
     """PDO, Rails, lib/pq, pgx and Postgres.js store exactly what they report, with their defaults in both modes."""
     cluster, *poolers = set_up_with_tls(context, ({"default_pool_size": 3}, None), ({}, "session"))
-    # lib/pq refuses the few iterations of the tests' clusters.
-    cluster.leader().sql(f"set scram_iterations = 4096; alter role {APP} password '{APP_PASSWORD}'")
     execute(poolers[0], TABLE)
     for pooler in poolers:
         for argv, rows in PROGRAMS.items():
