@@ -335,7 +335,7 @@ endif
 # Goals that run elsewhere compile nothing here.
 COMPILES := $(if $(MAKECMDGOALS),$(filter-out $(OUTER) $(if $(PGVIGIL_DEV),,$(INNER)),$(MAKECMDGOALS)),all)
 ifneq ($(COMPILES),)
-MISSING := $(shell for program in $(CC) $(firstword $(MUSL_CC)) pkg-config; do command -v $$program >/dev/null || echo $$program; done; \
+MISSING := $(shell for program in $(firstword $(CC)) $(firstword $(MUSL_CC)) pkg-config; do command -v $$program >/dev/null || echo $$program; done; \
 	for package in $(PACKAGES); do pkg-config --exists $$package 2>/dev/null || echo $$package; done)
 ifneq ($(MISSING),)
 $(error missing build dependencies: $(MISSING). On Debian 12 or 13, run: apt-get install $(DEBIAN_PACKAGES))

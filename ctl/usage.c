@@ -256,6 +256,15 @@ static bool add_positional(struct ctl_args *args, const char *argument)
     return true;
 }
 
+/* `found` is what getopt_long has returned. */
+static bool store_argument(struct ctl_args *args, int found, char **argv)
+{
+    if (found == POSITIONAL)
+        return add_positional(args, optarg);
+    return found >= FIRST_LONG ? store_option(args, &options[found - FIRST_LONG], optarg)
+                               : store_short_option(args, found, argv);
+}
+
 bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
 {
     struct option long_options[N_OPTIONS + 1] = { { NULL } };
@@ -271,10 +280,7 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
     }
     int found;
     while ((found = getopt_long(argc, argv, text_str(&letters), long_options, NULL)) != -1) {
-        bool valid = found == POSITIONAL ? add_positional(args, optarg)
-                     : found >= FIRST_LONG
-                         ? store_option(args, &options[found - FIRST_LONG], optarg)
-                         : store_short_option(args, found, argv);
+        bool valid = store_argument(args, found, argv);
         if (!valid || args->version)
             return valid;
     }

@@ -1,6 +1,7 @@
 #include "restore/lineage.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
@@ -141,7 +142,7 @@ static struct suspicion find_copy_evidence(const struct lineage *lineage,
 {
     const struct branch *branch = &lineage->branches[index];
     struct wall backed_up_at = last_backup_time(lineage, catalog, branch->history.tli);
-    int64_t since_ms = backed_up_at.ms > branch->created.ms ? backed_up_at.ms : branch->created.ms;
+    int64_t since_ms = MAX(backed_up_at.ms, branch->created.ms);
     if (branch->created.ms == 0 || branch->history.n == 0)
         return (struct suspicion){ NULL, NULL };
     bool recorded = catalog_records_promotion(catalog, &branch->history);

@@ -358,19 +358,23 @@ static void check_pooler_certificate(struct secrets *secrets, const json_t *data
         report_invalid_secret(secrets, KIND_POOLER_TLS, problem);
 }
 
+static bool is_optional(const struct options *options, enum kind kind)
+{
+    return kind == KIND_EXISTING ||
+           (kind == KIND_CLIENT && options->certificates == CERTIFICATES_OFF);
+}
+
 static void handle_secret_content(struct secrets *secrets, enum kind kind, const json_t *data)
 {
     auto_json json_t *before = secrets->data[kind];
     bool differs = !json_equal(data, before) && data != before;
     secrets->data[kind] = json_incref((json_t *)(uintptr_t)data);
     const struct options *options = secrets->spec.options;
-    bool optional =
-        kind == KIND_EXISTING || (kind == KIND_CLIENT && options->certificates == CERTIFICATES_OFF);
     bool checked =
         options->certificates != CERTIFICATES_OFF && (kind == KIND_SERVER || kind == KIND_CLIENT);
     bool first = !secrets->read[kind];
     secrets->read[kind] = true;
-    secrets->missing |= data == NULL && !optional;
+    secrets->missing |= data == NULL && !is_optional(options, kind);
     secrets->changed |=
         kind == KIND_SERVER && differs; /* <release>-app, which has its CA, came before */
     if (checked ? differs || first : differs && (kind == KIND_CREDENTIALS || kind == KIND_CLIENT))

@@ -8,7 +8,7 @@
 #include "sidecar/core/view/superseded.h"
 #include "json/json.h"
 
-/* The condition that a health check path tests; health_status() evaluates them. */
+/* The condition that a health check path tests; passes_check() evaluates them. */
 enum check {
     IS_LEADER,
     IS_STANDBY_LEADER,
@@ -176,7 +176,8 @@ static bool may_be_replaced(const struct api_state *state, const struct request 
            (state->short_lease != NULL && short_lease_has_lapsed(state->short_lease, request->now));
 }
 
-static int health_status(const struct api_state *state, const struct request *request)
+static bool passes_check(const struct api_state *state, const struct request *request,
+                         enum check check)
 {
     const struct api_postgres *pg = &state->postgres;
     bool running = postgres_is_up(state);
@@ -201,10 +202,16 @@ static int health_status(const struct api_state *state, const struct request *re
         [IS_QUORUM] = dcs_current && quorum && standby_ok,
         [IS_READABLE_QUORUM] = dcs_current && (serves || (quorum && standby_ok)),
     };
+    return passes[check];
+}
+
+static int health_status(const struct api_state *state, const struct request *request)
+{
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         if (!path_matches(request->path, checks[i].match, checks[i].text))
             continue;
-        bool good = passes[checks[i].check] && (!checks[i].tags || tags_match(state, request));
+        bool good = passes_check(state, request, checks[i].check) &&
+                    (!checks[i].tags || tags_match(state, request));
         return good ? 200 : 503;
     }
     return 503;

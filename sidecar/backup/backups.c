@@ -533,6 +533,15 @@ static void update_archive_progress(struct backups *backups, const struct archiv
     archive_clock_update(&backups->clock, now, needed);
 }
 
+/* A halted primary may have a successor already, which uses the repository (N2). */
+static bool is_known_not_to_lead(const struct backups *backups)
+{
+    const struct view *view = backups->view;
+    return view_other_leads(view) || view_is_halted(view) || view->pg.state == PG_STOPPING ||
+           (view->pg.state == PG_DOWN && is_primary(backups)) ||
+           (view->pg.state == PG_UP && view->pg.in_recovery);
+}
+
 /* Tells pgvigil-backup whether this member is the primary. While that is uncertain, as after a
  * restart of the sidecar, the role stays, so that a running backup is not stopped. No role is sent
  * before the bootstrap is final: a second initdb would leave a stanza of another cluster. */
@@ -560,11 +569,7 @@ void backups_update(struct backups *backups)
         archiver_ledger_to_publish(postgres_archiver(backups->pg));
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
                  view->pg.system_id == view->dcs.initialize && !view_is_halted(view);
-    /* A halted primary may have a successor already, which uses the repository (N2). */
-    bool follows = view_other_leads(view) || view_is_halted(view) ||
-                   view->pg.state == PG_STOPPING ||
-                   (view->pg.state == PG_DOWN && is_primary(backups)) ||
-                   (view->pg.state == PG_UP && view->pg.in_recovery);
+    bool follows = is_known_not_to_lead(backups);
     if (leads || follows)
         backups->misconfigured = leads ? find_misconfiguration(backups) : NULL;
     /* pgBackRest fails while pg_control has the timeline from before the promotion. */
