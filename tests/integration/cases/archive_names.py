@@ -327,7 +327,7 @@ def block_failover(context, statements, advice, remedy):
         wait_alarm(standby, "promotion-blocked", advice)
         assert standby.sql("select pg_is_in_recovery()") == [(True,)]
         remedy(standby)
-        wait_for("the promotion", lambda: standby.sql("select pg_is_in_recovery()") == [(False,)], 90, 0.3)
+        wait_for("the promotion", lambda: timeline(standby) == 3, 90, 0.3)
     wait_for("the end of the alarm", lambda: "promotion-blocked" not in standby.alarms(), 30, 0.3)
     return standby
 
@@ -337,16 +337,15 @@ def failover_awaits_paused_replay(context):
     """The alarm's statement saves the commits of timeline 2."""
     resume = "SELECT pg_wal_replay_resume()"
     standby = block_failover(context, ["select pg_wal_replay_pause()"], resume, lambda node: node.sql(resume))
-    assert timeline(standby) == 3 and not context.writer.missing(standby)
+    assert not context.writer.missing(standby)
 
 
 @case("failover-gives-up-delayed-replay")
 def failover_gives_up_delayed_replay(context):
     """The alarm's other command ends the wait."""
     delay = ["alter system set recovery_min_apply_delay = '1h'", "select pg_reload_conf()"]
-    standby = block_failover(context, delay, "ALTER SYSTEM RESET",
-                             lambda node: node.ctl("promote-cluster", "--accept-loss", "--force"))
-    assert timeline(standby) == 3
+    block_failover(context, delay, "ALTER SYSTEM RESET",
+                   lambda node: node.ctl("promote-cluster", "--accept-loss", "--force"))
 
 
 @case("failover-without-later-timeline")
