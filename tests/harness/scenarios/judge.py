@@ -109,7 +109,8 @@ class Script:
     def connect(self, login: Login) -> Wire:
         return Wire(login, self.tls).log_in(0, **self.settings)
 
-    def expect(self, login: Login) -> list[list[Reply]]:
+    def expect(self, login: Login) -> list[list[Reply]] | None:
+        """None if PostgreSQL ends the session for an internal error, which a few sequences of messages cause."""
         expected = []
         with self.connect(login) as client:
             empty = f"create table if not exists {self.table} (n int, v text); delete from {self.table}"
@@ -118,7 +119,9 @@ class Script:
                 client.send(*messages, *[wire.close("end", b"P")] * END, FLUSH)
                 replies: list[Reply] = []
                 while wire.kinds(replies[-END - 1:]) != "Z" + "3" * END:
-                    replies.append(client.receive())
+                    replies.append(reply := client.receive())
+                    if reply.kind == "E" and (reply.fields["V"], reply.fields["C"]) == ("FATAL", "XX000"):
+                        return None
                 expected.append(replies[:-END])
             client.value(empty)
         return expected
@@ -152,11 +155,20 @@ def brief(reply: Reply) -> str:
     return f"{reply.kind} {reply.body[:200]!r}"
 
 
+def answered_script(direct: Login, seed: int, number: int, rounds: int,
+                    stateful: bool) -> tuple[Script, list[list[Reply]]]:
+    for other_seed in (seed, seed + 10**6, seed + 2 * 10**6):
+        script = Script(other_seed, number, rounds, stateful)
+        if (expected := script.expect(direct)) is not None:
+            return script, expected
+    raise AssertionError(f"seed {seed}: PostgreSQL ended three scripts with an internal error")
+
+
 def judge(direct: Login, pooled: Login, seed: int, rounds: int, stateful: bool, when_idle: Callable[[], object]) -> int:
     """Returns the number of replies. `when_idle` runs while all clients are connected and outside a transaction."""
-    scripts = [Script(seed, number, rounds, stateful) for number in range(CLIENTS)]
+    scripts, expected = zip(*(answered_script(direct, seed, number, rounds, stateful) for number in range(CLIENTS)),
+                            strict=True)
     with ThreadPoolExecutor(CLIENTS) as threads, contextlib.ExitStack() as stack:
-        expected = [script.expect(direct) for script in scripts]
         clients = [stack.enter_context(script.connect(pooled)) for script in scripts]
 
         def compare(script: Script, client: Wire, replies: list[list[Reply]]) -> None:
