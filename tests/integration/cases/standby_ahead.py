@@ -362,7 +362,9 @@ def restartpoint(context):
     def edit(node, config):
         if not node.witness:
             del config["postgresql"]["parameters"]["max_wal_size"]
-    old, new, third = up_with_third(context, edit=edit, dcs={"postgresql": {"parameters": {"wal_keep_size": "16MB"}}})
+    # With a short lease, the primary would be halted and write no shutdown checkpoint.
+    dcs = {"short_lease": 0, "postgresql": {"parameters": {"wal_keep_size": "16MB"}}}
+    old, new, third = up_with_third(context, edit=edit, dcs=dcs)
     context.writer.stop()
     write_wal(old, 200)
     catch_up(old, new)
