@@ -48,12 +48,6 @@ def test_mirror_keeps_names_and_policy(release):
 def test_notes_explain_a_missing_image(release, value, explains):
     notes = release.helm("install", "db", CHART, "--dry-run=client", "--set", value).partition("NOTES:")[2]
     assert ("ErrImageNeverPull" in notes) == explains
-    assert "WARNING" not in notes
-
-
-def test_notes_name_an_image_of_the_last_release(release):
-    notes = release.helm("install", "db", CHART, "--dry-run=client", "--set", "controller.image=example.org/c:1.1.0")
-    assert "WARNING: controller.image is still" in notes and "WARNING: sidecar.image" not in notes
 
 
 def test_the_newer_pgbackrest_keeps_registry_and_digests(release):

@@ -97,7 +97,6 @@ def test_an_older_image_has_no_session_mode(release):
     session = {"enabled": True, "mode": "session"}
     for image in ("pgvigil/sidecar:1.1.0", f"example.org/sidecar:1.1.0-x@sha256:{'0' * 64}"):
         refused(release, {"pooler": {**session, "image": image}}, "Set pooler.image")
-        refused(release, {"pooler": session, "sidecar": {"image": image}}, "Set sidecar.image")
         render(release, {"pooler": {**ON["pooler"], "image": image}})
     render(release, {"pooler": {**session, "image": "example.org/sidecar:1.10.0"}})
 

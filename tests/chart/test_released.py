@@ -24,24 +24,27 @@ def test_features_with_released_values(release):
             refused(release, {"restore": {"enabled": True}}, "no repository is configured", chart)
 
 
-def test_released_values_keep_their_images_until_they_are_set(release):
+def test_released_values_are_refused_until_their_images_are_set(release):
     values = {**VOLUME, "pooler": {"enabled": True, "mode": "transaction"}, "rolloutHook": {"enabled": True}}
     words = [f"--set={part}.image={image}" for part, image in images.own().items()]
     for version in RELEASES:
         with with_defaults_of(version, keep_images=True) as chart:
-            if version == "1.1.0":
-                assert pgvigil_images(load(release, values, chart)) == {f"pgvigil/{p}:{version}" for p in images.own()}
-            else:
-                refused(release, values, "needs pgvigil 1.1.0 or later", chart)
+            stale = ", ".join(f"{part}.image=pgvigil/{part}:{version}" for part in ("sidecar", "controller", "etcd"))
+            refused(release, values, stale, chart)
             assert pgvigil_images(load(release, values, chart, words)) == set(images.own().values())
 
 
 @pytest.mark.parametrize("part", ["sidecar", "controller", "etcd", "pooler"])
-def test_an_image_before_1_1_0_is_refused(release, part):
-    for tag in (":0.1.0", ":v0.7.0", ":1.0.0-etcd3.6", f":1.0.0@sha256:{'0' * 64}"):
+def test_an_image_of_an_earlier_release_is_refused(release, part):
+    last = () if part == "pooler" else (":1.1.0", ":1.1.0-etcd3.6", f":1.1.0@sha256:{'0' * 64}")
+    for tag in (":0.1.0", ":v0.7.0", ":1.0.0-etcd3.6", f":1.0.0@sha256:{'0' * 64}", *last):
         refused(release, {part: {"image": f"r.test/{part}{tag}"}}, f"{part}.image")
-    for name in ("r.test/own:0.2.1", "r.test/own:1.0.01", "r.test/own:1.1.0", "r.test/own:11.0.0"):
+    for name in ("r.test/own:0.2.1", "r.test/own:1.0.01", "r.test/own:1.1.01", "r.test/own:11.0.0"):
         render(release, {part: {"image": name}})
+
+
+def test_an_unused_image_of_etcd_is_ignored(release):
+    render(release, {"etcd": {"image": "pgvigil/etcd:1.1.0", "external": {"endpoints": ["etcd.test:2379"]}}})
 
 
 @pytest.mark.parametrize(("label", "tag", "accepted"), [

@@ -45,13 +45,6 @@ ErrImageNeverPull means that a node lacks one of {{ join ", " . }}.
 They are never pulled, because on Docker Hub these names are not this project's. Load them on every node, or name your
 registry in global.imageRegistry; see docs/getting-started.md#build-and-load-the-images
 {{- end }}
-{{- range $part := list "sidecar" "controller" }}
-{{- if regexMatch ":v?1[.]1[.]0(@.*)?$" (get $.Values $part).image }}
-
-WARNING: {{ $part }}.image is still that of pgvigil 1.1.0, as after --reuse-values. Set it to the image of {{ $.Chart.AppVersion }}, or
-upgrade with --reset-then-reuse-values; see docs/upgrading.md
-{{- end }}
-{{- end }}
 {{- end }}
 
 {{/* The user's `containers`, with global.imageRegistry and the pull policy of local images applied. */}}
@@ -80,10 +73,12 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Programs before 1.1.0 can run neither with this chart nor beside its images. Only the numbers of actual releases count,
-     because other tags can be the user's own. */}}
+{{/* Programs before 1.1.0 cannot run beside this chart's images. With those of 1.1.0, as after `--reuse-values`, an upgrade
+     would succeed and fix nothing. Only a pooler may stay pinned to them. Only the numbers of actual releases count, because
+     other tags can be the user's own. */}}
 {{- define "pgvigil.refuseOldRelease" -}}
 {{- $old := ":v?(0[.][1-7]|1[.]0)[.]0([-_+][^/]*|@.*)?$" }}
+{{- $earlier := ":v?(0[.][1-7]|1[.][01])[.]0([-_+][^/]*|@.*)?$" }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
 {{- $installed := list (printf ":%s" (dig "metadata" "labels" "app.kubernetes.io/version" "" $set)) }}
 {{- range dig "spec" "template" "spec" "initContainers" list $set }}
@@ -94,10 +89,12 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- fail (printf "this cluster runs pgvigil %s, which cannot run beside %s. Upgrade the chart and its images to 1.1.0 first, or uninstall the release and install it again on the kept volumes and Secrets; see docs/upgrading.md" (trimPrefix ":" .) $.Chart.AppVersion) }}
 {{- end }}
 {{- end }}
-{{- range $part := list "sidecar" "controller" "etcd" "pooler" }}
+{{- $stale := list }}
+{{- range $part := list "sidecar" "controller" (ternary "etcd" "" (empty (include "pgvigil.external" .))) "pooler" | compact }}
 {{- $image := get (get $.Values $part | default dict) "image" | default "" }}
-{{- if regexMatch $old $image }}
-{{- fail (printf "%s.image %q: this chart needs pgvigil 1.1.0 or later. Set the image of %s, or upgrade with --reset-then-reuse-values. If that tag is your own, choose another" $part $image $.Chart.AppVersion) }}
+{{- if regexMatch (ternary $old $earlier (eq $part "pooler")) $image }}{{ $stale = append $stale (printf "%s.image=%s" $part $image) }}{{ end }}
 {{- end }}
+{{- with $stale }}
+{{- fail (printf "%s: the values name an earlier release of pgvigil, so the pods would not be upgraded. Set the images of %s; --reset-then-reuse-values does so for those that you never set. To stay on the earlier release, use its chart. If such a tag is your own, choose another" (join ", " .) $.Chart.AppVersion) }}
 {{- end }}
 {{- end }}
