@@ -53,27 +53,21 @@ static bool reject_with_reason(char why[LIMIT_REASON], const char *text)
     return false;
 }
 
-static bool is_missing_from_sync_key(const struct view *view)
-{
-    return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
-}
-
 bool candidate_lacks_request(const struct view *view)
 {
-    return (view->tags.nofailover || is_missing_from_sync_key(view)) && !takeover_is_named(view) &&
+    return (view->tags.nofailover || takeover_is_outside_sync(view)) && !takeover_is_named(view) &&
            !view->lease.owns_key;
 }
 
-/* Returns why this member may lack acknowledged commits, or NULL. */
-static const char *explain_missing_commits(const struct view *view)
+static const char *explain_need_for_consent(const struct view *view)
 {
-    if (is_missing_from_sync_key(view))
+    if (admission_withholds_archive(view))
+        return archive_is_withheld;
+    if (takeover_is_outside_sync(view))
         return "/sync does not name this member, so it may lack acknowledged commits; start a "
                "member named there, or accept the loss with \"pgvigilctl failover\"";
-    if (!view_has_confirmed_wal(view))
-        return "this member lacks WAL that the cluster has confirmed; start a member that has "
-               "it, or accept the loss with \"pgvigilctl failover\"";
-    return NULL;
+    return "this member lacks WAL that the cluster has confirmed; start a member that has "
+           "it, or accept the loss with \"pgvigilctl failover\"";
 }
 
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
@@ -100,10 +94,8 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "etcd may have been replaced or restored, or this member's state file is "
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
-    const char *lack = explain_missing_commits(view);
-    if (lack != NULL && !takeover_accepts_loss(view))
-        return reject_with_reason(ret_why,
-                                  admission_withholds_archive(view) ? archive_is_withheld : lack);
+    if (takeover_needs_consent(view) && !takeover_accepts_loss(view))
+        return reject_with_reason(ret_why, explain_need_for_consent(view));
     if (archive_need_blocks_promotion(view))
         return reject_with_reason(
             ret_why,
@@ -440,8 +432,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
         return set_decision(decision, ACT_WAIT, "no leader: %s", gate.why);
     if (catch_up_decide_wait(view, decision))
         return true;
-    decision->accepts_loss =
-        named && (is_missing_from_sync_key(view) || !view_has_confirmed_wal(view) || lacks_votes);
+    decision->accepts_loss = named && (takeover_needs_consent(view) || lacks_votes);
     if (decision->accepts_loss)
         return set_decision(
             decision, ACT_ACQUIRE,

@@ -38,6 +38,22 @@ bool takeover_accepts_loss(const struct view *view)
     return stands && memory->loss_accepted;
 }
 
+bool takeover_is_outside_sync(const struct view *view)
+{
+    return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
+}
+
+bool takeover_needs_consent(const struct view *view)
+{
+    return takeover_is_outside_sync(view) || !view_has_confirmed_wal(view);
+}
+
+bool takeover_has_lost_consent(const struct view *view)
+{
+    return view->memory.promotion.loss_accepted && !takeover_accepts_loss(view) &&
+           takeover_needs_consent(view);
+}
+
 /* --- the phase and the mandate --- */
 
 bool takeover_is_blocked(const struct view *view)
@@ -90,14 +106,17 @@ bool takeover_is_of_intact_primary(const struct view *view)
 
 /* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
  * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
- * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. */
+ * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. Once that
+ * one has run as a standby, only /sync tells a new sidecar that it was the primary. */
 static bool sync_guarantees_commits(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     bool intact = takeover_is_of_intact_primary(view);
     bool overrules = takeover_is_named(view) && asks_for_failover(view);
-    bool self_appointed = text_equal(sync->leader, view->self) && !intact;
-    bool has_lost_wal = view->memory.promotion.last_primary && !intact;
+    bool leads = text_equal(sync->leader, view->self);
+    bool self_appointed = leads && !intact;
+    bool has_lost_wal =
+        (leads || view->memory.promotion.last_primary) && view->pg.position < view->dcs.optime;
     return sync_mode_is_active(sync) && sync_lists_member(sync, view->self) && !has_lost_wal &&
            (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }

@@ -44,6 +44,12 @@ bool takeover_is_forced(const struct view *view);
  * takeover that was requested after the leader's loss; an earlier request only chose a successor.
  * Once this member has the key, the consent at its leader race counts. */
 bool takeover_accepts_loss(const struct view *view);
+/* Synchronous mode is in force, and /sync does not name this member. */
+bool takeover_is_outside_sync(const struct view *view);
+/* That, or it lacks the confirmed position (S7), so it leads only if a loss is accepted. */
+bool takeover_needs_consent(const struct view *view);
+/* It raced with that consent and still needs it, but the request has been replaced or deleted. */
+bool takeover_has_lost_consent(const struct view *view);
 
 /* This member was the last primary, and has the WAL that it published. */
 bool takeover_is_of_intact_primary(const struct view *view);

@@ -4,6 +4,7 @@
 
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/catch_up.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -179,12 +180,13 @@ static enum await check_long_step_may_continue(const struct view *view, enum ste
     return lost || view_is_told_to_stop(view) ? AWAIT_FAILED : AWAIT_YES;
 }
 
-/* The rules take over if the server has left recovery, the cluster is demoted, or replay needs a
- * restart. So they do if replay stands on the latest timeline, since a promotion moves it on. */
+/* The rules take over if the server has left recovery, the cluster is demoted, the failover is no
+ * longer requested, or replay needs a restart. So they do if replay stands on the latest timeline,
+ * since a promotion moves it on. */
 static enum await check_archive_is_still_needed(const struct view *view)
 {
     if (!view_needs_promotion(view) || view->requests.accept_loss ||
-        view->pg.standby.needs_higher_limits ||
+        takeover_has_lost_consent(view) || view->pg.standby.needs_higher_limits ||
         (archive_need_replay_stands(view) && !archive_need_has_later_timeline(view)))
         return AWAIT_FAILED;
     return check_long_step_may_continue(view, STEP_READ_ARCHIVE);

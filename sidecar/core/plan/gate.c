@@ -181,6 +181,14 @@ static bool commits_to_promotion(const struct view *view, const struct plan *pla
             kind == STEP_RESERVE_TIMELINE || kind == STEP_PROMOTE);
 }
 
+/* The steps before can take minutes, in which an administrator may choose another member. */
+static struct gate gate_for_promotion(const struct view *view)
+{
+    if (takeover_has_lost_consent(view))
+        return (struct gate){ GATE_YIELDS, "the failover to this member is no longer requested" };
+    return gate_for_leading(view);
+}
+
 /* Only the files of the stopped server show whether a start would aim at a later timeline (W3). */
 static struct gate gate_for_standby_restart(const struct view *view)
 {
@@ -209,7 +217,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return (struct gate){ GATE_YIELDS, "the handover is decided again after its wait" };
     if (replaces_running_leader(view, plan, kind))
         return gate_for_replacing_leader(view, plan);
-    return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;
+    return commits_to_promotion(view, plan, kind, memory) ? gate_for_promotion(view) : open_gate;
 }
 
 void gate_note_wait(struct view *view, const struct run *run)

@@ -4,6 +4,7 @@
 #include <check.h>
 
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/takeover.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -181,6 +182,25 @@ START_TEST(sync_does_not_vouch_for_lost_wal)
     view.dcs.optime = view.pg.position + (lsn_t)_i;
     (void)view_update_takeover(&view);
     ck_assert_int_eq(archive_need_exists(&view), _i);
+    view.memory.promotion = (struct promotion_memory){ 0 }; /* a new sidecar finds a standby */
+    view.pg.down.was_primary = false;
+    (void)view_update_takeover(&view);
+    ck_assert(!view.memory.promotion.last_primary);
+    ck_assert_int_eq(archive_need_exists(&view), _i);
+}
+END_TEST
+
+/* Its first cycle comes before etcd is read, and so counts as a race that /sync does not vouch for. */
+START_TEST(a_sidecar_that_adopts_a_promotion_reads_the_archive)
+{
+    view_of_nothing(&view);
+    takeover_update_memory(&view);
+    const struct promotion_memory memory = view.memory.promotion;
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.memory.promotion = memory;
+    takeover_update_memory(&view);
+    ck_assert(archive_need_exists(&view));
 }
 END_TEST
 
@@ -244,6 +264,7 @@ int main(void)
     tcase_add_test(tests, delayed_replay_hides_no_commit);
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
     tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
+    tcase_add_test(tests, a_sidecar_that_adopts_a_promotion_reads_the_archive);
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
     tcase_add_test(tests, a_crash_outside_a_pause_delays_no_restart);
     tcase_add_loop_test(tests, data_of_a_standby_gives_up_the_key, 0, 2);

@@ -8,6 +8,7 @@
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/plan/await.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/run.h"
@@ -42,6 +43,29 @@ static bool alarm_has(const char *words)
     damage_raise_alarm(&alarms, &view, &decision);
     return strstr(alarms.message[ALARM_DATA_DAMAGED], words) != NULL;
 }
+
+START_TEST(a_promotion_ends_with_the_consent_that_it_needs)
+{
+    const bool outside_sync = _i == 0, lacks_confirmed = _i == 1, needs = _i != 2;
+    const struct step wait = { .kind = STEP_READ_ARCHIVE };
+    view_of_leader(&view);
+    view.pg.in_recovery = view.memory.promotion.loss_accepted = true;
+    copy_member_name(view.dcs.sync.leader, "c");
+    view.dcs.sync.standbys = view_names(outside_sync ? "b" : "a", NULL);
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    view.dcs.confirmed_lsn = view.pg.position + lacks_confirmed;
+    view_ask_failover(&view, "", "a");
+    ck_assert_int_eq(verdict(ACT_PROMOTE, STEP_WRITE_SYNC), GATE_OPEN);
+    ck_assert_int_eq(step_check_condition(&view, &wait, &nothing), AWAIT_YES);
+    view_ask_failover(&view, "", "b");
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_DROP_CONFIRMED), needs ? GATE_YIELDS : GATE_OPEN);
+    ck_assert_int_eq(verdict(ACT_PROMOTE, STEP_WRITE_SYNC), needs ? GATE_YIELDS : GATE_OPEN);
+    ck_assert_int_eq(step_check_condition(&view, &wait, &nothing),
+                     needs ? AWAIT_FAILED : AWAIT_YES);
+    DECIDES(&view, needs ? "not-fit-to-lead" : "promote", needs ? ACT_RELEASE : ACT_PROMOTE);
+}
+END_TEST
 
 START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
 {
@@ -450,6 +474,7 @@ int main(void)
 {
     Suite *suite = suite_create("core/gate");
     TCase *tests = tcase_create("rules");
+    tcase_add_loop_test(tests, a_promotion_ends_with_the_consent_that_it_needs, 0, 3);
     tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
     tcase_add_loop_test(tests, the_leader_key_does_not_make_an_early_request_accept_damage, 0, 2);
     tcase_add_loop_test(tests, a_standby_leader_keeps_the_consent_only_for_a_pending_promotion, 0,
