@@ -123,6 +123,19 @@ def up_three(context: Context, ttl: int = 3, **options: Any) -> tuple[Cluster, N
     return cluster, primary, sync, third
 
 
+def up_three_with_voting_third(context: Context, **options: Any) -> tuple[Cluster, Node, Node, Node]:
+    """As up_three, but etcd keeps its quorum without the primary and the sync standby. n3 has no etcd member."""
+    cluster, primary, sync, third = up_three(context, **options)
+    if third.name != "n3":
+        return cluster, primary, sync, third
+    sync.stop(30)
+    cluster.wait_sync(60, standby=third)
+    sync.start()
+    wait_for("two standbys stream", lambda: len(streaming(primary)) == 2, 60, 0.2)
+    wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 60, 0.3)
+    return cluster, primary, third, sync
+
+
 def streaming(primary: Node) -> list[str]:
     return sorted(r[0] for r in primary.sql(
         "select application_name from pg_stat_replication where state = 'streaming'"))

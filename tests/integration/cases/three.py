@@ -1,6 +1,6 @@
 """Three data nodes (design part 4): only members of /sync race, the third follows, the set is refilled."""
 from lab.cluster import wait_for
-from scenarios.members import streaming, up_three
+from scenarios.members import streaming, up_three, up_three_with_voting_third
 
 from . import case, now, within
 
@@ -73,15 +73,7 @@ def standby_lost(context):
 @case("three-both-lost")
 def both_lost(context):
     """Primary and sync standby lost: the third does not race, and says why; with the sync standby back it goes on."""
-    cluster, primary, sync, third = up_three(context)
-    n3 = cluster.node("n3")
-    if third is n3:  # without an etcd member: the other two would take the quorum with them
-        sync.stop(30)
-        cluster.wait_sync(60, standby=n3)
-        sync.start()
-        sync, third = n3, sync
-        wait_for("two standbys stream", lambda: len(streaming(primary)) == 2, 60, 0.2)
-        wait_for("three voters", lambda: len(cluster.voters_started()) == 3, 60, 0.3)
+    cluster, primary, sync, third = up_three_with_voting_third(context)
     writer = context.load()
     cluster.move_raft_leader(cluster.witness)
     assert cluster.sync_standbys() == [sync.name]
