@@ -95,6 +95,6 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- if regexMatch (ternary $old $earlier (eq $part "pooler")) $image }}{{ $stale = append $stale (printf "%s.image=%s" $part $image) }}{{ end }}
 {{- end }}
 {{- with $stale }}
-{{- fail (printf "%s: the values name an earlier release of pgvigil, so the pods would not be upgraded. Set the images of %s; --reset-then-reuse-values does so for those that you never set. To stay on the earlier release, use its chart. If such a tag is your own, choose another" (join ", " .) $.Chart.AppVersion) }}
+{{- fail (printf "%s: the values name an earlier release of pgvigil, so the pods would not be upgraded. Set the images of %s, and keep a suffix such as -etcd3.6; --reset-then-reuse-values does so for those that you never set. To stay on the earlier release, use its chart. If such a tag is your own, choose another; see docs/upgrading.md" (join ", " .) $.Chart.AppVersion) }}
 {{- end }}
 {{- end }}

@@ -104,19 +104,26 @@ bool takeover_is_of_intact_primary(const struct view *view)
     return view->memory.promotion.last_primary && view->pg.position >= view->dcs.optime;
 }
 
+/* A new sidecar that finds a standby named as the leader in /sync cannot tell a former primary from
+ * an interrupted promotion. The sidecar whose race preceded that promotion can. */
+static bool may_have_been_primary(const struct view *view)
+{
+    const struct promotion_memory *memory = &view->memory.promotion;
+    bool raced_with_all_commits = memory->raced_at.ms != 0 && !memory->outside_sync;
+    return memory->last_primary ||
+           (text_equal(view->dcs.sync.leader, view->self) && !raced_with_all_commits);
+}
+
 /* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
  * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
- * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. Once that
- * one has run as a standby, only /sync tells a new sidecar that it was the primary. */
+ * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. */
 static bool sync_guarantees_commits(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     bool intact = takeover_is_of_intact_primary(view);
     bool overrules = takeover_is_named(view) && asks_for_failover(view);
-    bool leads = text_equal(sync->leader, view->self);
-    bool self_appointed = leads && !intact;
-    bool has_lost_wal =
-        (leads || view->memory.promotion.last_primary) && view->pg.position < view->dcs.optime;
+    bool self_appointed = text_equal(sync->leader, view->self) && !intact;
+    bool has_lost_wal = may_have_been_primary(view) && view->pg.position < view->dcs.optime;
     return sync_mode_is_active(sync) && sync_lists_member(sync, view->self) && !has_lost_wal &&
            (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
 }

@@ -187,6 +187,22 @@ START_TEST(sync_does_not_vouch_for_lost_wal)
     (void)view_update_takeover(&view);
     ck_assert(!view.memory.promotion.last_primary);
     ck_assert_int_eq(archive_need_exists(&view), _i);
+    (void)view_update_takeover(&view);
+    ck_assert_int_eq(archive_need_exists(&view), _i);
+}
+END_TEST
+
+START_TEST(a_synchronous_standby_repeats_its_promotion_without_the_archive)
+{
+    view_of_leaderless(&view);
+    view.dcs.optime = view.pg.position + 8;
+    takeover_update_memory(&view);
+    copy_member_name(view.dcs.sync.leader, view.self);
+    view.dcs.sync.standbys.n = 0;
+    view.pg.standby.archive_fatal = true;
+    takeover_update_memory(&view);
+    ck_assert(!archive_need_exists(&view));
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -264,6 +280,7 @@ int main(void)
     tcase_add_test(tests, delayed_replay_hides_no_commit);
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
     tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
+    tcase_add_test(tests, a_synchronous_standby_repeats_its_promotion_without_the_archive);
     tcase_add_test(tests, a_sidecar_that_adopts_a_promotion_reads_the_archive);
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
     tcase_add_test(tests, a_crash_outside_a_pause_delays_no_restart);
