@@ -115,7 +115,7 @@ bool conf_reads_archive(const struct pg_conf *conf)
     const struct probe_state *probe = probe_state(conf->server->probe);
     const struct conf_survey *survey = conf->watch.survey;
     if (probe->answered)
-        return probe->facts.archive_recovery;
+        return probe->facts.has_restore_command;
     const struct conf_entry *own =
         survey != NULL ? conf_scan_find(&survey->base, "restore_command") : NULL;
     return has_restore_command(conf) || (own != NULL && own->value[0] != '\0');

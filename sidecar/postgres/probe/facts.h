@@ -97,7 +97,8 @@ struct pg_facts {
     /* Streaming now or within the last second. This hides the short gap after each loss of a
      * primary. */
     bool shown_streaming;
-    bool archive_recovery; /* not streaming, and restore_command is set */
+    bool has_restore_command;
+    bool archive_recovery; /* that, and it is not streaming */
     uint32_t timeline;
     size_t n_walsenders;
     struct pg_walsender_fact *walsenders; /* all WAL senders, those of members first */

@@ -501,7 +501,8 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     facts->replayed_timestamp_us = to_number(column(result, COL_REPLAY_TIME));
     facts->paused = strcmp(column(result, COL_PAUSED), "1") == 0;
     uint32_t receiver = read_receiver(column(result, COL_RECEIVER), facts);
-    facts->archive_recovery = !facts->streaming && *column(result, COL_RESTORE) != '\0';
+    facts->has_restore_command = *column(result, COL_RESTORE) != '\0';
+    facts->archive_recovery = !facts->streaming && facts->has_restore_command;
     /* Provisional values, which IDENTIFY_SYSTEM replaces. */
     round->position = facts->replayed;
     round->control_timeline = checkpoint > recovery ? checkpoint : recovery;
@@ -528,7 +529,8 @@ static void clear_round(struct probe_round *round)
     facts->location = facts->boundary = facts->received = facts->replayed = LSN_NONE;
     facts->latest_end = LSN_NONE;
     facts->replayed_timestamp_us = facts->receiver_pid = 0;
-    facts->paused = facts->streaming = facts->shown_streaming = facts->archive_recovery = false;
+    facts->paused = facts->streaming = facts->shown_streaming = false;
+    facts->has_restore_command = facts->archive_recovery = false;
     view->standby.streaming = view->primary.checkpointed = false;
     view->primary.waiters = 0;
 }

@@ -162,6 +162,20 @@ START_TEST(test_stream_that_ends)
 }
 END_TEST
 
+/* A refused attempt also shows as streaming, and must not make a clone look like the only remedy. */
+START_TEST(test_archive_of_a_standby_that_streams)
+{
+    pg_node_leave(&b);
+    pg_node_open(&b, loop,
+                 "{\"postgresql\":{\"use_slots\":false,\"parameters\":{\"max_connections\":30},"
+                 "\"recovery_conf\":{\"restore_command\":\"false\"}}}");
+    clone();
+    look(&b);
+    ck_assert(b.view.pg.standby.streaming && b.view.pg.standby.archive);
+    ck_assert(!postgres_facts(b.postgres)->archive_recovery);
+}
+END_TEST
+
 static bool has_one_slot(struct pg_node *node, void *arg)
 {
     (void)arg;
@@ -227,6 +241,7 @@ int main(void)
     tcase_add_test(tcase, test_held_replay);
     tcase_add_test(tcase, test_pause_with_pending_restart);
     tcase_add_test(tcase, test_stream_that_ends);
+    tcase_add_test(tcase, test_archive_of_a_standby_that_streams);
     tcase_add_test(tcase, test_failover_slot_of_a_former_primary);
     return suite_run(suite);
 }
