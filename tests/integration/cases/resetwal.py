@@ -56,6 +56,7 @@ def in_pause(context):
     primary.ctl("pause", "--wait")
     context.writer.stop()
     standby.exec(f"{BIN}/pg_ctl", "stop", "-D", PGDATA)
+    wait_for("the standby's removal from /sync", lambda: not context.cluster.sync_standbys(), 30)
     primary.exec(f"{BIN}/pg_ctl", "stop", "-D", PGDATA, "-m", "immediate")
     primary.exec(f"{BIN}/pg_resetwal", "-f", PGDATA)
     primary.ctl("resume")
