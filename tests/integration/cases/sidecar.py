@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import urllib.request
 
@@ -255,7 +254,8 @@ def start_beside(node, lock, *program):
         node.exec("sh", "-c", "while ! test -S /tmp/second.sock; do :; done", timeout=10)
         with open(os.path.join(os.path.dirname(__file__), "..", "guard", "wire.py")) as f:
             script = f.read() + START_BESIDE.format(program=", ".join(repr(p) for p in program))
-        done = subprocess.run([sys.executable, "-"], input=script, capture_output=True, text=True, timeout=30,
+        # The tests' own interpreter can be in root's home directory.
+        done = subprocess.run(["/usr/bin/python3", "-"], input=script, capture_output=True, text=True, timeout=30,
                               cwd=f"/proc/{pid_of(node.container)}/root/tmp", user=999, group=999, extra_groups=[])
         assert done.returncode == 0, done.stderr[-500:]
         return done.stdout.strip()
