@@ -1,6 +1,6 @@
 # Builds, installs and packages pgvigil; "make help" lists the targets. The tests' rules are in tests/*.mk.
 
-VERSION := 1.2.0
+VERSION := 1.3.0
 
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:

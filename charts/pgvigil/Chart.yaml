@@ -2,7 +2,7 @@ apiVersion: v2
 name: pgvigil
 description: PostgreSQL with automatic failover and synchronous replication
 type: application
-version: 1.2.0
-appVersion: 1.2.0
+version: 1.3.0
+appVersion: 1.3.0
 kubeVersion: ">=1.29.0-0"
 keywords: [postgresql, high-availability, failover, etcd]

@@ -131,7 +131,7 @@ postgres:
 
 sidecar:
   # Image with the sidecar, the guard, `pgvigilctl`, pgBackRest and the pooler.
-  image: pgvigil/sidecar:1.2.0
+  image: pgvigil/sidecar:1.3.0
   # Takes [pgBackRest](docs/backup/backup.md#a-newer-pgbackrest) from that image's tag with the suffix
   # `-newer-pgbackrest`. PostgreSQL 19 needs it for backups and restores. A change replaces the data pods.
   newerPgbackrest: false
@@ -196,7 +196,7 @@ upgrade:
 
 etcd:
   # Image of the built-in etcd.
-  image: pgvigil/etcd:1.2.0
+  image: pgvigil/etcd:1.3.0
   # Resources of the `etcd` container. Each failover step writes to etcd, so CPU starvation here delays failover.
   resources:
     requests: {cpu: 100m, memory: 96Mi}
@@ -213,7 +213,7 @@ etcd:
 
 controller:
   # Image of the controller.
-  image: pgvigil/controller:1.2.0
+  image: pgvigil/controller:1.3.0
   # 1 to 3. One is active at a time.
   replicas: 2
   # `debug`, `info`, `warn` or `error`.

@@ -1,6 +1,6 @@
 # The Debian package: what `make install` installs, with manual pages, shell completion and the manual.
 
-# A rebuild of one version needs a higher number to be an upgrade for apt, such as 1.2.0+site1.
+# A rebuild of one version needs a higher number to be an upgrade for apt, such as 1.3.0+site1.
 DEB_VERSION ?= $(VERSION)
 DEB_SOURCE  := $(BUILD)/deb/pgvigil
 

@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 data:
   data.yml: |
     scope: "db"
@@ -427,8 +427,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
   annotations:
     pgvigil/revision: "4b8a23b491516338"
     pgvigil/restore: "none"
@@ -465,8 +465,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
   annotations:
     argocd.argoproj.io/sync-wave: "-1"
 immutable: true
@@ -484,8 +484,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"4b8a23b491516338\",\"roles\":[]}"
 
@@ -499,8 +499,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -584,8 +584,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -601,8 +601,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
     pgvigil/members-of: "db"
 spec:
   clusterIP: None
@@ -627,8 +627,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 1.2.0
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: 1.3.0
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -650,8 +650,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 1.2.0
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: 1.3.0
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -671,8 +671,8 @@ metadata:
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: pgvigil
-    app.kubernetes.io/version: 1.2.0
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: 1.3.0
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -694,8 +694,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -714,7 +714,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.2.0"
+        app.kubernetes.io/version: "1.3.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
@@ -761,7 +761,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:1.2.0
+          image: pgvigil/controller:1.3.0
           imagePullPolicy: Never
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -828,8 +828,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -848,7 +848,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.2.0"
+        app.kubernetes.io/version: "1.3.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
@@ -878,7 +878,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout 4b8a23b491516338 --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -913,7 +913,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
             allowPrivilegeEscalation: false
@@ -936,8 +936,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
   annotations:
     pgvigil/revision: "4b8a23b491516338"
 spec:
@@ -960,7 +960,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.2.0"
+        app.kubernetes.io/version: "1.3.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
@@ -1003,7 +1003,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -1025,7 +1025,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:1.2.0
+          image: pgvigil/etcd:1.3.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1052,7 +1052,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1123,8 +1123,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "1.2.0"
-    helm.sh/chart: pgvigil-1.2.0
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
   annotations:
     pgvigil/revision: "4b8a23b491516338"
     pgvigil/replicas: "2"
@@ -1147,7 +1147,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "1.2.0"
+        app.kubernetes.io/version: "1.3.0"
         istio.io/dataplane-mode: "none"
         sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
@@ -1182,7 +1182,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           command:
             - /bin/sh
@@ -1204,7 +1204,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:1.2.0
+          image: pgvigil/etcd:1.3.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1230,7 +1230,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:1.2.0
+          image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]

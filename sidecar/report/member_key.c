@@ -14,7 +14,7 @@
 #include "json/json.h"
 
 /* That of docs/internals/formats.md. The key's "version" is Patroni's, so it names no release. */
-enum { FORMAT_VERSION = 10 };
+enum { FORMAT_VERSION = 11 };
 
 static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])
 {

@@ -6,7 +6,7 @@ from kubelab import images
 from rendering import chart_copy, mock_lookup, one, pods, refused, render, with_defaults_of
 from soundness import ALL, BACKUP, ROLES, VOLUME, assert_sound, containers, load, workloads
 
-RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "1.0.0", "1.1.0", "1.2.0")
 FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True, "mode": "transaction"}}, {"roles": ROLES}, VOLUME,
             {"restore": ALL["restore"]}, ALL)
 

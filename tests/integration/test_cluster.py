@@ -35,7 +35,7 @@ CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "
          "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted",
          "postmaster-killed", "standby-killed", "switchover")
 # In CI, which has no recorded times: the demo beside the main cases, then the longest, so that the lanes end together.
-START_EARLY = ("demo-short", "demo-processes", "debian-package", "upgrade-from-1.1.0", "major-upgrade-16-to-17",
+START_EARLY = ("demo-short", "demo-processes", "debian-package", "upgrade-from-1.2.0", "major-upgrade-16-to-17",
                "restore-before-promotion", "check-patroni")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",

@@ -36,7 +36,7 @@ export PGPASSWORD="$(cat {certs}/replicator.password)"
 exec {bin}/pg_basebackup -c fast -D "$data" \\
     -d 'host={hosts} user=replicator connect_timeout=3 target_session_attrs=primary'
 """
-LATEST_RELEASE = released.V1_1_0
+LATEST_RELEASE = released.V1_2_0
 
 
 class Site:

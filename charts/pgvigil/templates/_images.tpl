@@ -73,12 +73,12 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Programs before 1.1.0 cannot run beside this chart's images. With those of 1.1.0, as after `--reuse-values`, an upgrade
+{{/* Programs before 1.1.0 cannot run beside this chart's images. With those of 1.1.0 or 1.2.0, as after `--reuse-values`, an upgrade
      would succeed and fix nothing. Only a pooler may stay pinned to them. Only the numbers of actual releases count, because
      other tags can be the user's own. */}}
 {{- define "pgvigil.refuseOldRelease" -}}
 {{- $old := ":v?(0[.][1-7]|1[.]0)[.]0([-_+][^/]*|@.*)?$" }}
-{{- $earlier := ":v?(0[.][1-7]|1[.][01])[.]0([-_+][^/]*|@.*)?$" }}
+{{- $earlier := ":v?(0[.][1-7]|1[.][0-2])[.]0([-_+][^/]*|@.*)?$" }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
 {{- $installed := list (printf ":%s" (dig "metadata" "labels" "app.kubernetes.io/version" "" $set)) }}
 {{- range dig "spec" "template" "spec" "initContainers" list $set }}

@@ -36,7 +36,8 @@ V0_6_0 = Version("0.6.0", "d8e826c0ff3f4da3e8dc4165176516a25bca789b", V0_5_0.pro
 V0_7_0 = Version("0.7.0", "5136032ceb544aff9e42dd577ea20fce0f940140", V0_5_0.programs, None)
 V1_0_0 = Version("1.0.0", "8c3e5dd4129a0f1a6e8b01f0eef522d339237358", V0_5_0.programs, None)
 V1_1_0 = Version("1.1.0", "3423960a18d1c4ee5f975390ddaefbeff7860981", V0_5_0.programs, None)
-ALL = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V1_0_0, V1_1_0)
+V1_2_0 = Version("1.2.0", "eb92abcf090c2fb68ae206cdadfcac09943c6d42", V0_5_0.programs, None)
+ALL = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V1_0_0, V1_1_0, V1_2_0)
 
 
 class NoHistory(CommandFailed):

@@ -1,4 +1,4 @@
-"""Rolling upgrades from 1.1.0 and stopped ones from earlier releases, with TLS, backups, roles, slots and a pooler."""
+"""Rolling upgrades from 1.2.0 and stopped ones from earlier releases, with TLS, backups, roles, slots and a pooler."""
 
 import json
 import re
@@ -253,10 +253,10 @@ def upgrade(context, release, change):
     return f"{len(context.writer.acks)} rows, and {sum(len(each.acks) for each in (*pooled, clients))} pooled ones"
 
 
-@case("return-to-1.1.0")
+@case("return-to-1.2.0")
 def return_to_previous(context):
     """Under load, the cluster is upgraded, fails over, takes a backup, and returns. Every feature keeps its data."""
-    release = released.V1_1_0
+    release = released.V1_2_0
     installation = Installation(context, release)
     cluster = installation.cluster
     for image in (IMAGE, cluster.image):
@@ -279,23 +279,23 @@ def return_to_previous(context):
     check_backups(installation, before["backups"])
 
 
-@case("upgrade-from-1.1.0")
+@case("upgrade-from-1.2.0")
 def standby_first(context):
     """Witness, standby, primary and pooler are upgraded under load; every feature keeps its data and fails over."""
-    return upgrade(context, released.V1_1_0, one_by_one(("witness", "standby", "primary", "pooler")))
+    return upgrade(context, released.V1_2_0, one_by_one(("witness", "standby", "primary", "pooler")))
 
 
-@case("upgrade-from-1.1.0-primary-first")
+@case("upgrade-from-1.2.0-primary-first")
 def primary_first(context):
     """The reverse order: a new pooler serves the release's members, and one is promoted beside a new one."""
-    return upgrade(context, released.V1_1_0, one_by_one(("pooler", "primary", "standby", "witness")))
+    return upgrade(context, released.V1_2_0, one_by_one(("pooler", "primary", "standby", "witness")))
 
 
-@case("upgrade-from-1.1.0-sidecars-only")
+@case("upgrade-from-1.2.0-sidecars-only")
 def sidecars_only(context):
     """Only the sidecars restart. They adopt the release's guards, and one of those serves the promoted member."""
     change = one_by_one(("witness", "standby", "primary"), Installation.replace_sidecar)
-    return upgrade(context, released.V1_1_0, change)
+    return upgrade(context, released.V1_2_0, change)
 
 
 def add_stopped_upgrade(release):
@@ -306,5 +306,5 @@ def add_stopped_upgrade(release):
 
 
 for version in released.ALL:
-    if version not in (released.V0_1_0, released.V1_1_0):  # the first lacks these features; see upgrade.py
+    if version not in (released.V0_1_0, released.V1_2_0):  # the first lacks these features; see upgrade.py
         add_stopped_upgrade(version)
