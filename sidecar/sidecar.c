@@ -213,11 +213,12 @@ static void publish(struct sidecar *sidecar, const struct member *self)
                        backups_newest_label(sidecar->backups));
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
-        publish_status(sidecar->publish, view->pg.position);
+        publish_status(sidecar->publish, view->pg.position,
+                       view_is_primary(view) ? view->self : "");
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
     } else if (!view->lease.owns_key) {
         /* A retry could otherwise write the old position once this member holds the key again. */
-        publish_status(sidecar->publish, LSN_NONE);
+        publish_status(sidecar->publish, LSN_NONE, "");
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);

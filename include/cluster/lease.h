@@ -135,6 +135,27 @@ int64_t lease_demote_threshold_ms(const struct lease *lease, bool cpu_limited);
 
 enum { WAL_TOKEN_MAX = 33 };
 
+/* Why a member that has acquired the leader key may be promoted (V5). */
+#define RACE_BASES(X)                                                                              \
+    X(UNKNOWN, "unknown")   /* the record has none */                                              \
+    X(SYNC, "sync")         /* /sync shows that it has every acknowledged commit */                \
+    X(HANDOVER, "handover") /* the leader named it in the release after a clean shutdown */        \
+    X(LAST_PRIMARY, "last-primary") /* and it has the WAL that it published */                     \
+    X(ARCHIVE, "archive")           /* it may lack commits, and first reads the archive */
+#define RACE_BASIS_ENUM(name, text) BASIS_##name,
+enum race_basis { RACE_BASES(RACE_BASIS_ENUM) BASIS_MAX };
+#undef RACE_BASIS_ENUM
+const char *race_basis_name(enum race_basis basis);
+/* Any other name gives BASIS_UNKNOWN. */
+enum race_basis race_basis_from_name(const char *name);
+
+/* What the leader race has shown. The acquiring transaction stores it in the holder record. */
+struct race {
+    enum race_basis basis;
+    int64_t request;   /* mod_revision of the /failover that named the member; 0: none did */
+    bool accepts_loss; /* that request accepted a loss of commits */
+};
+
 /* The current or last holder of the leader key, from pgvigil/release. An absent leader key may be
  * acquired only if this record is absent, is flagged as released, or names this member's own lease
  * or a lease known to be gone (L7). The caller checks for suspended fencing separately (L8). */
@@ -148,6 +169,7 @@ struct lease_holder {
     bool fencing_suspended;
     char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
     int64_t mod_revision;  /* compared by the transaction that acquires the key */
+    struct race race;
     /* The last two are not in recorded views. */
     bool crashed; /* the key was released without a clean shutdown (W2) */
     /* With it, the successor may fetch the unsent WAL (W1); "": no offer. */

@@ -67,6 +67,8 @@ struct member {
         searched; /* pgvigil_searched: a finished search answers the data IDs up to this revision */
     bool verified; /* pgvigil_verified: this standby passed a self-test during a leader stall */
     bool closed;   /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
+    /* pgvigil_complete: it has every commit, and would take over from a candidate that may not (V5) */
+    bool complete;
     bool resumes;  /* pgvigil_resumes: the last leader is about to start as primary again */
     bool disputes; /* pgvigil_disputes: it has WAL that the standby leader's history may lack */
     /* pgvigil_unproven: this running standby is held or fails in replay (W5), or this starting one is

@@ -21,6 +21,8 @@ struct slot_position {
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
 struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
+    /* "pgvigil_primary": the primary that wrote this value; "": it does not say, or is a standby leader */
+    char primary[LIMIT_NAME];
     size_t n_slots, slots_capacity;
     struct slot_position *slots; /* sorted by name */
     size_t n_retain, retain_capacity;

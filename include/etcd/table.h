@@ -15,7 +15,7 @@ struct etcd_entry {
     int64_t create_revision;
     int64_t mod_revision;
     int64_t lease;
-    uint64_t memo;     /* a number that the reader has derived from this value; 0: none */
+    uint64_t memo[2];  /* numbers that the reader has derived from this value; 0: none */
     bool error_logged; /* its value is invalid, and this has been logged */
     bool in_snapshot;  /* it is present in the snapshot that is being loaded */
 };

@@ -116,6 +116,9 @@ enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_
         (void)text_copy(holder.name, sizeof(holder.name), holder_name);
         (void)text_copy(holder.wal_token, sizeof(holder.wal_token),
                         json_string_or_empty(object, "wal_token"));
+        holder.race =
+            (struct race){ race_basis_from_name(json_string_or_empty(object, "basis")),
+                           json_int_at(object, "request"), json_true_at(object, "accepts_loss") };
         *ret_holder = holder;
     }
     return code;
@@ -133,6 +136,12 @@ void lease_holder_write(struct text *to, const struct lease_holder *holder)
         json_object_set_new(object, "crashed", json_true());
     if (holder->wal_token[0] != '\0')
         json_object_set_new(object, "wal_token", json_string(holder->wal_token));
+    if (holder->race.basis != BASIS_UNKNOWN)
+        json_object_set_new(object, "basis", json_string(race_basis_name(holder->race.basis)));
+    if (holder->race.request != 0)
+        json_object_set_new(object, "request", json_integer(holder->race.request));
+    if (holder->race.accepts_loss)
+        json_object_set_new(object, "accepts_loss", json_true());
     json_write(to, object);
 }
 

@@ -1,5 +1,7 @@
 #include "cluster/lease.h"
 
+#include "base/text.h"
+
 /* Returns true if the renewal shows that this process still owns the leader key. A key older than
  * this process's last write does not count: etcd was then restored to an earlier revision (S6). */
 static bool key_is_ours(const struct lease *lease, const struct lease_renewal *renewal)
@@ -214,4 +216,20 @@ bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id)
 {
     return !holder->exists || holder->released || holder->lease_gone ||
            (own_lease_id != 0 && holder->lease_id == own_lease_id);
+}
+
+#define RACE_BASIS_NAME(name, text) [BASIS_##name] = (text),
+static const char *const basis_names[BASIS_MAX] = { RACE_BASES(RACE_BASIS_NAME) };
+
+const char *race_basis_name(enum race_basis basis)
+{
+    return basis_names[basis];
+}
+
+enum race_basis race_basis_from_name(const char *name)
+{
+    for (enum race_basis basis = 0; basis < BASIS_MAX; basis++)
+        if (text_equal(name, basis_names[basis]))
+            return basis;
+    return BASIS_UNKNOWN;
 }

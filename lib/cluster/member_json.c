@@ -107,6 +107,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_resumes", false, &member->resumes, err);
     if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_complete", false, &member->complete, err);
+    if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_disputes", false, &member->disputes, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_unproven", false, &member->unproven, err);
@@ -227,6 +229,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
         json_object_set_new(object, "pgvigil_checked", json_integer(member->checked));
     put_flag_if_true(object, "pgvigil_verified", member->verified);
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
+    put_flag_if_true(object, "pgvigil_complete", member->complete);
     put_flag_if_true(object, "pgvigil_disputes", member->disputes);
     put_flag_if_true(object, "pgvigil_unproven", member->unproven);
     put_flag_if_true(object, "pgvigil_replay_waits", member->replay_waits);

@@ -6,6 +6,7 @@
 #include "json_kind.h"
 #include "json/json.h"
 
+#define PRIMARY "pgvigil_primary"
 #define SLOT_SYNC "pgvigil_slot_sync"
 #define UNUSABLE "pgvigil_unusable_slots"
 #define UNDECLARED "pgvigil_undeclared_slots"
@@ -49,6 +50,8 @@ static enum err_code read_status_object(const json_t *object, struct status *sta
     if (code != ERR_OK)
         return code;
     status->optime = (lsn_t)optime;
+    (void)text_copy(status->primary, sizeof(status->primary),
+                    json_string_or_empty(object, PRIMARY));
     status->slot_sync = json_true_at(object, SLOT_SYNC);
     status_slots_from_json(slots, status);
     status->reports_unusable = json_object_get(object, UNUSABLE) != NULL;
@@ -98,6 +101,8 @@ void status_write(struct text *to, const struct status *status)
 {
     auto_json json_t *object = json_object();
     json_object_set_new(object, "optime", json_integer((json_int_t)status->optime));
+    if (status->primary[0] != '\0')
+        json_object_set_new(object, PRIMARY, json_string(status->primary));
     if (status->n_slots > 0)
         json_object_set_new(object, "slots", status_slots_to_json(status));
     if (status->n_retain > 0) {

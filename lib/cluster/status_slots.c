@@ -16,6 +16,7 @@ void status_done(struct status *status)
 void status_copy(struct status *to, const struct status *from)
 {
     to->optime = from->optime;
+    memcpy(to->primary, from->primary, sizeof(to->primary));
     to->slot_sync = from->slot_sync;
     to->reports_unusable = from->reports_unusable;
     to->n_slots = to->n_retain = to->n_unusable = to->n_undeclared = 0;

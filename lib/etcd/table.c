@@ -110,7 +110,7 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
     entry->create_revision = create;
     entry->mod_revision = kv->mod_revision;
     entry->lease = kv->lease;
-    entry->memo = 0;
+    entry->memo[0] = entry->memo[1] = 0;
     entry->error_logged = false;
     return true;
 }

@@ -304,7 +304,7 @@ void publish_set_slots(struct publish *publish, const struct status *slots)
     publish->slots = slots;
 }
 
-void publish_status(struct publish *publish, lsn_t optime)
+void publish_status(struct publish *publish, lsn_t optime, const char *primary)
 {
     if (optime == LSN_NONE) {
         set_desired_value(&publish->keys[TOPIC_STATUS], NULL);
@@ -312,6 +312,7 @@ void publish_status(struct publish *publish, lsn_t optime)
     }
     struct status status = publish->slots != NULL ? *publish->slots : (struct status){ 0 };
     status.optime = optime;
+    (void)text_copy(status.primary, sizeof(status.primary), primary);
     auto_text struct text value = text_new(LIMIT_FILE);
     status_write(&value, &status);
     set_desired_value(&publish->keys[TOPIC_STATUS], text_str(&value));

@@ -183,7 +183,7 @@ static bool reserve_timeline(struct remote_key *remote, const struct view *view)
     if (tli == 0)
         return false;
     auto_text struct text value = text_new(LIMIT_FILE);
-    txn_format_reserved("", tli, &value);
+    txn_format_reserved("", tli, BASIS_UNKNOWN, &value);
     (void)cluster_get(remote->cluster, KEY_RESERVED, &key);
     dcs_txn_put(begin_write(remote, KEY_RESERVED, key.mod_revision), KEY_RESERVED, text_str(&value),
                 0);

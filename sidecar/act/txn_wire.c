@@ -60,10 +60,13 @@ static void format_failover_value(const struct txn *txn, struct text *to)
     failover_write(to, &failover);
 }
 
-void txn_format_reserved(const char *member, uint32_t timeline, struct text *to)
+void txn_format_reserved(const char *member, uint32_t timeline, enum race_basis basis,
+                         struct text *to)
 {
     auto_json json_t *json =
         json_pack("{s:s, s:I}", "member", member, "timeline", (json_int_t)timeline);
+    if (basis != BASIS_UNKNOWN)
+        json_object_set_new(json, "basis", json_string(race_basis_name(basis)));
     json_write(to, json);
 }
 
@@ -97,7 +100,7 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
         text_addf(to, "%" PRIu32, txn->timeline);
         break;
     case TXN_RESERVED:
-        txn_format_reserved(txn->self, txn->timeline, to);
+        txn_format_reserved(txn->self, txn->timeline, txn->basis, to);
         break;
     case TXN_UPGRADE:
         upgrade_write(to, &txn->upgrade);

@@ -16,4 +16,5 @@ void txn_write_name(const struct txn *txn, const struct txn_write *write,
 void txn_write_value(const struct txn *txn, const struct txn_write *write, const char *given,
                      struct text *to);
 /* Appends the value of pgvigil/reserved. No member may use a number that is reserved for "". */
-void txn_format_reserved(const char *member, uint32_t timeline, struct text *to);
+void txn_format_reserved(const char *member, uint32_t timeline, enum race_basis basis,
+                         struct text *to);

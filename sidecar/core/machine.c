@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/election/no_primary.h"
-#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/replay_stall.h"
@@ -136,7 +136,6 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
         state_record_check_etcd_identity(&machine->record, view, event->observed.dcs);
     update_memory(machine);
     update_requests(machine, effects);
-    takeover_update_memory(view);
     effects->cycle_now |= promotion_update_memory(view);
     effects->reload_dcs = short_grant_update_memory(view);
     gate_note_wait(view, &machine->run);
@@ -159,7 +158,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
         replay_blocks_promotion(view) || archive_need_blocks_promotion(view) ||
-        history_has_diverged(view, HISTORY_OF_ETCD))
+        history_has_diverged(view, HISTORY_OF_ETCD) || basis_yields_to(view) != NULL)
         tags_forbid_failover(&member->tags);
     if (repair_asks_to_leave_sync(view))
         tags_forbid_sync(&member->tags);
@@ -180,6 +179,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         view->pg.state == PG_UP && view->pg.in_recovery && view_replay_is_held_up(view);
     member->replay_ms = view->pg.standby.replay_ms;
     member->resumes = machine->decision.resumes;
+    member->complete = candidate_offers_all_commits(view);
     member->disputes = machine->decision.disputes && !history_of_leader_is_confirmed(view);
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;

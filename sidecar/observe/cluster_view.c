@@ -225,19 +225,23 @@ static void read_peers(struct etcd_table *table, const char *self, struct dcs_vi
 }
 
 /* With thousands of slots, parsing this key again at every change of another delays a failover. */
-static void read_status(const struct etcd_table *table, struct dcs_view *view)
+static void read_status(const struct etcd_table *table, const char *self, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     if (entry == NULL)
         return;
     auto_status struct status status = { .optime = LSN_NONE };
     struct err err;
-    if (entry->memo == 0) {
+    if (entry->memo[0] == 0) {
         if (status_from_json(entry->value, entry->len, &status, &err) != ERR_OK)
             warn_unparsable_key(entry, &err);
-        entry->memo = status.optime;
+        entry->memo[0] = status.optime;
+        entry->memo[1] =
+            status.primary[0] == '\0' ? FACT_UNKNOWN : fact_of(text_equal(status.primary, self));
     }
-    view->optime = entry->memo;
+    view->optime = entry->memo[0];
+    view->own_status = (enum fact)entry->memo[1];
+    view->status_revision = entry->mod_revision;
 }
 
 /* True if the member's timeline follows the `last` entry of /history. A primary whose timeline
@@ -318,6 +322,9 @@ static void read_reserved_timeline(const struct etcd_table *table, struct dcs_vi
     auto_json json_t *json = json_parse_or_null(entry->value, entry->len);
     view->reserved_timeline = timeline_number(json_object_get(json, "timeline"));
     (void)text_copy(view->reserved_by, LIMIT_NAME, json_string_or_empty(json, "member"));
+    const struct etcd_entry *status = etcd_table_find(table, KEY_STATUS);
+    if (status == NULL || status->mod_revision < entry->mod_revision)
+        view->reserved_basis = race_basis_from_name(json_string_or_empty(json, "basis"));
 }
 
 /* Timelines are numbered again after a major upgrade, which rewrites /initialize. */
@@ -376,7 +383,7 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_initialize(table, view);
     read_confirmed_position(table, view);
     read_failover(table, ret);
-    read_status(table, view);
+    read_status(table, self, view);
     read_peers(table, self, view);
     read_own_member_key(table, self, view);
     read_failsafe(table, view);

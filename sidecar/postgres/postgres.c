@@ -326,8 +326,11 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
               postgres->upstream.fault);
     pg->standby.wal_missing = postgres->upstream.wal_missing;
     pg->standby.backup_end_lost = postgres->upstream.backup_end_lost;
-    pg->standby.archive = (probe->answered || pg->standby.wal_missing || pg->held) &&
-                          conf_reads_archive(postgres->conf);
+    /* The files can have a command that the server has not loaded yet. */
+    const char *in_files = conf_configured_value(postgres->conf, "restore_command");
+    bool has_command =
+        conf_reads_archive(postgres->conf) || (in_files != NULL && in_files[0] != '\0');
+    pg->standby.archive = (probe->answered || pg->standby.wal_missing || pg->held) && has_command;
 }
 
 static bool slots_differ(struct postgres *postgres, const struct view *view)

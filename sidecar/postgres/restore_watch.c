@@ -49,6 +49,7 @@ static struct archive_effects decide_and_apply(struct restore_watch *watch, unsi
         .stalled_ms = watch->stalled_ms,
         .streams = view->pg.standby.streaming && mono_is_never(probe->not_streaming_since),
         .reads_archive = conf_role(watch->conf)->standby && conf_reads_archive(watch->conf),
+        .lacks_command = conf_server_lacks_restore_command(watch->conf),
         .writing_conf = conf_busy(watch->conf),
         .has_repository = watch->server->config->backup.enabled,
         .backup_label = watch->found->dir.backup_label,

@@ -72,6 +72,8 @@ DESCRIBE_ENUM(archive_verdict, [ARCHIVE_UNCHECKED] = "unchecked", [ARCHIVE_HAS_M
 DESCRIBE_ENUM(member_role, [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
               [MEMBER_ROLE_REPLICA] = "replica", [MEMBER_ROLE_PRIMARY] = "primary",
               [MEMBER_ROLE_DEMOTED] = "demoted", [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader");
+#define BASIS_TEXT(name, text) [BASIS_##name] = (text),
+DESCRIBE_ENUM(race_basis, RACE_BASES(BASIS_TEXT));
 #define PHASE_TEXT(name, text) [UPGRADE_##name] = (text),
 DESCRIBE_ENUM(upgrade_phase, UPGRADE_PHASES(PHASE_TEXT));
 #define FINDING_TEXT(name, text) [UPGRADE_FOUND_##name] = (text),
@@ -135,6 +137,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \
+    FIELD(bool, complete)                                                                          \
     FIELD(bool, disputes)                                                                          \
     FIELD(bool, unproven)                                                                          \
     FIELD(bool, replay_waits)                                                                      \
@@ -153,7 +156,12 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(uint32_t, data_timeline)                                                                 \
     FIELD(struct upgrade_report, upgrade)                                                          \
     FIELD(struct tags, tags)
+#define RACE_FIELDS(FIELD, TEXT, LIST)                                                             \
+    FIELD(enum race_basis, basis)                                                                  \
+    FIELD(int64_t, request)                                                                        \
+    FIELD(bool, accepts_loss)
 #define LEASE_HOLDER_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(struct race, race)                                                                       \
     FIELD(bool, exists)                                                                            \
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(bool, released)                                                                          \
@@ -263,6 +271,9 @@ DESCRIBE_STRUCT(UPGRADE_REPORT_FIELDS);
 #undef PARENT
 #define PARENT member
 DESCRIBE_STRUCT(MEMBER_FIELDS);
+#undef PARENT
+#define PARENT race
+DESCRIBE_STRUCT(RACE_FIELDS);
 #undef PARENT
 #define PARENT lease_holder
 DESCRIBE_STRUCT(LEASE_HOLDER_FIELDS);

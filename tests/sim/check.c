@@ -206,8 +206,11 @@ void check_published(struct sim *sim)
 static void check_lost(struct sim *sim, int node)
 {
     /* A volume that was set back to after the confirmed position: what came later is lost with it. */
-    if (sim->pg[node].lost)
-        sim->tainted = true;
+    bool whole = true;
+    for (int b = 0; b < sim->n_branches; b++)
+        whole &= has(sim, node, b, sim->branch[b].acked);
+    sim->tainted |= sim->pg[node].lost && !whole;
+    sim->pg[node].lost &= !whole;
     for (int b = 0; check_keeps_commits(sim) && b < sim->n_branches; b++)
         if (!has(sim, node, b, sim->branch[b].acked))
             check_broken(sim, "lost",

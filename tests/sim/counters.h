@@ -25,7 +25,12 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(UNMANAGED_STOPPED, "the sidecar stopped such a server")                                      \
     X(AWAITS_LIMITS, "replay paused for higher limits")                                            \
     X(LIMITS_IN_PROMOTION, "a promotion replayed the higher limits")                               \
-    X(REPOSITORY_READ, "a standby read WAL from the repository")                                   \
+    X(ARCHIVE_READ, "a standby read WAL from the archive")                                         \
+    X(YIELDED, "a candidate yielded to a member with all commits")                                 \
+    X(CANDIDATE_KILLED, "a candidate died before S4")                                              \
+    X(LOST_ARCHIVED_WAL, "a former primary lost WAL that the archive keeps")                       \
+    X(TWIN_ASKED, "a refusal was put to a twin without memory")                                    \
+    X(RESTARTED_IN_REFUSAL, "a sidecar restarted while it refused to lead")                        \
     X(TIMELINE_GIVEN_UP, "a standby leader gave up the timeline that it aimed at")                 \
     X(RETURNED_SHORT, "the last leader's data returned without its last WAL")                      \
     X(PROBED_IN_VAIN, "a silent standby's node answered no probe")                                 \

@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "cluster/lease.h"
 #include "cluster/lsn.h"
 #include "cluster/member.h"
 #include "tests/sim/queue.h"
@@ -24,7 +25,7 @@ struct kv_member {
     bool checkpoint_pending;
     bool pause;
     bool votes;
-    bool stalled, verified, resumes, closed, unproven, replay_waits;
+    bool stalled, verified, resumes, complete, closed, unproven, replay_waits;
     int64_t replay_ms;
     bool superseded, unfinished;
     uint32_t timeline;
@@ -65,6 +66,7 @@ struct kv {
         int64_t lease, mod;
         bool released, lifted;
         bool crashed, offers_wal;
+        struct race race;
     } holder;
     struct {
         bool exists;
@@ -105,12 +107,19 @@ struct kv {
         int64_t mod;
         uint32_t timeline;
         int by;
+        enum race_basis basis;
     } reserved;
     int64_t timeline_mod;
     uint32_t timeline;
     int history_branch, history_author; /* once it was written */
     struct kv_upgrade upgrade;
     lsn_t optime;
+    struct {
+        int64_t mod; /* 0: absent */
+        int primary; /* that wrote it; NODE_NONE: a standby leader did */
+        int branch;
+
+    } status;
     struct kv_member member[DATA_MAX];
     int64_t data_id[DATA_MAX];
 };

@@ -110,6 +110,7 @@ static void put_holder(struct kv *kv, const struct lease_holder *holder)
     kv->holder.crashed = holder->crashed;
     kv->holder.offers_wal = holder->wal_token[0] != '\0';
     kv->holder.lifted = holder->fencing_suspended;
+    kv->holder.race = holder->race;
     kv->holder.mod = kv->rev;
 }
 
@@ -130,6 +131,14 @@ static void put_failover(struct kv *kv, const struct request *request)
     bool names_leader = kv->failover.exists && !request->txn->as_failover;
     kv->failover.leader = names_leader ? node_index(request->txn->self) : NODE_NONE;
     kv->failover.mod = kv->rev;
+}
+
+static void put_status(struct kv *kv, const struct request *request, lsn_t position, int branch)
+{
+    kv->optime = position;
+    kv->status.mod = kv->rev;
+    kv->status.primary = request->node;
+    kv->status.branch = branch;
 }
 
 static void put(struct kv *kv, const struct request *request, const struct txn_write *write)
@@ -178,7 +187,7 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         kv->confirmed.branch = given->branch;
         kv->confirmed.lsn = given->lsn;
         if (given->lsn > kv->optime) /* the leader has published at least that in /status */
-            kv->optime = given->lsn;
+            put_status(kv, request, given->lsn, given->branch);
         kv->confirmed.mod = kv->rev;
         break;
     case TXN_TIMELINE:
@@ -186,7 +195,8 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         kv->timeline = request->txn->timeline;
         break;
     case TXN_RESERVED:
-        kv->reserved = (struct reserved){ kv->rev, txn->timeline, node_index(txn->self) };
+        kv->reserved =
+            (struct reserved){ kv->rev, txn->timeline, node_index(txn->self), txn->basis };
         break;
     case TXN_UPGRADE:
         upgrade_put(kv, &txn->upgrade);
@@ -208,6 +218,12 @@ static void delete_leader(struct kv *kv)
     kv->leader.exists = false;
 }
 
+static void delete_status(struct kv *kv)
+{
+    kv->optime = LSN_NONE;
+    kv->status.mod = 0;
+}
+
 static void delete_key(struct kv *kv, enum txn_key key)
 {
     if (key == TXN_LEADER)
@@ -221,7 +237,7 @@ static void delete_key(struct kv *kv, enum txn_key key)
     else if (key == TXN_TIMELINE)
         kv->timeline_mod = kv->timeline = 0;
     else if (key == TXN_STATUS)
-        kv->optime = LSN_NONE;
+        delete_status(kv);
     else if (key != TXN_LEDGER)
         abort(); /* the model cannot delete this key yet */
 }
@@ -308,7 +324,12 @@ enum err_code dcs_put_member(struct sim *sim, const struct request *request)
         /* A delayed write can take back the only record of that WAL. */
         if (sim->paused.kept.lsn == kv->optime && member->location < kv->optime)
             sim->paused.kept.lsn = member->location;
-        kv->optime = member->location; /* /status */
+        put_status(kv, request, member->location, sim->pg[request->node].branch);
+    }
+    if (member->role == MEMBER_ROLE_STANDBY_LEADER && kv->leader.exists &&
+        kv->leader.owner == request->node) {
+        kv->status.mod = kv->rev;
+        kv->status.primary = NODE_NONE;
     }
     member->exists = true;
     member->lease = request->lease;

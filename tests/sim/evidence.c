@@ -1,5 +1,6 @@
 #include "tests/sim/evidence.h"
 
+#include "tests/sim/archive.h"
 #include "tests/sim/restore.h"
 #include "tests/sim/sim.h"
 
@@ -35,6 +36,65 @@ void evidence_note_leader(struct sim *sim, int node, int leader)
     sim->evidence[node].leader_branch = sim->pg[leader].branch;
 }
 
+/* ---- the archive ------------------------------------------------------------------------ */
+
+static lsn_t earlier(lsn_t a, lsn_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Of the latest timeline, and up to `end`. Recovery in the model reads no later one than its own. */
+static bool lacks_archived_commits(const struct sim *sim, int node, lsn_t end)
+{
+    const struct pg *pg = &sim->pg[node];
+    const struct branch *branch = &sim->branch[pg->branch];
+    return pg->branch == sim->n_branches - 1 && !sim->restored &&
+           pg->flush < earlier(earlier(branch->acked, branch->archived), end);
+}
+
+/* Only the confirmed position (S7) shows that a standby's volume was set back. */
+static bool any_data_was_lost(const struct sim *sim, int except)
+{
+    for (int i = 0; i < sim->n; i++)
+        if (i != except && sim->pg[i].lost)
+            return true;
+    return false;
+}
+
+/* A failover gives up only an archive whose command is fatal. */
+static bool loss_is_accepted(const struct sim *sim, int node)
+{
+    const struct evidence *evidence = &sim->evidence[node];
+    return evidence->loss_accepted || (evidence->by_failover && sim->pg[node].restore_exits > 0);
+}
+
+/* What a primary has published, it must have itself; so its own lost WAL is no excuse. */
+static const char *objection_to_loss(const struct sim *sim, int node)
+{
+    const struct kv *kv = dcs_now(sim);
+    lsn_t published = kv->status.branch == sim->pg[node].branch ? kv->optime : LSN_NONE;
+    bool unnoticed = sim->pg[node].lost ? node != kv->status.primary
+                                        : any_data_was_lost(sim, kv->status.primary);
+    return lacks_archived_commits(sim, node, published) && !unnoticed &&
+                   !loss_is_accepted(sim, node)
+               ? "it lacks commits that were acknowledged, published and archived, and no loss was accepted"
+               : NULL;
+}
+
+/* A server that cannot be asked, or whose replay stands, reads the archive only in its promotion. */
+static void on_reserved(struct sim *sim, int node, const struct kv *before)
+{
+    const struct pg *pg = &sim->pg[node];
+    bool has_read =
+        pg->state == PG_UP && pg->in_recovery && pg->replay == REPLAY_KEEPS_UP && pg->backlog == 0;
+    bool resets = before->sync.exists && before->sync.leader != node;
+    bool requested = before->failover.exists && before->failover.candidate == node;
+    const char *objection = has_read ? objection_to_loss(sim, node) : NULL;
+    if (resets && sim->evidence[node].outside_sync && !requested)
+        objection = "the failover to it is no longer requested";
+    judge(sim, node, IRREVERSIBLE_RESERVE, objection);
+}
+
 /* ---- etcd ------------------------------------------------------------------------------- */
 
 static void on_take(struct sim *sim, const struct request *request, const struct kv *before)
@@ -43,9 +103,8 @@ static void on_take(struct sim *sim, const struct request *request, const struct
     struct evidence *evidence = &sim->evidence[node];
     bool in_sync =
         before->sync.exists && (before->sync.leader == node || (before->sync.standbys >> node & 1));
-    bool switchover = before->failover.exists && before->failover.leader != NODE_NONE &&
-                      before->failover.candidate == node;
-    evidence->vouched = in_sync || switchover;
+    evidence->outside_sync = before->sync.exists && !in_sync;
+    evidence->by_failover = evidence->failover_rev > before->leader.deleted;
     if (request->given.accepts_loss)
         judge(sim, node, IRREVERSIBLE_ACCEPT_LOSS,
               evidence->failover_rev <= before->leader.deleted
@@ -105,35 +164,39 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
     }
     if (request->purpose == FOR_STEP(STEP_ACQUIRE_KEY))
         on_take(sim, request, before);
+    if (kv->reserved.mod == kv->rev && kv->upgrade.mod != kv->rev)
+        on_reserved(sim, node, before);
     if (kv->holder.mod == kv->rev)
         on_holder(sim, node, before);
     if (before->confirmed.exists && !kv->confirmed.exists && kv->upgrade.mod != kv->rev)
         on_confirmed_deleted(sim, node, before);
 }
 
-/* ---- promotion -------------------------------------------------------------------------- */
-
-/* The last primary's acknowledged commits may be in the archive. */
-static bool lacks_last_commits(const struct sim *sim, int node)
-{
-    const struct pg *pg = &sim->pg[node];
-    int last = sim->n_branches - 1;
-    lsn_t acked = sim->branch[last].acked;
-    return acked != LSN_NONE && !wal_contains(sim, pg->branch, pg->flush, last, acked);
-}
-
-/* I1, L4, S1, S4 and S7 are checked when the server begins to accept writes (check.c). */
 void evidence_for_promotion(struct sim *sim, int node)
 {
-    struct evidence *evidence = &sim->evidence[node];
+    /* I1, L4, S1, S4 and S7 are checked when the server begins to accept writes (check.c). */
     bool other = sim->last_leader != node && !sim->restored && !check_is_thawing(sim, node);
-    judge(sim, node, IRREVERSIBLE_PROMOTE, other ? "another member has acquired the key" : NULL);
-    if (sim->pg[node].without_archive)
+    judge(sim, node, IRREVERSIBLE_PROMOTE,
+          other ? "another member has acquired the key" : objection_to_loss(sim, node));
+    if (sim->pg[node].without_archive && archive_is_own(sim))
         judge(sim, node, IRREVERSIBLE_SKIP_ARCHIVE,
-              !evidence->vouched && !evidence->loss_accepted && lacks_last_commits(sim, node)
-                  ? "it lacks acknowledged commits, and no loss was accepted"
+              lacks_archived_commits(sim, node, WAL_END) && !any_data_was_lost(sim, NODE_NONE) &&
+                      !loss_is_accepted(sim, node)
+                  ? "it lacks acknowledged commits that are there, and no loss was accepted"
                   : NULL);
-    evidence->loss_accepted = false;
+    sim->evidence[node].loss_accepted = false;
+}
+
+/* A failover can pass over S7 or S9, and the member then needs the archive. */
+void evidence_for_fetching(struct sim *sim, int node)
+{
+    const struct kv *kv = dcs_now(sim), *seen = &sim->node[node].cache;
+    bool synchronous =
+        kv->sync.exists && seen->sync.mod == kv->sync.mod && (kv->sync.standbys >> node & 1);
+    if (synchronous && !seen->failover.exists && !any_data_was_lost(sim, NODE_NONE) &&
+        !sim->restored)
+        check_broken(sim, "V5", "%s is a synchronous standby, and turns to the repository",
+                     node_name(node));
 }
 
 /* ---- data ------------------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 
 #define IRREVERSIBLE_ACTIONS(X)                                                                    \
     X(ACCEPT_LOSS, "acquire the key, accepting a loss")                                            \
+    X(RESERVE, "reset /sync or reserve a timeline")                                                \
     X(PROMOTE, "promote")                                                                          \
     X(SKIP_ARCHIVE, "promote without the archive")                                                 \
     X(DROP_CONFIRMED, "delete the confirmed position")                                             \
@@ -30,7 +31,8 @@ struct evidence {
     uint32_t starts_before; /* of its server, at the request for a restart */
     int64_t led_rev;        /* the last revision at which it was seen with the leader key */
     bool loss_accepted;     /* by an operator, for its current promotion */
-    bool vouched;           /* when it acquired the key, /sync or a switchover named it */
+    bool outside_sync;      /* when it acquired the key, /sync was in force and did not name it */
+    bool by_failover;       /* an operator had asked for that after the last leader was lost */
     bool reached;           /* during its current plan, the leader has responded as a primary, */
     int leader_branch;      /* on this branch */
 };
@@ -46,6 +48,7 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
 
 /* Just before the action. */
 void evidence_for_promotion(struct sim *sim, int node);
+void evidence_for_fetching(struct sim *sim, int node); /* WAL from the repository */
 void evidence_for_rewind(struct sim *sim, int node, int source);
 void evidence_for_recovery(struct sim *sim, int node);
 void evidence_for_removal(struct sim *sim, int node, bool deletes);

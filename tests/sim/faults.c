@@ -302,6 +302,10 @@ const struct fault_kind fault_kinds[] = {
       fault_watches_resume },
     { "whole network down", 2, 1000, 6000, network_down, network_up },
     { "leader cut off for a moment", 2, 1500, 6000, leader_isolated, leader_joined },
+    { "failover withdrawn before S4", 2, 0, 0, fault_failover_withdrawn, NULL },
+    { "archive hangs", 4, 2000, 40000, fault_archive_hangs, fault_archive_may_return },
+    { "candidate dies before S4", 4, 2000, 30000, fault_candidate_killed, fault_leader_back },
+    { "former primary loses archived WAL", 3, 0, 0, fault_former_primary_loses_wal, NULL },
 };
 
 int fault_kinds_n(void)

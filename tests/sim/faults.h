@@ -62,6 +62,10 @@ fault_end_fn fault_long_transaction_ends;
 fault_begin_fn fault_sources, fault_replay_lags, fault_backlog_past_fork, fault_started_by_hand;
 fault_end_fn fault_sources_end, fault_replay_resumes;
 
+/* archive.c */
+fault_begin_fn fault_archive_hangs, fault_candidate_killed, fault_former_primary_loses_wal;
+fault_end_fn fault_archive_may_return, fault_leader_back;
+
 /* stall.c */
 fault_begin_fn fault_stalled;
 fault_end_fn fault_stall_ends;
@@ -84,6 +88,6 @@ fault_begin_fn fault_checkpointer_busy, fault_disk_lost, fault_disk_bad, fault_s
 fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders, fault_reinit_in_growth;
 fault_end_fn fault_sync_back, fault_untagged, fault_sync_on, fault_failsafe_on, fault_ttl_back;
 fault_end_fn fault_dcs_accepted;
-fault_begin_fn fault_demoted, fault_early_failover, fault_starts_fail;
+fault_begin_fn fault_demoted, fault_early_failover, fault_failover_withdrawn, fault_starts_fail;
 fault_end_fn fault_promoted, fault_starts_succeed;
 fault_end_fn fault_disk_fast, fault_resume, fault_disk_mended;

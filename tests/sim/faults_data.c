@@ -314,6 +314,30 @@ bool fault_early_failover(struct sim *sim, struct fault *fault)
     return fault_node_killed(sim, fault);
 }
 
+/* arg: until when, and whether the candidate was seen with the key. */
+static void on_second_thoughts(struct sim *sim, const struct event *event)
+{
+    const struct kv *kv = dcs_now(sim);
+    struct event next = *event;
+    if (sim->now_us > event->arg[0] || sim->healed_us != 0)
+        return;
+    next.arg[1] =
+        kv->leader.exists && kv->failover.exists && kv->failover.candidate == kv->leader.owner;
+    if (next.arg[1] && event->arg[1])
+        operator_put(sim, TXN_FAILOVER, (struct given){ .asks_failover = false });
+    else
+        sim_at(sim, rng_range(&sim->rng, MS(1), MS(20)), &next);
+}
+
+bool fault_failover_withdrawn(struct sim *sim, struct fault *fault)
+{
+    (void)fault;
+    sim_at(sim, MS(1),
+           &(struct event){
+               .fn = on_second_thoughts, .host = HOST_NONE, .arg = { sim->now_us + SECONDS(60) } });
+    return true;
+}
+
 void fault_cut_standby(struct sim *sim, int node, int by)
 {
     for (int i = 0; i < sim->n; i++) {

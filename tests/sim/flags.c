@@ -42,7 +42,6 @@ static const char *const excused[] = {
     "pg.just_promoted",
     "pg.wal_missing",
     "pg.backup_end_lost",
-    "pg.archive",
     "pg.control_lags",
     "pg.own_sync_names",
     "pg.slot_files_due",

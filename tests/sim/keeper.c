@@ -29,6 +29,7 @@ static void on_renewal(struct sim *sim, int i, const struct keeper_reply *reply)
 {
     struct node *node = &sim->node[i];
     const struct lease_holder holder = { .exists = node->cache.holder.exists,
+                                         .race = node->cache.holder.race,
                                          .fencing_suspended = node->cache.holder.lifted,
                                          .mod_revision = node->cache.holder.mod };
     bool leads = node->keeper.lease.owns_key;

@@ -3,9 +3,10 @@
 
 #include <string.h>
 
-#include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/health/replay_stall.h"
+#include "tests/sim/archive.h"
 #include "tests/sim/operations.h"
+#include "tests/sim/refusal.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_archive.h"
 #include "tests/sim/site_promotion.h"
@@ -125,23 +126,6 @@ static void answer_doubt(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
-/* An operator accepts the loss when a promotion stays blocked. */
-static void follow_archive(struct sim *sim, int i)
-{
-    struct node *node = &sim->node[i];
-    const struct pg_view *pg = &node->view.pg;
-    const struct archive_facts facts = { .exits = sim->pg[i].restore_exits,
-                                         .replayed = pg->standby.replayed,
-                                         .stalled_ms = pg->standby.restore_stalled_ms,
-                                         .streams = pg->standby.streaming,
-                                         .has_repository = sim->paused.repository,
-                                         .reads_archive = !node->archive.access.bypassed };
-    sim->counters.situation[SITUATION_ARCHIVE_FATAL] +=
-        archive_use_update(&node->archive, &facts, &node->view).fatal;
-    if (archive_need_exists(&node->view) && pg->standby.restore_stalled_ms > 0)
-        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
-}
-
 static void on_cycle(struct sim *sim, const struct event *event)
 {
     int i = event->host;
@@ -152,7 +136,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     node->cycle_at_us = 0;
     sim->counters.cycles++;
     const struct machine_event observed = observe_fill(sim, i);
-    follow_archive(sim, i);
+    archive_before_cycle(sim, i);
     node_send(sim, i, &observed);
     flags_note(&sim->counters.flags, &node->view);
     keeper_after_cycle(sim, i);
@@ -180,6 +164,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     if (sim->pg[i].n_waiters > 0 && node->view.pg.primary.waiters == 0)
         cycle_at(sim, i, MS(333));
     node->cycle_us = sim->now_us;
+    refusal_after_cycle(sim, i, &observed);
 }
 
 /* ---- life ----------------------------------------------------------------------------- */

@@ -43,7 +43,8 @@ static struct lease_holder holder_of(const struct kv *kv)
                                    .released = kv->holder.released,
                                    .crashed = kv->holder.crashed,
                                    .fencing_suspended = kv->holder.lifted,
-                                   .mod_revision = kv->holder.mod };
+                                   .mod_revision = kv->holder.mod,
+                                   .race = kv->holder.race };
     put_name(holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);
     holder.wal_token[0] = kv->holder.offers_wal ? 't' : '\0';
     return holder;
@@ -218,6 +219,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.stalled = member->stalled;
     peer->member.verified = member->verified;
     peer->member.resumes = member->resumes;
+    peer->member.complete = member->complete;
     peer->member.unproven = member->unproven;
     peer->member.replay_waits = member->replay_waits;
     peer->member.replay_ms = member->replay_ms;
@@ -252,6 +254,18 @@ static void fill_timeline_keys(const struct kv *kv, struct dcs_view *dcs)
     bool reserved = kv->reserved.mod > kv->initialize.mod;
     dcs->reserved_timeline = reserved ? kv->reserved.timeline : 0;
     put_name(dcs->reserved_by, reserved ? kv->reserved.by : NODE_NONE);
+    dcs->reserved_basis =
+        reserved && kv->reserved.mod > kv->status.mod ? kv->reserved.basis : BASIS_UNKNOWN;
+}
+
+static void fill_status(const struct sim *sim, int i, struct dcs_view *dcs)
+{
+    const struct kv *kv = &sim->node[i].cache;
+    bool named = kv->status.mod != 0 && kv->status.primary != NODE_NONE &&
+                 !sim_hides_author(sim, kv->status.primary);
+    dcs->optime = kv->optime;
+    dcs->status_revision = kv->status.mod;
+    dcs->own_status = named ? fact_of(kv->status.primary == i) : FACT_UNKNOWN;
 }
 
 static void fill_keys(struct sim *sim, int i)
@@ -287,7 +301,7 @@ static void fill_keys(struct sim *sim, int i)
     put_name(dcs->failover.candidate, kv->failover.exists ? kv->failover.candidate : NODE_NONE);
     dcs->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
     upgrade_get(kv, &dcs->upgrade);
-    dcs->optime = kv->optime;
+    fill_status(sim, i, dcs);
     fill_timeline_keys(kv, dcs);
     dcs->confirmed_exists = kv->confirmed.exists;
     put_timeline(sim, &dcs->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);

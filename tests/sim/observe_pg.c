@@ -5,6 +5,7 @@
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/senders.h"
 #include "sidecar/core/sync/sync.h"
+#include "tests/sim/archive.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_archive.h"
 
@@ -195,7 +196,7 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     static const struct pg unread = { .dir = DATA_DIR_UNKNOWN, .branch = -1 };
     const struct node *node = &sim->node[i];
     const struct pg *pg = directory_is_read(sim, i) ? &node->seen : &unread;
-    view->repository = sim->seed % 8 == 0;
+    view->repository = archive_is_repository(sim);
     view->dir = pg->dir;
     view->system_id = pg->system_id;
     put_timeline(sim, &view->timeline, pg->branch);

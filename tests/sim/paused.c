@@ -150,8 +150,9 @@ static void ask_for_primary(struct sim *sim)
         return;
     }
     bool promotes = kv->leader.exists && pg_tree_alive(&sim->pg[kv->leader.owner]);
-    if (!promotes && (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
-                      !round->restarts || round->failed_over))
+    if (!promotes &&
+        (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
+         !round->restarts || round->failed_over || round->requested == SITUATION_PAUSED_RESTART))
         fail_over(sim, candidate);
 }
 
@@ -220,7 +221,7 @@ static void on_set_back(struct sim *sim, const struct event *event)
             kept->lsn = pg_position(other);
     }
     if (sim->paused.repository) {
-        sim->archived = (struct wal_place){ pg->branch, pg->flush };
+        sim->branch[pg->branch].archived = pg->flush;
         if (dcs_now(sim)->optime > kept->lsn && lsn_ends_record(dcs_now(sim)->optime))
             kept->lsn = dcs_now(sim)->optime;
     }

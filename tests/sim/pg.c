@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "tests/sim/archive.h"
 #include "tests/sim/pg_internal.h"
 #include "tests/sim/site_archive.h"
 
@@ -63,7 +64,7 @@ int branch_new(struct sim *sim, int parent, lsn_t fork, uint64_t system_id)
     branch->parent = parent;
     branch->promoted = NODE_NONE;
     branch->fork = fork;
-    branch->acked = LSN_NONE;
+    branch->acked = branch->archived = LSN_NONE;
     branch->system_id = system_id;
     branch->timeline.tli = 1;
     branch->timeline.n = 0;
@@ -207,7 +208,8 @@ static void on_promoted(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[node];
     if (!pg->promoting || !pg->postmaster)
         return;
-    replay_from_repository(sim, node);
+    if (!archive_restore(sim, node))
+        return;
     pg->backlog = 0;
     replay_check_limits(sim, node);
     if (pg->awaits_limits) /* until the server is restarted */
@@ -252,7 +254,7 @@ void pg_promote(struct sim *sim, int node)
     pg_disconnect(sim, node);
     int64_t takes = rng_tail(&sim->rng, MS(30), MS(500));
     if (takes % 50 == 0 &&
-        !pg->without_archive) { /* restore_command hangs until the server is restarted */
+        archive_is_read_by(sim, node)) { /* restore_command hangs until the server is restarted */
         pg->restore_hung_us = sim->now_us;
         return;
     }
@@ -262,6 +264,14 @@ void pg_promote(struct sim *sim, int node)
     }
     sim->counters.situation[SITUATION_BACKLOG_AT_PROMOTION] += pg->backlog > 0;
     pg_event(sim, node, takes + replay_remaining_us(pg), on_promoted, 0);
+}
+
+void pg_restore_returns(struct sim *sim, int node)
+{
+    struct pg *pg = &sim->pg[node];
+    if (pg->restore_hung_us != 0 && pg->promoting)
+        pg_event(sim, node, MS(30) + replay_remaining_us(pg), on_promoted, 0);
+    pg->restore_hung_us = 0;
 }
 
 /* ---- starts --------------------------------------------------------------------------- */
@@ -283,7 +293,8 @@ static void on_recovered(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[node];
     if (pg->state != PG_STARTING || !pg->postmaster)
         return;
-    bool fatal = pg->start == START_FAILS_WITH_ARCHIVE && pg->in_recovery && !pg->without_archive;
+    bool fatal = pg->start == START_FAILS_WITH_ARCHIVE && archive_is_own(sim) &&
+                 archive_is_read_by(sim, node);
     pg->restore_exits += fatal;
     if (fatal || (pg->start != START_SUCCEEDS && pg->start != START_FAILS_WITH_ARCHIVE)) {
         pg_dead(sim, node);

@@ -17,7 +17,8 @@ struct branch {
     int parent;   /* -1: of an initdb */
     int promoted; /* the node whose promotion began it; NODE_NONE: none did */
     lsn_t fork;
-    lsn_t acked; /* the last commit that was acknowledged on it; LSN_NONE: none */
+    lsn_t acked;    /* the last commit that was acknowledged on it; LSN_NONE: none */
+    lsn_t archived; /* the end of its WAL in the archive */
     uint64_t system_id;
     struct timeline timeline;
 };
@@ -157,6 +158,7 @@ void pg_dead(struct sim *sim, int node);      /* nothing is left, at once */
 void pg_postmaster_crash(struct sim *sim, int node);
 void pg_backend_crash(struct sim *sim, int node);
 void pg_promote(struct sim *sim, int node);
+void pg_restore_returns(struct sim *sim, int node); /* a restore_command that hangs */
 void pg_set_sync_names(struct sim *sim, int node,
                        struct sync_names sync_names); /* on disk, and the reload */
 void pg_write_record(struct sim *sim, int node);

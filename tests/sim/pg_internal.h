@@ -16,5 +16,4 @@ void replay_tick(struct sim *sim, int node);
 /* Holds replay before a record that raises the limits above the server's. Call it when WAL arrives. */
 void replay_check_limits(struct sim *sim, int node);
 void replay_record_limits(struct sim *sim, int node); /* as the server begins to accept writes */
-void replay_from_repository(struct sim *sim, int node);
 int64_t replay_remaining_us(const struct pg *pg);

@@ -43,6 +43,7 @@ static struct kv_member member_now(const struct sim *sim, int i)
     member.stalled = shown.stalled;
     member.verified = shown.verified;
     member.resumes = shown.resumes;
+    member.complete = shown.complete;
     member.unproven = shown.unproven;
     member.replay_waits = shown.replay_waits;
     member.replay_ms = shown.replay_ms;
@@ -68,10 +69,10 @@ static bool differs(const struct kv_member *a, const struct kv_member *b)
            a->role != b->role || a->nosync != b->nosync || a->nofailover != b->nofailover ||
            a->stalled != b->stalled || a->verified != b->verified || a->pause != b->pause ||
            a->closed != b->closed || a->replay_ms != b->replay_ms || a->unproven != b->unproven ||
-           a->replay_waits != b->replay_waits || a->resumes != b->resumes || a->votes != b->votes ||
-           a->timeline != b->timeline || a->streaming != b->streaming ||
-           a->superseded != b->superseded || a->unfinished != b->unfinished ||
-           a->checkpoint_pending != b->checkpoint_pending;
+           a->replay_waits != b->replay_waits || a->resumes != b->resumes ||
+           a->complete != b->complete || a->votes != b->votes || a->timeline != b->timeline ||
+           a->streaming != b->streaming || a->superseded != b->superseded ||
+           a->unfinished != b->unfinished || a->checkpoint_pending != b->checkpoint_pending;
 }
 
 static void on_published(struct sim *sim, int i, int64_t ctx, const struct reply *reply)

@@ -256,6 +256,7 @@ static void connect_standby(struct sim *sim, int standby)
     }
     pg->refused_us = 0;
     pg->without_archive = false;
+    pg->restore_hung_us = 0;
     pg->has_streamed = true;
     if (pg->branch != up->branch) /* its own standbys reconnect for the new timeline */
         memset(pg->sender, 0, sizeof(pg->sender));

@@ -77,22 +77,9 @@ void replay_check_limits(struct sim *sim, int node)
     pg->awaits_limits = true;
 }
 
-void replay_from_repository(struct sim *sim, int node)
-{
-    struct pg *pg = &sim->pg[node];
-    if (!pg->reads_repository || pg->without_archive || pg->connected || !pg->postmaster ||
-        !pg->in_recovery || pg->branch != sim->archived.branch || pg->flush >= sim->archived.lsn)
-        return;
-    sim->counters.situation[SITUATION_REPOSITORY_READ]++;
-    replay_received(pg, sim->archived.lsn);
-    replay_check_limits(sim, node);
-}
-
 void replay_tick(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
-    if (pg->recovered && !pg->stop_told && sim->now_us / MS(100) % 5 == 0)
-        replay_from_repository(sim, node);
     if (pg->awaits_limits && pg->state == PG_STARTING) /* only an open standby pauses */
         pg_dead(sim, node);
     if (pg->backlog == 0 || !pg->postmaster || pg->stop_told ||

@@ -1,4 +1,5 @@
 /* Carries out the machine's effects on the models, as sidecar_send does in the product. */
+#include "sidecar/core/election/basis.h"
 #include "tests/sim/sim.h"
 
 /* "Crashes between any two plan steps". */
@@ -50,6 +51,8 @@ static void begin_plan(struct sim *sim, int i)
     runner->peer = node_index(decision->peer);
     sim->evidence[i].reached = false;
     runner->accepts_loss = decision->accepts_loss;
+    sim->counters.situation[SITUATION_YIELDED] +=
+        decision->action == ACT_RELEASE && basis_yields_to(&node->view) != NULL;
     step_dcs_plan_began(sim, i);
     say_line(sim, i, "plan: %s%s", action_name(decision->action),
              decision->accepts_loss ? ", accepting loss" : "");

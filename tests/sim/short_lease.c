@@ -10,7 +10,7 @@ int64_t short_lease_setting_ms(const struct sim *sim, int64_t ttl_ms)
     uint64_t kind = sim->focus != NULL && sim->focus->short_lease ? sim->seed % 8 : sim->seed % 23;
     if (kind < 3)
         return 2000;
-    return kind < 8 && ttl_ms >= 4000 ? ttl_ms / 2 : 0;
+    return kind < 20 && ttl_ms >= 4000 ? ttl_ms / 2 : 0;
 }
 
 /* ---- requests --------------------------------------------------------------------------- */

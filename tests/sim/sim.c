@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/archive.h"
+
 /* ---- time and events ------------------------------------------------------------------ */
 
 void sim_at(struct sim *sim, int64_t delay_us, const struct event *event)
@@ -153,6 +155,7 @@ static void tick(struct sim *sim, const struct event *event)
 {
     dcs_tick(sim);
     pg_tick(sim);
+    archive_tick(sim);
     pooler_tick(sim);
     check_tick(sim);
     sim_at(sim, MS(100), event);
@@ -200,7 +203,9 @@ static void reset(struct sim *sim)
     sim->loss_forgiven = false;
     sim->paused = (struct paused_round){ .began = false };
     sim->limits = sim->n_raised = 0;
-    sim->archived.lsn = LSN_NONE;
+    sim->archive_hangs = false;
+    sim->archive_outages = 0;
+    sim->archive_needed_us = 0;
     sim->broken = NULL;
     sim->n_trace = 0;
     queue_init(&sim->queue);

@@ -98,7 +98,9 @@ struct sim {
     int limits; /* the level in the settings: 0, or 1 once they were raised */
     struct wal_place raised[BRANCHES_MAX]; /* where a primary has written the higher level */
     int n_raised;
-    struct wal_place archived; /* the end of the backup repository's WAL */
+    bool archive_hangs;
+    int archive_outages;       /* faults that are under way */
+    int64_t archive_needed_us; /* when that outage last had a reason to go on */
 
     const struct focus *focus; /* NULL: the common dice */
     bool quiet;                /* after healing: liveness counts */
@@ -136,6 +138,11 @@ static inline int sim_sync_count(const struct sim *sim)
 static inline bool sim_cannot_vote(const struct sim *sim, int node)
 {
     return sim->seed % 13 == 0 && node == 1;
+}
+/* In some runs one member leaves its name out of /status, as Patroni and earlier releases do. */
+static inline bool sim_hides_author(const struct sim *sim, int node)
+{
+    return sim->seed % 13 <= 1 && node == (int)(sim->seed % 2);
 }
 static inline bool sim_deletes_after_failed_rewind(const struct sim *sim)
 {

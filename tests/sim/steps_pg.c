@@ -5,6 +5,7 @@
 #include "postgres/last_run.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/remote/remote.h"
+#include "tests/sim/archive.h"
 #include "tests/sim/pg_internal.h"
 #include "tests/sim/site_archive.h"
 
@@ -431,6 +432,19 @@ static enum outcome bypass_archive(struct sim *sim, int i, const struct step *st
     return DONE;
 }
 
+static enum outcome read_archive(struct sim *sim, int i, const struct step *step)
+{
+    const struct pg *pg = &sim->pg[i];
+    if (pg->state != PG_UP || !pg->postmaster)
+        return REFUSED;
+    if (!archive_is_read_by(sim, i))
+        return DONE;
+    if (pg->backlog > 0 &&
+        pg->replay != REPLAY_KEEPS_UP) /* the model's slow replay takes minutes */
+        return step->more_wal && pg->replay == REPLAY_IS_PAUSED ? AGAIN : DONE;
+    return !pg->connected && archive_restore(sim, i) && pg->backlog == 0 ? DONE : AGAIN;
+}
+
 static enum outcome promote(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
@@ -594,7 +608,7 @@ static const struct {
     [STEP_REJECT_HISTORY] = { change_histories, 2, 20 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_CHECK_ARCHIVE] = { nothing, 1, 500 },
-    [STEP_READ_ARCHIVE] = { nothing, 300, 3000 },
+    [STEP_READ_ARCHIVE] = { read_archive, 300, 3000 },
     [STEP_LIST_TIMELINES] = { nothing, 1, 4000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_BYPASS_ARCHIVE] = { bypass_archive, 0, 1 },

@@ -1,5 +1,6 @@
 #include "sidecar/core/election/archive_need.h"
 
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -17,17 +18,37 @@ bool archive_need_exists(const struct view *view)
 {
     bool races = view->dcs.loaded && !view->dcs.leader_exists && view_standby_is_running(view);
     return (view->lease.owns_key || races) && view_needs_promotion(view) &&
-           !archive_is_given_up(view) && !takeover_has_all_commits(view);
+           !archive_is_given_up(view) && !basis_has_all_commits(view);
+}
+
+static bool is_behind(const struct view *view)
+{
+    return view_own_position_in_history(view) < view->dcs.optime;
+}
+
+static bool lacks_latest_timeline(const struct view *view)
+{
+    return !view->pg.held && is_behind(view) &&
+           history_own_latest_timeline(&view->pg) < history_latest_timeline(&view->dcs);
+}
+
+/* standby.archive may predate the reload that has enabled the repository, so the step asks. */
+bool archive_need_is_readable(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    bool may_have_archive = pg->standby.archive || pg->standby.archive_skipped ||
+                            (pg->repository && is_behind(view)) || lacks_latest_timeline(view);
+    return may_have_archive && !view_standby_is_closed(view) && archive_need_exists(view);
 }
 
 bool archive_need_has_later_timeline(const struct view *view)
 {
-    const struct pg_view *pg = &view->pg;
-    uint32_t latest = history_latest_timeline(&view->dcs);
-    /* standby.archive may predate the reload that has enabled restore_command, so the step asks. */
-    bool reads = !pg->held && !view_standby_is_closed(view);
-    return reads && archive_need_exists(view) && history_own_latest_timeline(pg) < latest &&
-           view_own_position_in_history(view) < view->dcs.optime;
+    return lacks_latest_timeline(view) && archive_need_is_readable(view);
+}
+
+bool archive_need_is_unmet(const struct view *view)
+{
+    return view->pg.standby.archive_skipped && archive_need_exists(view);
 }
 
 bool archive_need_replay_stands(const struct view *view)
@@ -54,8 +75,8 @@ bool archive_need_allows_bypass(const struct view *view)
 bool archive_need_decide_enable(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
-    if (!view_standby_is_running(view) || !pg->standby.archive_skipped ||
-        !archive_need_exists(view) || (pg->standby.archive_fatal && !pg->pending_reload))
+    if (!view_standby_is_running(view) || !archive_need_is_unmet(view) ||
+        (pg->standby.archive_fatal && !pg->pending_reload))
         return false;
     return set_decision(
         decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,

@@ -7,6 +7,10 @@
 
 /* This member may be promoted next, and the archive may have commits that it lacks. */
 bool archive_need_exists(const struct view *view);
+/* There is such an archive, and the server can be asked whether it has read it to the end. */
+bool archive_need_is_readable(const struct view *view);
+/* The server runs without the restore_command that the need calls for. */
+bool archive_need_is_unmet(const struct view *view);
 /* It may have a later timeline, which recovery must find before a promotion is requested. */
 bool archive_need_has_later_timeline(const struct view *view);
 /* Replay is paused or delayed, so recovery does not get to the end of the archive. */

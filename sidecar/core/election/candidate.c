@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "sidecar/core/decision.h"
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/catch_up.h"
 #include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/election/takeover.h"
@@ -27,7 +28,7 @@ static const char archive_is_withheld[] =
 static const char last_leader_is_unmanaged[] =
     "the previous leader's server is running without its sidecar; start that sidecar, or stop the server";
 
-enum { VOTES_TIMEOUT_MS = 2000, READ_FILES_MS = 3000 };
+enum { READ_FILES_MS = 3000 };
 
 static int compare_u64(uint64_t a, uint64_t b)
 {
@@ -70,6 +71,17 @@ static const char *explain_need_for_consent(const struct view *view)
            "it, or accept the loss with \"pgvigilctl failover\"";
 }
 
+const char *candidate_objection(const struct view *view)
+{
+    if (basis_request_is_withdrawn(view))
+        return "the failover to this member is no longer requested";
+    if (basis_is_overruled(view))
+        return "a failover to another member was requested";
+    return basis_yields_to(view) != NULL
+               ? "a member with all commits has returned, and takes over instead"
+               : NULL;
+}
+
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -94,6 +106,8 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "etcd may have been replaced or restored, or this member's state file is "
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
+    if (candidate_objection(view) != NULL)
+        return reject_with_reason(ret_why, candidate_objection(view));
     if (takeover_needs_consent(view) && !takeover_accepts_loss(view))
         return reject_with_reason(ret_why, explain_need_for_consent(view));
     if (archive_need_blocks_promotion(view))
@@ -284,39 +298,11 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     return NULL;
 }
 
-/* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
-static const struct peer *find_voter_with_more_wal(const struct view *view)
-{
-    for (size_t i = 0; i < view->dcs.n_peers; i++) {
-        const struct peer *peer = &view->dcs.peers[i];
-        lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
-        if (peer->answered && !vote_has_discarded_wal(view, peer) &&
-            sync_lists_member(&view->dcs.sync, peer->member.name) &&
-            vote_is_ahead(view, peer, position))
-            return peer;
-    }
-    return NULL;
-}
-
-/* May a manual failover proceed without the other quorum standbys' final WAL positions? Only if
- * they have had time to report them, and none is known to have more WAL. */
-static bool failover_may_skip_votes(const struct view *view)
-{
-    int64_t age_ms = view->dcs.failover.age_ms;
-    if (!takeover_accepts_loss(view) ||
-        (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
-        return false;
-    for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (!view->dcs.peers[i].asked)
-            return false;
-    return find_voter_with_more_wal(view) == NULL;
-}
-
 /* Decides to wait for the other quorum standbys. One with more WAL normally takes over, but not
  * during a pause or if it may not lead, so the reason tells the administrator what to do. */
 static bool decide_wait_for_votes(const struct view *view, struct decision *decision)
 {
-    const struct peer *ahead = find_voter_with_more_wal(view);
+    const struct peer *ahead = vote_find_voter_ahead(view);
     decision->poll_peers = true;
     decision->race_blocked = ahead != NULL || vote_too_few_voters_respond(view);
     if (ahead != NULL)
@@ -344,7 +330,7 @@ static bool failover_loses_nothing(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     if (!sync_mode_is_active(sync))
-        return !cluster_kind(view)->leader_is_primary || takeover_is_of_intact_primary(view);
+        return !cluster_kind(view)->leader_is_primary || basis_is_intact_primary(view);
     size_t responding = names_has(&sync->standbys, view->self);
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         responding += view->dcs.peers[i].answered &&
@@ -425,7 +411,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
         decide_wait_for_rivals(view, decision))
         return true;
     bool lacks_votes = vote_count_missing(view) > 0;
-    if (lacks_votes && !failover_may_skip_votes(view))
+    if (lacks_votes && !vote_failover_may_skip(view))
         return decide_wait_for_votes(view, decision);
     struct gate gate = gate_for_leading(view);
     if (gate.verdict == GATE_PENDING)
@@ -448,6 +434,20 @@ bool candidate_would_race(const struct view *view)
     char why[LIMIT_REASON];
     return takeover_mandate(view) == MANDATE_AUTOMATIC && view->lease.id != 0 &&
            candidate_is_eligible(view, why) && reason_not_to_acquire_key(view) == NULL;
+}
+
+/* Others give way to this offer, so nothing but the key may keep this member from leading. */
+bool candidate_offers_all_commits(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    bool needs_votes = vote_is_quorum_voter(view) && !text_equal(dcs->sync.leader, view->self);
+    /* Otherwise two members could go on taking turns, one failing and the other yielding. */
+    bool has_failed =
+        !mono_before(view->memory.pre_promote_failed_at, view->memory.no_primary_since);
+    return basis_of_other_is_open(view) && view_standby_is_running(view) && dcs->reachable &&
+           !view_is_told_to_stop(view) && !needs_votes && !has_failed &&
+           basis_has_all_commits(view) && !last_leader_is_passed(view) &&
+           candidate_would_race(view);
 }
 
 bool candidate_decide_resumption(const struct view *view, struct decision *decision)

@@ -8,6 +8,11 @@
  * `ret_why` has the reason. */
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
 
+/* Returns why the basis of this member's promotion does not hold any more (V5), or NULL. */
+const char *candidate_objection(const struct view *view);
+/* Does this member have every commit, and would it take over from a candidate that may not? */
+bool candidate_offers_all_commits(const struct view *view);
+
 /* Only a failover that names this member could promote it, and there is none. */
 bool candidate_lacks_request(const struct view *view);
 

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/decision.h"
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -69,13 +70,17 @@ static bool decide_ask_members(const struct view *view, struct decision *decisio
     return false;
 }
 
-/* The holder record also names a standby whose promotion was interrupted. A new sidecar knows a
- * crashed primary by its hold (W3). */
+/* The data itself can show it too: by a clean stop as the primary, or by its hold (W3). */
 static bool ran_as_last_primary(const struct view *view)
 {
-    const struct memory *memory = &view->memory;
-    return cluster_kind(view)->leader_is_primary && text_equal(view->dcs.holder.name, view->self) &&
-           (memory->promotion.last_primary || memory->pause.reclaims || view->pg.held);
+    bool by_data = text_equal(view->dcs.holder.name, view->self) &&
+                   (view->memory.pause.reclaims || view->pg.held);
+    return cluster_kind(view)->leader_is_primary && (basis_may_be_last_primary(view) || by_data);
+}
+
+bool last_leader_is_passed(const struct view *view)
+{
+    return ran_as_last_primary(view) && find_member_ahead(view, view->pg.position) != NULL;
 }
 
 bool last_leader_decide_wait(const struct view *view, struct decision *decision)
@@ -116,7 +121,7 @@ static bool files_may_have_changed(const struct view *view)
  * process restarts has won that race. */
 static bool returns_as_standby(const struct view *view)
 {
-    return view->memory.pause.exposed && view->memory.promotion.last_primary &&
+    return view->memory.pause.exposed && basis_may_be_last_primary(view) &&
            !view->memory.owes_start && view_restarts_as_standby(view) &&
            cluster_kind(view)->leader_is_primary;
 }

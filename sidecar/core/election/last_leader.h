@@ -8,6 +8,9 @@
 /* A checkpoint record and a page header. No transaction fits beside the record. */
 enum { SHUTDOWN_RECORD_MAX = 168 };
 
+/* This member was the last primary, and another is known to have more of its WAL. */
+bool last_leader_is_passed(const struct view *view);
+
 /* For a former primary that runs as a standby and races. Returns true if it has to wait. */
 bool last_leader_decide_wait(const struct view *view, struct decision *decision);
 

@@ -1,8 +1,8 @@
 #include "sidecar/core/election/takeover.h"
 
 #include "base/text.h"
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/operations/journal.h"
-#include "sidecar/core/rejoin/history.h"
 
 /* --- the request --- */
 
@@ -27,15 +27,22 @@ bool takeover_is_forced(const struct view *view)
            view->dcs.failover.age_ms < view->policy.ttl_ms;
 }
 
+/* A repeated failover to this member confirms the first one. */
+bool takeover_request_stands(const struct view *view)
+{
+    int64_t raced_with = view->dcs.holder.race.request, revision = view->dcs.failover.mod_revision;
+    return basis_is_stored(view) && raced_with != 0 && takeover_is_named(view) &&
+           (revision == raced_with || (revision > raced_with && asks_for_failover(view)));
+}
+
 bool takeover_accepts_loss(const struct view *view)
 {
-    const struct promotion_memory *memory = &view->memory.promotion;
-    if (!view->lease.owns_key)
+    if (!view_self_leads(view))
         return takeover_is_forced(view) && view->dcs.failover.after_leader_loss;
-    /* A standby leader clears the request while its promotion still waits for WAL. */
-    bool stands =
-        memory->cleared_for != 0 || (takeover_is_requested(view) && asks_for_failover(view));
-    return stands && memory->loss_accepted;
+    /* A standby leader's wait for WAL can take hours (O1). */
+    bool expired = view->policy.promoting && view->dcs.failover.age_ms >= CONSENT_MS;
+    return view->dcs.holder.race.accepts_loss && takeover_request_stands(view) &&
+           takeover_is_pending(view) && !expired;
 }
 
 bool takeover_is_outside_sync(const struct view *view)
@@ -46,12 +53,6 @@ bool takeover_is_outside_sync(const struct view *view)
 bool takeover_needs_consent(const struct view *view)
 {
     return takeover_is_outside_sync(view) || !view_has_confirmed_wal(view);
-}
-
-bool takeover_has_lost_consent(const struct view *view)
-{
-    return view->memory.promotion.loss_accepted && !takeover_accepts_loss(view) &&
-           takeover_needs_consent(view);
 }
 
 /* --- the phase and the mandate --- */
@@ -95,71 +96,4 @@ bool takeover_is_pending(const struct view *view)
 {
     return view->lease.owns_key && !takeover_is_done(view) &&
            (view->policy.promoting || !view->policy.standby_cluster);
-}
-
-/* --- what the leader race has shown --- */
-
-bool takeover_is_of_intact_primary(const struct view *view)
-{
-    return view->memory.promotion.last_primary && view->pg.position >= view->dcs.optime;
-}
-
-/* A new sidecar that finds a standby named as the leader in /sync cannot tell a former primary from
- * an interrupted promotion. The sidecar whose race preceded that promotion can. */
-static bool may_have_been_primary(const struct view *view)
-{
-    const struct promotion_memory *memory = &view->memory.promotion;
-    bool raced_with_all_commits = memory->raced_at.ms != 0 && !memory->outside_sync;
-    return memory->last_primary ||
-           (text_equal(view->dcs.sync.leader, view->self) && !raced_with_all_commits);
-}
-
-/* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
- * failover promotes a member that lacks the confirmed position (S7), or one that wrote its own name
- * there in an interrupted promotion (S4). Nor does it for a last primary that has lost WAL. */
-static bool sync_guarantees_commits(const struct view *view)
-{
-    const struct sync_state *sync = &view->dcs.sync;
-    bool intact = takeover_is_of_intact_primary(view);
-    bool overrules = takeover_is_named(view) && asks_for_failover(view);
-    bool self_appointed = text_equal(sync->leader, view->self) && !intact;
-    bool has_lost_wal = may_have_been_primary(view) && view->pg.position < view->dcs.optime;
-    return sync_mode_is_active(sync) && sync_lists_member(sync, view->self) && !has_lost_wal &&
-           (!overrules || (view_has_confirmed_wal(view) && !self_appointed));
-}
-
-/* It is in four cases: as a standby leader it has waited for all WAL, /sync named it (S1, S7), it is
- * the intact last primary, or the leader handed over to it in a switchover. A request that the leader
- * never carried out proves nothing. */
-bool takeover_has_all_commits(const struct view *view)
-{
-    const struct promotion_memory *memory = &view->memory.promotion;
-    if (memory->cleared_for != 0)
-        return memory->complete;
-    /* The memory lags by a cycle, in which a new request could already acquire the key. */
-    bool races = !view->dcs.leader_exists && !view->lease.owns_key;
-    if (sync_mode_is_active(&view->dcs.sync))
-        return !memory->outside_sync && (!races || sync_guarantees_commits(view));
-    bool handed_over = takeover_is_named(view) && !asks_for_failover(view) &&
-                       !view->dcs.failover.scheduled && !memory->no_handover;
-    return handed_over || takeover_is_of_intact_primary(view);
-}
-
-void takeover_update_memory(struct view *view)
-{
-    struct promotion_memory *memory = &view->memory.promotion;
-    const struct lease_holder *holder = &view->dcs.holder;
-    memory->loss_accepted &= !view->lease.owns_key || takeover_is_pending(view);
-    if (view->policy.promoting && mono_diff(view->now, memory->raced_at) >= CONSENT_MS)
-        memory->loss_accepted = false;
-    memory->last_primary = text_equal(holder->name, view->self) && !view_other_leads(view) &&
-                           (memory->last_primary || view_is_primary(view) ||
-                            (view->pg.down.was_primary && history_is_latest(view)));
-    if (view->dcs.leader_exists || view->lease.owns_key)
-        return;
-    memory->outside_sync = !sync_guarantees_commits(view);
-    memory->loss_accepted = takeover_accepts_loss(view);
-    memory->raced_at = view->now;
-    memory->no_handover =
-        !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
 }

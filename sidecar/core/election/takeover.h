@@ -40,22 +40,13 @@ bool takeover_is_requested(const struct view *view);
 /* It asks for a failover, not for a switchover, and is younger than ttl. As in Patroni, that overrides
  * maximum_lag_on_failover. */
 bool takeover_is_forced(const struct view *view);
+/* This member has the key, and the request with which it raced is still in /failover. */
+bool takeover_request_stands(const struct view *view);
 /* An administrator has accepted a loss of commits, the one exception to S1. That takes a forced
  * takeover that was requested after the leader's loss; an earlier request only chose a successor.
- * Once this member has the key, the consent at its leader race counts. */
+ * Once this member has the key, the consent at its leader race counts while that request stands. */
 bool takeover_accepts_loss(const struct view *view);
 /* Synchronous mode is in force, and /sync does not name this member. */
 bool takeover_is_outside_sync(const struct view *view);
 /* That, or it lacks the confirmed position (S7), so it leads only if a loss is accepted. */
 bool takeover_needs_consent(const struct view *view);
-/* It raced with that consent and still needs it, but the request has been replaced or deleted. */
-bool takeover_has_lost_consent(const struct view *view);
-
-/* This member was the last primary, and has the WAL that it published. */
-bool takeover_is_of_intact_primary(const struct view *view);
-/* This member is known to have every commit. */
-bool takeover_has_all_commits(const struct view *view);
-
-/* Called in every cycle before the decision. Saves what the leader race has shown, because the
- * promotion rewrites /sync and the holder record. */
-void takeover_update_memory(struct view *view);

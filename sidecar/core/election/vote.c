@@ -2,7 +2,10 @@
 
 #include <string.h>
 
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/rejoin/history.h"
+
+enum { VOTES_TIMEOUT_MS = 2000 };
 
 /*
  * Identifies a leader race. Acquiring the key or changing the voters changes this number, and the
@@ -95,4 +98,29 @@ bool vote_enough_voters_running(const struct view *view)
                    view_peer_is_running(peer);
     }
     return sync->quorum == 0 || running > sync->quorum;
+}
+
+const struct peer *vote_find_voter_ahead(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
+        if (peer->answered && !vote_has_discarded_wal(view, peer) &&
+            sync_lists_member(&view->dcs.sync, peer->member.name) &&
+            vote_is_ahead(view, peer, position))
+            return peer;
+    }
+    return NULL;
+}
+
+bool vote_failover_may_skip(const struct view *view)
+{
+    int64_t age_ms = view->dcs.failover.age_ms;
+    if (!takeover_accepts_loss(view) ||
+        (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
+        return false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (!view->dcs.peers[i].asked)
+            return false;
+    return vote_find_voter_ahead(view) == NULL;
 }

@@ -24,3 +24,9 @@ bool vote_is_ahead(const struct view *view, const struct peer *peer, lsn_t posit
 
 /* Has this member of /sync replayed WAL past the end of a timeline that the cluster has left? */
 bool vote_has_discarded_wal(const struct view *view, const struct peer *peer);
+
+/* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
+const struct peer *vote_find_voter_ahead(const struct view *view);
+/* May a manual failover proceed without the other quorum standbys' final WAL positions? Only if
+ * they have had time to report them, and none is known to have more WAL. */
+bool vote_failover_may_skip(const struct view *view);

@@ -20,6 +20,7 @@ bool lease_move_begin(struct lease_move *move, const struct lease *lease,
     if (lease->fencing_suspended || !holder->exists || holder->fencing_suspended)
         return false;
     move->holder_revision = holder->mod_revision;
+    move->race = holder->race;
     move->granting =
         lease_is_held(lease, now) && !lease_is_held_beyond(lease, mono_add(now, length_ms));
     return move->granting;
@@ -45,6 +46,7 @@ void lease_move_txn(const struct lease_move *move, const struct lease *lease, st
     txn_expect(txn, TXN_HOLDER, TXN_MOD_REVISION, move->holder_revision);
     txn_put(txn, TXN_LEADER, move->lease_id);
     txn_put_holder(txn, move->lease_id, TXN_NO_FLAG);
+    txn->holder.race = move->race;
 }
 
 bool lease_move_was_applied(const struct lease_move *move, const struct lease *lease,

@@ -16,6 +16,7 @@ struct lease_move {
     int64_t lease_id; /* the new lease, kept while the key may still move to it; 0: none */
     int64_t ttl_ms;
     struct mono granted;     /* when the request for the new lease was sent */
+    struct race race;        /* from the holder record, which keeps it (V5) */
     int64_t holder_revision; /* of the holder record when the move was decided */
 };
 

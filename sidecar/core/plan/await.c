@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/candidate.h"
 #include "sidecar/core/election/catch_up.h"
-#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/view/cluster_kind.h"
@@ -86,7 +86,7 @@ static enum await check_sync_standbys_caught_up(const struct view *view, const s
         view, &(struct step){ .sync_names = SYNC_NAMES_LIST, .names = step->names });
 }
 
-static bool has_shutdown_record(const struct view *view, const char *name)
+bool standby_has_shutdown_record(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
     lsn_t record = view->guard.tree_alive ? view->pg.primary.shutdown_at : view->pg.position;
@@ -107,7 +107,7 @@ struct names standbys_with_shutdown_record(const struct view *view)
                                : view->pg.dir != DATA_DIR_VALID || !view->pg.down.clean_stop)
         return complete;
     for (size_t i = 0; i < standbys->n; i++)
-        if (has_shutdown_record(view, standbys->name[i]))
+        if (standby_has_shutdown_record(view, standbys->name[i]))
             names_add(&complete, standbys->name[i]);
     return complete;
 }
@@ -131,7 +131,7 @@ static enum await check_server_stopped(const struct view *view, const struct ste
     if (step->kind == STEP_KILL_TREE)
         return done_if(view_cannot_commit(view));
     const char *successor = step->names.name[0];
-    return done_if(is_shut_down(view) && (has_shutdown_record(view, successor) ||
+    return done_if(is_shut_down(view) && (standby_has_shutdown_record(view, successor) ||
                                           is_unresponsive(view_peer(view, successor))));
 }
 
@@ -144,9 +144,9 @@ static enum await check_successor_has_wal(const struct view *view, const struct 
     if (!view->guard.tree_alive && !view->pg.down.clean_stop)
         return AWAIT_YES; /* there is no shutdown record to wait for */
     if (step->name[0] != '\0')
-        return done_if(has_shutdown_record(view, step->name));
+        return done_if(standby_has_shutdown_record(view, step->name));
     for (size_t i = 0; i < step->names.n; i++)
-        if (has_shutdown_record(view, step->names.name[i]))
+        if (standby_has_shutdown_record(view, step->names.name[i]))
             return AWAIT_YES;
     return done_if(step->names.n == 0);
 }
@@ -180,14 +180,16 @@ static enum await check_long_step_may_continue(const struct view *view, enum ste
     return lost || view_is_told_to_stop(view) ? AWAIT_FAILED : AWAIT_YES;
 }
 
-/* The rules take over if the server has left recovery, the cluster is demoted, the failover is no
- * longer requested, or replay needs a restart. So they do if replay stands on the latest timeline,
- * since a promotion moves it on. */
-static enum await check_archive_is_still_needed(const struct view *view)
+/* The rules take over if the server has left recovery, the cluster is demoted, the basis no longer
+ * holds, or the server needs a restart or a reload. So they do once a later timeline is reached and
+ * replay stands there. */
+static enum await check_archive_is_still_needed(const struct view *view, const struct step *step)
 {
+    bool stands_on_latest =
+        archive_need_replay_stands(view) && !archive_need_has_later_timeline(view);
     if (!view_needs_promotion(view) || view->requests.accept_loss ||
-        takeover_has_lost_consent(view) || view->pg.standby.needs_higher_limits ||
-        (archive_need_replay_stands(view) && !archive_need_has_later_timeline(view)))
+        candidate_objection(view) != NULL || view->pg.standby.needs_higher_limits ||
+        (step->more_wal && stands_on_latest))
         return AWAIT_FAILED;
     return check_long_step_may_continue(view, STEP_READ_ARCHIVE);
 }
@@ -351,7 +353,7 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_PAUSE_POOLERS:
         return check_poolers_paused(view, memory);
     case STEP_READ_ARCHIVE:
-        return check_archive_is_still_needed(view);
+        return check_archive_is_still_needed(view, step);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
         return check_long_step_may_continue(view, step->kind);

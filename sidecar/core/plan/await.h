@@ -36,6 +36,8 @@ struct plan_memory {
 enum await step_check_condition(const struct view *view, const struct step *step,
                                 const struct plan_memory *memory);
 
+/* Has that member reported this stopped primary's shutdown checkpoint record? */
+bool standby_has_shutdown_record(const struct view *view, const char *name);
 /* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
  * therefore all of its WAL. */
 struct names standbys_with_shutdown_record(const struct view *view);

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/election/basis.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/rejoin.h"
@@ -56,10 +58,27 @@ static void put_sync(const struct build *b, const struct names *standbys)
     txn_put(b->txn, TXN_SYNC, 0);
 }
 
+/* Rewrites this member's holder record, which keeps what its race has shown (V5). */
+static void rewrite_holder(const struct build *b, int64_t lease_id, enum txn_holder_flag flag)
+{
+    txn_put_holder(b->txn, lease_id, flag);
+    if (text_equal(b->dcs->holder.name, b->txn->self))
+        b->txn->holder.race = b->dcs->holder.race;
+}
+
+/* The gate has seen the request stand, but an administrator may be replacing it just now (V5). */
+static void expect_request_if_needed(const struct build *b)
+{
+    if (basis_rests_on_request(b->view) || takeover_accepts_loss(b->view))
+        txn_expect(b->txn, TXN_FAILOVER, TXN_MOD_REVISION, b->dcs->failover.mod_revision);
+}
+
 /* A new primary can commit, and be lost, before it has published its timeline (V3). */
 static void put_reserved_timeline(const struct build *b)
 {
     b->txn->timeline = gate_used_timeline(b->view, b->in->memory) + 1;
+    b->txn->basis = basis_of_promotion(b->view);
+    expect_request_if_needed(b);
     txn_put(b->txn, TXN_RESERVED, 0);
 }
 
@@ -154,6 +173,7 @@ static enum err_code acquire_key(const struct build *b)
         txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
     txn_put(b->txn, TXN_LEADER, b->op->lease);
     txn_put_holder(b->txn, b->op->lease, current_holder_flag(b));
+    b->txn->holder.race = basis_of_race(b->view);
     keeper_note_acquire_attempt(b->keeper);
     /* Acquiring the key may count as a renewal (lease_record_acquisition). */
     txn_put_renewal_record(b->txn, b->lease, b->in->now);
@@ -185,7 +205,7 @@ static enum err_code adopt_key(const struct build *b)
     /* A delayed earlier attempt must not change the key after this one has applied. */
     txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->dcs->leader_mod_revision);
     txn_put(b->txn, TXN_LEADER, op->lease);
-    txn_put_holder(b->txn, op->lease, current_holder_flag(b));
+    rewrite_holder(b, op->lease, current_holder_flag(b));
     return ERR_OK;
 }
 
@@ -204,7 +224,7 @@ static enum err_code set_suspended_flag(const struct build *b)
         txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
     txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, dcs->config_mod_revision);
-    txn_put_holder(b->txn, leads ? b->op->lease : dcs->holder.lease_id, TXN_SUSPENDED);
+    rewrite_holder(b, leads ? b->op->lease : dcs->holder.lease_id, TXN_SUSPENDED);
     return ERR_OK;
 }
 
@@ -222,7 +242,7 @@ static enum err_code clear_suspended_flag(const struct build *b)
     if (leads)
         expect_own_leader_key(b);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
-    txn_put_holder(b->txn, holder->lease_id, TXN_NO_FLAG);
+    rewrite_holder(b, holder->lease_id, TXN_NO_FLAG);
     return ERR_OK;
 }
 
@@ -233,11 +253,13 @@ static enum err_code release_key(const struct build *b)
     expect_own_leader_key(b);
     txn_delete(b->txn, TXN_LEADER);
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
+    b->txn->holder.race = basis_after_release(b->view);
     b->txn->holder.crashed = rejoin_follows_crash(b->view);
     if (b->in->wal_token != NULL)
         (void)text_copy(b->txn->holder.wal_token, WAL_TOKEN_MAX, b->in->wal_token);
-    if (b->in->step->name[0] != '\0' &&
-        (!b->in->step->needs_clean_stop || b->view->pg.down.clean_stop)) {
+    bool has_all_wal =
+        b->view->pg.down.clean_stop && standby_has_shutdown_record(b->view, b->in->step->name);
+    if (b->in->step->name[0] != '\0' && (!b->in->step->needs_clean_stop || has_all_wal)) {
         (void)text_copy(b->txn->candidate, sizeof(b->txn->candidate), b->in->step->name);
         b->txn->as_failover = b->in->step->as_failover;
         txn_put(b->txn, TXN_FAILOVER, 0);
@@ -278,6 +300,7 @@ static enum err_code revoke_lease(const struct build *b)
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
+    b->txn->holder.race = basis_after_release(b->view);
     keeper_end_ownership(b->keeper);
     return ERR_OK;
 }
@@ -368,6 +391,7 @@ static enum err_code delete_confirmed_position(const struct build *b)
     if (!b->dcs->confirmed_exists)
         return ERR_OK;
     expect_own_leader_key(b);
+    expect_request_if_needed(b);
     txn_delete(b->txn, TXN_CONFIRMED);
     return ERR_OK;
 }

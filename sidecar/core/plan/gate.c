@@ -4,6 +4,9 @@
 
 #include "base/text.h"
 #include "sidecar/core/decision.h"
+#include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/basis.h"
+#include "sidecar/core/election/candidate.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
@@ -28,7 +31,7 @@ static struct gate closed(const char *why)
 static bool was_last_primary(const struct view *view)
 {
     return sync_mode_is_active(&view->dcs.sync) ? strcmp(view->dcs.sync.leader, view->self) == 0
-                                                : view->memory.promotion.last_primary;
+                                                : basis_is_last_copy(view);
 }
 
 /* The last primary's copy is the cluster's already, and yields only to one with all its commits. */
@@ -173,19 +176,29 @@ static struct gate gate_for_replacing_leader(const struct view *view, const stru
 
 /* Once /sync is reset, no other member may lead (S4). */
 static bool commits_to_promotion(const struct view *view, const struct plan *plan,
-                                 enum step_kind kind, const struct plan_memory *memory)
+                                 enum step_kind kind)
 {
     return (plan->action == ACT_ACQUIRE || plan->action == ACT_PROMOTE) &&
-           view_needs_promotion(view) && memory->sync_mod_revision == 0 &&
+           view_needs_promotion(view) &&
            (kind == STEP_DROP_CONFIRMED || kind == STEP_WRITE_SYNC ||
-            kind == STEP_RESERVE_TIMELINE || kind == STEP_PROMOTE);
+            kind == STEP_RESERVE_TIMELINE);
 }
 
-/* The steps before can take minutes, in which an administrator may choose another member. */
-static struct gate gate_for_promotion(const struct view *view)
+static bool reads_archive(const struct plan *plan)
 {
-    if (takeover_has_lost_consent(view))
-        return (struct gate){ GATE_YIELDS, "the failover to this member is no longer requested" };
+    for (size_t i = 0; i < plan->n; i++)
+        if (plan->steps[i].kind == STEP_READ_ARCHIVE)
+            return true;
+    return false;
+}
+
+/* The steps before can take minutes (V5). */
+static struct gate gate_for_promotion(const struct view *view, const struct plan *plan)
+{
+    if (candidate_objection(view) != NULL)
+        return (struct gate){ GATE_YIELDS, candidate_objection(view) };
+    if (archive_need_is_unmet(view) || (archive_need_is_readable(view) && !reads_archive(plan)))
+        return (struct gate){ GATE_YIELDS, "the archive must be read first" };
     return gate_for_leading(view);
 }
 
@@ -217,7 +230,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return (struct gate){ GATE_YIELDS, "the handover is decided again after its wait" };
     if (replaces_running_leader(view, plan, kind))
         return gate_for_replacing_leader(view, plan);
-    return commits_to_promotion(view, plan, kind, memory) ? gate_for_promotion(view) : open_gate;
+    return commits_to_promotion(view, plan, kind) ? gate_for_promotion(view, plan) : open_gate;
 }
 
 void gate_note_wait(struct view *view, const struct run *run)

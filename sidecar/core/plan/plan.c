@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "sidecar/core/election/archive_need.h"
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/catch_up.h"
+#include "sidecar/core/election/takeover.h"
 #include "sidecar/core/plan/await.h"
 #include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/plan/checkpoint.h"
@@ -43,8 +45,20 @@ static void add_start_primary(struct plan_builder *plan, const struct names *sta
         sync_names_kind_for(plan->view, standbys);
 }
 
-/* Promotes the local standby. In synchronous mode, the last step before pg_promote writes /sync
- * with this member as leader and no standbys (S4). */
+/* Waits until recovery has read the archive to its end. Replay that is paused or delayed gets there
+ * only in the promotion, which is enough unless the archive has a later timeline. */
+static void add_read_archive(struct plan_builder *plan)
+{
+    add_step(plan, STEP_FOLLOW, QUICK_MS)->more_wal = true;
+    add_optional_step(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS)->more_wal = true;
+    add_step(plan, STEP_READ_ARCHIVE, UNBOUNDED)->more_wal =
+        archive_need_has_later_timeline(plan->view);
+    add_step(plan, STEP_GUARD_DEADLINE, plan->view->policy.ttl_ms);
+}
+
+/* Promotes the local standby, always in one order (V5): whatever can take long comes first, the gate
+ * then checks that the basis still holds, and the last step before pg_promote reserves the timeline.
+ * In synchronous mode, it also writes /sync with this member as leader and no standbys (S4). */
 static void plan_promote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -57,15 +71,11 @@ static void plan_promote(struct plan_builder *plan)
         add_step(plan, STEP_PRE_PROMOTE, PRE_PROMOTE_MS);
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     bool closed = view_standby_is_closed(view);
-    bool lacks_timeline = archive_need_has_later_timeline(view);
-    if (lacks_timeline)
-        add_step(plan, STEP_FOLLOW, QUICK_MS)->more_wal = true;
-    add_optional_step(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS)->more_wal =
-        lacks_timeline || view->lease.owns_key || strcmp(view->dcs.holder.name, view->self) == 0;
-    if (lacks_timeline) {
-        add_step(plan, STEP_READ_ARCHIVE, UNBOUNDED);
-        add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
-    }
+    if (archive_need_is_readable(view))
+        add_read_archive(plan);
+    else
+        add_optional_step(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS)->more_wal =
+            view->lease.owns_key || strcmp(view->dcs.holder.name, view->self) == 0;
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
      * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
      * where no leader updates it and it would age with each promotion. */
@@ -317,8 +327,9 @@ static void plan_release(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     copy_member_name(plan->result->successor, plan->decision->peer);
-    /* The other members would wait for the requested candidate, whose script has just failed. */
-    if (view->dcs.failover.exists && view_pre_promote_failed(view))
+    /* The other members would wait for the requested candidate, which has just given up. */
+    bool yields = takeover_is_named(view) && basis_yields_to(view) != NULL;
+    if (yields || (view->dcs.failover.exists && view_pre_promote_failed(view)))
         add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
     if (!view->guard.gone && !standby_leader_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;

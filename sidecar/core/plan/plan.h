@@ -155,11 +155,12 @@ struct step {
     bool until_no_commits;
     /* RELEASE_KEY: the member in `name` may lack commits, so /failover names no leader. */
     bool as_failover;
-    /* RELEASE_KEY: only a clean shutdown gives `name` every commit. Without one, /failover is left
-     * as it is, and the race follows the rules for a lost leader. */
+    /* RELEASE_KEY: only the record of a clean shutdown shows that `name` has every commit. Without it, /failover is left
+ * as it is, and the race follows the rules for a lost leader. */
     bool needs_clean_stop;
     /* END_REPLAY_BLOCKERS: more WAL than was received may follow, from the archive or from an
-     * earlier attempt to promote (W1). FOLLOW: prepare STEP_READ_ARCHIVE. */
+     * earlier attempt to promote (W1). FOLLOW: prepare STEP_READ_ARCHIVE. READ_ARCHIVE: a later
+ * timeline is expected, so replay that is paused or delayed does not end the wait. */
     bool more_wal;
     bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */

@@ -22,7 +22,7 @@ enum txn_key {
     TXN_FAILOVER,   /* /failover; value: self and candidate, or cleared without one */
     TXN_DATA_ID,    /* data_id; writes use this member's key, comparisons a standby's */
     TXN_TIMELINE,   /* pgvigil/timeline; value: timeline */
-    TXN_RESERVED,   /* pgvigil/reserved; value: self and timeline */
+    TXN_RESERVED,   /* pgvigil/reserved; value: self, timeline and basis */
     TXN_UPGRADE,    /* pgvigil/upgrade; value: upgrade */
     TXN_STATUS,     /* /status, which is only deleted */
     TXN_LEDGER,     /* pgvigil/archive, which is only deleted */
@@ -70,6 +70,7 @@ struct txn {
     bool as_failover; /* /failover names no leader, so it requests a failover */
     uint64_t data_id;
     uint32_t timeline;
+    enum race_basis basis;
     struct upgrade upgrade;
 };
 

@@ -176,7 +176,8 @@ struct archive_effects archive_use_update(struct archive_use *use,
     update_repository_use(use, facts, view, healthy, &effects);
     if (use->access.bypassed)
         end_bypass_if_due(use, view, settled, &effects);
-    pg->standby.archive_skipped = use->access.bypassed || use->returning || pg->standby.archive_due;
+    pg->standby.archive_skipped =
+        use->access.bypassed || use->returning || pg->standby.archive_due || facts->lacks_command;
     pg->standby.archive_fatal =
         use->exits >= FATAL_EXITS &&
         (pg->standby.archive_skipped || mono_diff(view->now, use->enabled_at) < TRIAL_MS);

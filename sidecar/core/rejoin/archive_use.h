@@ -32,9 +32,12 @@ struct archive_use {
 struct archive_facts {
     unsigned exits; /* counts the server's unrequested exits */
     lsn_t replayed;
-    int64_t stalled_ms;  /* how long restore_command has been running */
-    bool streams;        /* and has not just lost its connection */
-    bool reads_archive;  /* it is configured as a standby with a restore_command */
+    int64_t stalled_ms; /* how long restore_command has been running */
+    bool streams;       /* and has not just lost its connection */
+    bool reads_archive; /* it is configured as a standby with a restore_command */
+    /* One is configured, and the running server is not known to have it. An earlier sidecar may have
+ * left it out. */
+    bool lacks_command;
     bool writing_conf;   /* the configuration files are being written or compared */
     bool has_repository; /* the built-in backups are enabled */
     bool backup_label;

@@ -258,7 +258,7 @@ static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-lo
 
 static void raise_alarm_for_archive(struct alarms *alarms, const struct view *view)
 {
-    bool lasts = mono_diff(view->now, view->memory.promotion.raced_at) > BLOCKED_MS;
+    bool lasts = mono_true_for(view->memory.no_primary_since, view->now, BLOCKED_MS);
     if (view->pg.standby.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "restore_command does not return, and the archive may have commits that this "

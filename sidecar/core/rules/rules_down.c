@@ -1,6 +1,7 @@
 /* Rules for when PostgreSQL is down and none of its processes is left (G1). */
 #include <string.h>
 
+#include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/last_leader.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
@@ -468,6 +469,20 @@ static bool prefers_start_to_rewind(const struct view *view)
             !view->policy.use_rewind || view->memory.rewind_failed);
 }
 
+/* How long a successor has had to take over. */
+static int64_t takeover_ms(const struct view *view)
+{
+    struct mono down = view->pg.state_since, away = view->memory.dcs_away_at;
+    return mono_diff(view->now, mono_before(down, away) ? away : down);
+}
+
+/* A candidate that may lack commits yields to the last primary, but only to a running one (V5). */
+static bool may_replace_candidate(const struct view *view)
+{
+    return basis_of_other_is_open(view) && basis_is_last_copy(view) &&
+           takeover_ms(view) >= SUCCESSOR_MS;
+}
+
 /*
  * Compares the timeline histories, including the switch LSNs. The member then follows the leader,
  * is rewound or, if the settings allow it, is cloned again.
@@ -475,7 +490,7 @@ static bool prefers_start_to_rewind(const struct view *view)
 bool rule_rewind_stopped_server(const struct view *view, struct decision *decision)
 {
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
-        !view_other_leads(view))
+        !view_other_leads(view) || may_replace_candidate(view))
         return false;
     if ((admission_holds(view) || view->pg.down.was_primary) && !view_leader_is_primary(view))
         return set_decision(
@@ -493,13 +508,6 @@ bool rule_rewind_stopped_server(const struct view *view, struct decision *decisi
         return set_decision(decision, ACT_WAIT, "waiting for the timeline history of %s",
                             view->dcs.leader);
     return repair_decide(view, decision, verdict);
-}
-
-/* How long a successor has had to take over. */
-static int64_t takeover_ms(const struct view *view)
-{
-    struct mono down = view->pg.state_since, away = view->memory.dcs_away_at;
-    return mono_diff(view->now, mono_before(down, away) ? away : down);
 }
 
 /* A new pod's first polls can fail. Nobody can lead anyway while its earlier key lasts. */

@@ -41,7 +41,8 @@ bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 bool rule_failover_request_done(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
-    if (!may_hand_over(view) || !request->exists)
+    /* A standby leader keeps the request whose consent its promotion may need. */
+    if (!may_hand_over(view) || !request->exists || takeover_accepts_loss(view))
         return false;
     if (request->mod_revision < view->dcs.leader_create_revision)
         return set_decision(decision, ACT_CLEAR_FAILOVER,
@@ -148,8 +149,8 @@ static bool refuse_loss_of_slot(const struct view *view, const struct peer *chos
 bool decide_switchover(const struct view *view, bool ignores_lag, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
-    if (!may_hand_over(view) || !view_failover_due(view))
-        return false;
+    if (!may_hand_over(view) || !view_failover_due(view) || takeover_accepts_loss(view))
+ return false;
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL && any_candidate_is_still_connecting(view))

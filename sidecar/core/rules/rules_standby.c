@@ -91,6 +91,11 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
     answer_restart_request(view, decision);
     if (decision->action == ACT_WAIT)
         (void)decide_upstream_reload(view, decision);
+    /* An ordinary race is not delayed by a reload. The reason stays, because it has the remedy. */
+    bool lasts = decision->race_blocked || takeover_mandate(view) == MANDATE_NONE;
+    if (decision->action == ACT_WAIT && !decision->refuses_restart && view->pg.state == PG_UP &&
+        (view->requests.reload || (lasts && view->pg.pending_reload)))
+        decision->action = ACT_RELOAD;
     return true;
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 #include "cluster/upgrade.h"
+#include "sidecar/core/view/fact.h"
 #include "sidecar/core/view/view_struct.h"
 
 /* A quorum standby's final WAL position in a failover. It has confirmed nothing beyond `position`,
@@ -106,12 +107,16 @@ struct failover_request {
     TEXT(self_api_url, LIMIT_URL)        /* in the key with this member's name */                  \
     FIELD(bool, self_paused)             /* this member's own key shows `pause` (L8) */            \
     FIELD(struct failover_request, failover)                                                       \
-    FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \
+    FIELD(lsn_t, optime)         /* /status: the last flush position that the leader published */  \
+    FIELD(enum fact, own_status) /* /status names this member as the primary that wrote it */      \
+    FIELD(int64_t, status_revision)                                                                \
     FIELD(struct timeline_entry, history_end) /* the last entry of /history; tli 0: none */        \
     FIELD(struct timeline, history) /* all of /history, and the timeline that follows it */        \
     FIELD(uint32_t, timeline) /* pgvigil/timeline: the one that follows that entry; 0: absent */   \
     FIELD(uint32_t, reserved_timeline) /* pgvigil/reserved (V3); 0: absent */                      \
     TEXT(reserved_by, LIMIT_NAME)                                                                  \
+    /* of the promotion that reserved it; unknown once a leader has written /status */             \
+    FIELD(enum race_basis, reserved_basis)                                                         \
     FIELD(bool, confirmed_exists) /* pgvigil/confirmed exists (S7) */                              \
     FIELD(struct timeline, confirmed)                                                              \
     FIELD(lsn_t, confirmed_lsn)                                                                    \

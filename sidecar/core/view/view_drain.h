@@ -49,16 +49,7 @@ struct drain_view {
     FIELD(uint32_t, given_up)       /* the aim of recovery that a restart is to reset; 0: none */  \
     /* The latest timeline that this standby leader lacks, and the members seen on another. */     \
     FIELD(uint32_t, later_timeline)                                                                \
-    FIELD(struct names, later_members)                                                             \
-    /* At the last leader race, /sync did not guarantee that this member had all commits. */       \
-    FIELD(bool, outside_sync)                                                                      \
-    /* This data ran as the primary, and no other member has held the leader key since. */         \
-    FIELD(bool, last_primary)                                                                      \
-    /* At the last leader race, /failover accepted a loss for the promotion that is pending. */    \
-    FIELD(bool, loss_accepted)                                                                     \
-    FIELD(struct mono, raced_at)                                                                   \
-    /* At the last leader race, /failover had not been written together with a release. */         \
-    FIELD(bool, no_handover)
+    FIELD(struct names, later_members)
 struct promotion_memory {
     VIEW_MEMBERS(PROMOTION_MEMORY_FIELDS)
 };

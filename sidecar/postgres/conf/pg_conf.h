@@ -26,6 +26,8 @@ char *conf_parameter(const struct pg_conf *conf, bool primary, const char *name)
 void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files);
 /* Returns whether this standby has a restore_command for the times when it does not stream. */
 bool conf_reads_archive(const struct pg_conf *conf);
+/* A standby should have a restore_command, and the running one is not known to have it. */
+bool conf_server_lacks_restore_command(const struct pg_conf *conf);
 /* Returns whether the configuration that would be written for a standby has a restore_command. */
 bool conf_writes_restore_command(const struct pg_conf *conf);
 /* The value in the files as last read or written, including the user's; NULL: not set. Valid until

@@ -121,6 +121,15 @@ bool conf_reads_archive(const struct pg_conf *conf)
     return has_restore_command(conf) || (own != NULL && own->value[0] != '\0');
 }
 
+/* Until the files are compared, a standby may be running as an earlier sidecar has started it. */
+bool conf_server_lacks_restore_command(const struct pg_conf *conf)
+{
+    const struct probe_state *probe = probe_state(conf->server->probe);
+    if (conf_is_current(conf) || (probe->answered && probe->facts.has_restore_command))
+        return false;
+    return conf->watch.survey == NULL || (conf->role.standby && has_restore_command(conf));
+}
+
 bool conf_writes_restore_command(const struct pg_conf *conf)
 {
     return has_restore_command(conf) && !conf->archive.bypassed;

@@ -15,7 +15,9 @@ static void after_recovery_polled(struct pg_op *op, const struct session_answer 
 {
     if (op_fail_if_error(op, answer->code, answer->err))
         return;
-    if (!text_equal(PQgetvalue(answer->result, 0, 0), "t")) {
+    bool ended = text_equal(PQgetvalue(answer->result, 0, 0), "t");
+    bool stands = text_equal(PQgetvalue(answer->result, 0, 1), "t");
+    if (!ended && (!stands || op->step.more_wal)) {
         op_run_after(op, POLL_MS, poll_recovery);
         return;
     }
@@ -29,8 +31,11 @@ static void poll_recovery(struct pg_op *op)
                       "SELECT current_setting('restore_command') = ''"
                       " OR EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
                       " WHERE backend_type = 'startup'"
-                      " AND wait_event = 'RecoveryRetrieveRetryInterval')",
-                      1, after_recovery_polled);
+                      " AND wait_event = 'RecoveryRetrieveRetryInterval'),"
+                      " EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
+                      " WHERE backend_type = 'startup'"
+                      " AND wait_event IN ('RecoveryPause', 'RecoveryApplyDelay'))",
+                      2, after_recovery_polled);
 }
 
 void pg_read_archive(struct pg_op *op)

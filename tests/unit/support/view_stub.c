@@ -2,8 +2,7 @@
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/operations/unmanaged.h"
 
-#include "sidecar/core/election/takeover.h"
-#include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/election/basis.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -310,10 +309,27 @@ void view_plans(const char *file, int line, const struct view *view, enum action
                      text);
 }
 
-bool view_update_takeover(struct view *view)
+void view_acquire(struct view *view)
 {
-    takeover_update_memory(view);
-    return promotion_update_memory(view);
+    const struct race race = basis_of_race(view);
+    key(view, "a", VIEW_LEASE);
+    put(view->dcs.holder.name, "a");
+    view->dcs.holder.race = race;
+    view->lease.create_revision = view->dcs.leader_create_revision = view->dcs.holder.mod_revision =
+        VIEW_RACE_REVISION;
+    view->lease.mod_revision = view->dcs.leader_mod_revision = VIEW_RACE_REVISION;
+    view->lease.owns_key = view->lease.held_once = true;
+    view->lease.held_until = mono_add(view->now, VIEW_TTL_MS - 500);
+    view->dcs.failover.after_leader_loss = false;
+}
+
+void view_reserve(struct view *view)
+{
+    view->dcs.reserved_basis = basis_of_promotion(view);
+    view->dcs.reserved_timeline = view->pg.timeline.tli + 1;
+    put(view->dcs.reserved_by, "a");
+    if (view->dcs.sync.exists)
+        sync_is(view, "a", NULL);
 }
 
 void view_update_pause(struct view *view)

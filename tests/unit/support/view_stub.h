@@ -9,9 +9,10 @@
 enum {
     VIEW_NOW_MS = 1000000,
     VIEW_TTL_MS = 10000,
-    VIEW_LEASE = 700,        /* of self */
-    VIEW_OTHER_LEASE = 800,  /* of b, while it leads */
-    VIEW_KEY_REVISION = 100, /* create_revision of the leader key */
+    VIEW_LEASE = 700,         /* of self */
+    VIEW_OTHER_LEASE = 800,   /* of b, while it leads */
+    VIEW_KEY_REVISION = 100,  /* create_revision of the leader key */
+    VIEW_RACE_REVISION = 300, /* that of view_acquire, after any view_ask_failover */
     VIEW_LSN = 0x5000000,
     VIEW_PLAN_TEXT = 2048,
 };
@@ -43,8 +44,10 @@ struct names view_names(const char *a, const char *b);
 struct decision view_decides(const char *file, int line, const struct view *view, const char *rule,
                              enum action action);
 #define DECIDES(view, rule, action) view_decides(__FILE__, __LINE__, (view), (rule), (action))
-/* Updates the memory of the takeover as a cycle does. Returns true if a standby leader's wait has ended. */
-bool view_update_takeover(struct view *view);
+/* a wins the race of this view: it gets the key, and the holder record gets its basis. */
+void view_acquire(struct view *view);
+/* The transaction of S4 has applied. */
+void view_reserve(struct view *view);
 void view_update_pause(struct view *view);
 /* Fails the test unless the reason contains the words. */
 void view_says(const char *file, int line, const struct decision *decision, const char *words);

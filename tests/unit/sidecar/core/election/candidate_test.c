@@ -174,6 +174,7 @@ START_TEST(only_members_of_sync)
     expect_unfit(&view, "/sync does not name this member");
     view.policy.sync_on = false;
     expect_unfit(&view, "/sync does not name this member");
+    view.dcs.own_status = FACT_FALSE;
     view.dcs.sync.leader[0] = 'a'; /* S4: after its write only this node may lead */
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.dcs.sync.leader[0] = '\0';   /* not in force */

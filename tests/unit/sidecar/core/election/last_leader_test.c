@@ -24,7 +24,8 @@ static struct peer *answers(lsn_t position)
 static void reclaims(void)
 {
     view_of_leaderless(&view);
-    view.policy.pause = view.memory.pause.reclaims = view.memory.promotion.last_primary = true;
+    view.policy.pause = view.memory.pause.reclaims = true;
+    view.dcs.own_status = FACT_TRUE;
     copy_member_name(view.dcs.holder.name, "a");
     copy_member_name(view.dcs.sync.leader, "a");
     view.dcs.sync.standbys = view_names("b", NULL);
@@ -151,7 +152,8 @@ START_TEST(a_restart_before_its_promotion_keeps_the_key)
 {
     view_of_lost_postmaster(&view);
     view.policy.pause = view.memory.pause.exposed = view.memory.pause.checked = true;
-    view.pg.in_recovery = view.memory.promotion.last_primary = view.memory.owes_start = true;
+    view.pg.in_recovery = view.memory.owes_start = true;
+    view.dcs.own_status = FACT_TRUE;
     DECIDES(&view, "restart-in-place", ACT_START_STANDBY);
 }
 END_TEST
@@ -169,54 +171,11 @@ END_TEST
 START_TEST(an_interrupted_promotion_goes_on)
 {
     reclaims();
-    view.policy.pause = view.memory.pause.reclaims = view.memory.promotion.last_primary = false;
+    view.policy.pause = view.memory.pause.reclaims = false;
+    view.dcs.own_status = FACT_FALSE;
     view.dcs.sync.standbys.n = 0;
     answers(VIEW_LSN + 56);
     DECIDES(&view, "race", ACT_ACQUIRE);
-}
-END_TEST
-
-START_TEST(sync_does_not_vouch_for_lost_wal)
-{
-    reclaims();
-    view.dcs.optime = view.pg.position + (lsn_t)_i;
-    (void)view_update_takeover(&view);
-    ck_assert_int_eq(archive_need_exists(&view), _i);
-    view.memory.promotion = (struct promotion_memory){ 0 }; /* a new sidecar finds a standby */
-    view.pg.down.was_primary = false;
-    (void)view_update_takeover(&view);
-    ck_assert(!view.memory.promotion.last_primary);
-    ck_assert_int_eq(archive_need_exists(&view), _i);
-    (void)view_update_takeover(&view);
-    ck_assert_int_eq(archive_need_exists(&view), _i);
-}
-END_TEST
-
-START_TEST(a_synchronous_standby_repeats_its_promotion_without_the_archive)
-{
-    view_of_leaderless(&view);
-    view.dcs.optime = view.pg.position + 8;
-    takeover_update_memory(&view);
-    copy_member_name(view.dcs.sync.leader, view.self);
-    view.dcs.sync.standbys.n = 0;
-    view.pg.standby.archive_fatal = true;
-    takeover_update_memory(&view);
-    ck_assert(!archive_need_exists(&view));
-    DECIDES(&view, "race", ACT_ACQUIRE);
-}
-END_TEST
-
-/* Its first cycle comes before etcd is read, and so counts as a race that /sync does not vouch for. */
-START_TEST(a_sidecar_that_adopts_a_promotion_reads_the_archive)
-{
-    view_of_nothing(&view);
-    takeover_update_memory(&view);
-    const struct promotion_memory memory = view.memory.promotion;
-    view_of_leader(&view);
-    view.pg.in_recovery = true;
-    view.memory.promotion = memory;
-    takeover_update_memory(&view);
-    ck_assert(archive_need_exists(&view));
 }
 END_TEST
 
@@ -260,8 +219,9 @@ START_TEST(data_of_a_standby_gives_up_the_key)
     view.requests.restart = view.pg.in_recovery = true;
     view.pg.down.unmanaged = FACT_FALSE;
     view.pg.down.was_primary = _i;
+    view.dcs.own_status = FACT_FALSE;
     DECIDES(&view, "restart-in-place", ACT_START_STANDBY); /* its promotion was interrupted */
-    view.memory.promotion.last_primary = true;
+    view.dcs.own_status = FACT_TRUE;
     DECIDES(&view, "read-wal", ACT_RELEASE);
 }
 END_TEST
@@ -279,9 +239,6 @@ int main(void)
     tcase_add_test(tests, a_restart_before_its_promotion_keeps_the_key);
     tcase_add_test(tests, delayed_replay_hides_no_commit);
     tcase_add_test(tests, an_interrupted_promotion_goes_on);
-    tcase_add_loop_test(tests, sync_does_not_vouch_for_lost_wal, 0, 2);
-    tcase_add_test(tests, a_synchronous_standby_repeats_its_promotion_without_the_archive);
-    tcase_add_test(tests, a_sidecar_that_adopts_a_promotion_reads_the_archive);
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
     tcase_add_test(tests, a_crash_outside_a_pause_delays_no_restart);
     tcase_add_loop_test(tests, data_of_a_standby_gives_up_the_key, 0, 2);

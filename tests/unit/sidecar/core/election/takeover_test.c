@@ -156,11 +156,11 @@ START_TEST(consent_lasts_through_the_promotion_that_it_was_given_for)
     view_of_leaderless(&view);
     view_ask_failover(&view, "", "a");
     view.dcs.failover.after_leader_loss = true;
-    takeover_update_memory(&view);
     view.dcs.failover.age_ms = VIEW_TTL_MS;
     ck_assert(!takeover_accepts_loss(&view));
-    view.lease.owns_key = true;
-    takeover_update_memory(&view);
+    view.dcs.failover.age_ms = 0;
+    view_acquire(&view);
+    view.dcs.failover.age_ms = VIEW_TTL_MS;
     ck_assert(takeover_accepts_loss(&view));
     view.dcs.failover.exists = false;
     ck_assert(!takeover_accepts_loss(&view));

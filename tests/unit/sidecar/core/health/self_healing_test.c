@@ -100,8 +100,8 @@ START_TEST(hung_restore_command)
     PLANS(&view, ACT_BYPASS_ARCHIVE, "disable restore_command, fast stop?, kill");
     view.policy.pause = true;
     DECIDES(&view, "idle", ACT_WAIT);
-    view_of_leader(&view);
-    view.pg.in_recovery = true;
+    view_of_leaderless(&view);
+    view_acquire(&view);
     view.pg.standby.restore_stalled_ms = VIEW_TTL_MS / 2;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
     ck_assert_int_eq(

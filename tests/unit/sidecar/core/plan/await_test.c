@@ -76,7 +76,8 @@ START_TEST(the_wait_for_the_archive_ends_when_it_is_useless)
     view.pg.standby.needs_higher_limits = _i == 3;
     if (_i == 4) /* on the latest timeline */
         view.pg.standby.replay_wait = REPLAY_DELAYED;
-    ck_assert_int_eq(ask(&view, STEP_READ_ARCHIVE), AWAIT_FAILED);
+    const struct step step = { STEP_READ_ARCHIVE, .more_wal = true };
+    ck_assert_int_eq(step_check_condition(&view, &step, NULL), AWAIT_FAILED);
 }
 END_TEST
 

@@ -11,6 +11,7 @@
 #include "sidecar/core/plan/await.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/rules/rules.h"
 #include "sidecar/core/run.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -48,14 +49,14 @@ START_TEST(a_promotion_ends_with_the_consent_that_it_needs)
 {
     const bool outside_sync = _i == 0, lacks_confirmed = _i == 1, needs = _i != 2;
     const struct step wait = { .kind = STEP_READ_ARCHIVE };
-    view_of_leader(&view);
-    view.pg.in_recovery = view.memory.promotion.loss_accepted = true;
+    view_of_leaderless(&view);
     copy_member_name(view.dcs.sync.leader, "c");
     view.dcs.sync.standbys = view_names(outside_sync ? "b" : "a", NULL);
     view.dcs.confirmed_exists = true;
     view.dcs.confirmed = view.pg.timeline;
     view.dcs.confirmed_lsn = view.pg.position + lacks_confirmed;
     view_ask_failover(&view, "", "a");
+    view_acquire(&view);
     ck_assert_int_eq(verdict(ACT_PROMOTE, STEP_WRITE_SYNC), GATE_OPEN);
     ck_assert_int_eq(step_check_condition(&view, &wait, &nothing), AWAIT_YES);
     view_ask_failover(&view, "", "b");
@@ -101,12 +102,8 @@ START_TEST(the_leader_key_does_not_make_an_early_request_accept_damage)
     view_of_leaderless(&view);
     view_ask_failover(&view, "", "a");
     request->after_leader_loss = _i == 1;
-    (void)view_update_takeover(&view);
-    view.lease.owns_key = true;
-    view.lease.create_revision = request->mod_revision + 1;
-    request->after_leader_loss = false;
+    view_acquire(&view);
     request->age_ms = VIEW_TTL_MS;
-    (void)view_update_takeover(&view);
     damage();
     ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
     request->mod_revision += 2;
@@ -117,20 +114,22 @@ END_TEST
 START_TEST(a_standby_leader_keeps_the_consent_only_for_a_pending_promotion)
 {
     view_of_leaderless(&view);
-    view_ask_failover(&view, "", "a");
-    view.dcs.failover.after_leader_loss = true;
-    (void)view_update_takeover(&view);
-    view.lease.owns_key = view.policy.standby_cluster = true;
-    view.lease.create_revision = view.dcs.failover.mod_revision + 1;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.policy.standby_cluster = true;
     view.policy.promoting = _i >= 1;
-    if (_i == 2)
-        view.memory.promotion.raced_at = mono_add(view.now, -CONSENT_MS);
-    view.dcs.failover = (struct failover_request){ .exists = false };
-    (void)view_update_takeover(&view);
-    view.policy.standby_cluster = view.policy.promoting = false;
-    view.memory.promotion.cleared_for = view.lease.create_revision;
-    damage();
-    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), _i == 1 ? GATE_OPEN : GATE_CLOSED);
+    view_ask_failover(&view, "", "a");
+    view_acquire(&view);
+    view.dcs.status_revision = VIEW_RACE_REVISION + 1;
+    view.dcs.failover.age_ms = _i == 2 ? CONSENT_MS : VIEW_TTL_MS;
+    view.policy.promoting = true;
+    struct decision decision = { .action = ACT_WAIT };
+    ck_assert(rule_failover_request_done(&view, &decision) == (_i != 1));
+    view.dcs.failover.exists = _i == 1;
+ view.policy.standby_cluster = view.policy.promoting = false;
+ view.memory.promotion.cleared_for = view.lease.create_revision;
+ damage();
+ ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_RESERVE_TIMELINE),
+                     _i == 1 ? GATE_OPEN : GATE_CLOSED);
 }
 END_TEST
 
@@ -146,7 +145,7 @@ START_TEST(a_damaged_standby_waits_for_the_primary_in_every_mode)
     damage();
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "damaged");
-    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_PROMOTE), GATE_CLOSED);
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_RESERVE_TIMELINE), GATE_CLOSED);
 }
 END_TEST
 
@@ -162,7 +161,7 @@ START_TEST(a_damaged_last_primary_yields_only_to_a_complete_copy)
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_OPEN);
     view.dcs.sync = (struct sync_state){ .exists = false };
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_CLOSED);
-    view.memory.promotion.last_primary = true;
+    view.dcs.own_status = FACT_TRUE;
     ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_OPEN);
 }
 END_TEST
@@ -287,13 +286,14 @@ static bool promotion_reads_archive(void)
 START_TEST(only_a_member_that_may_lack_a_timeline_waits_for_the_archive)
 {
     view_of_leaderless(&view);
-    view.memory.promotion.outside_sync = true;
+    view.dcs.sync = (struct sync_state){ .exists = false };
     view.dcs.optime = view.pg.position + 2;
     ck_assert(!promotion_reads_archive());
     view.dcs.history_end = (struct timeline_entry){ view.pg.timeline.tli, view.pg.position + 1 };
     ck_assert(promotion_reads_archive());
     if (_i == 0)
-        view.memory.promotion.outside_sync = false;
+        view.dcs.sync =
+            (struct sync_state){ .exists = true, .leader = "b", .standbys = view_names("a", NULL) };
     if (_i == 1)
         view.dcs.history_end = (struct timeline_entry){ 0 };
     view.pg.held = _i == 2;

@@ -118,7 +118,7 @@ START_TEST(a_member_that_needs_a_request_reads_the_repository_only_then)
     if (_i == 1)
         view.dcs.sync = (struct sync_state){ .exists = false };
     view.dcs.sync.standbys.n = 0;
-    view.memory.promotion.outside_sync = facts.has_repository = true;
+    facts.has_repository = true;
     view.dcs.optime = view.pg.position + 1;
     ck_assert(!after(1).fetching && !use.access.from_repository);
     view.dcs.failover.exists = true;
@@ -131,7 +131,7 @@ START_TEST(a_later_timeline_is_read_without_a_request)
 {
     view_of_leaderless(&view);
     view.dcs.sync.standbys.n = 0;
-    view.memory.promotion.outside_sync = facts.has_repository = true;
+    facts.has_repository = true;
     view.dcs.optime = view.pg.position + 2;
     ck_assert(!after(1).fetching);
     view.dcs.history_end = (struct timeline_entry){ view.pg.timeline.tli, view.pg.position + 1 };

@@ -270,7 +270,7 @@ START_TEST(fatal_archive_is_skipped_only_without_loss_or_on_request)
     DECIDES(&view, "race", ACT_ACQUIRE);
     make_asynchronous(&view);
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
-    view.memory.promotion.last_primary = true;
+    view.dcs.own_status = FACT_TRUE;
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.dcs.optime = view.pg.position + 8;
     DECIDES(&view, "race", ACT_WAIT);
@@ -518,26 +518,6 @@ START_TEST(fatal_archive_is_tried_again_with_a_new_configuration)
 }
 END_TEST
 
-START_TEST(last_primary_is_remembered_until_another_member_leads)
-{
-    struct view view;
-    view_of_stopped_leader(&view);
-    view.dcs.timeline = view.pg.timeline.tli + 1;
-    view_update_takeover(&view);
-    ck_assert(!view.memory.promotion.last_primary);
-    view.dcs.timeline--;
-    view_update_takeover(&view);
-    ck_assert(view.memory.promotion.last_primary);
-    view.pg.down.was_primary = false; /* started as a standby */
-    view_update_takeover(&view);
-    ck_assert(view.memory.promotion.last_primary);
-    view.dcs.leader_exists = true;
-    copy_member_name(view.dcs.leader, "b");
-    view_update_takeover(&view);
-    ck_assert(!view.memory.promotion.last_primary);
-}
-END_TEST
-
 /* Returns whether the alarm of a long outage proposes this command. */
 static bool alarm_proposes(struct view *view, const char *command)
 {
@@ -689,7 +669,6 @@ int main(void)
     tcase_add_test(tests, check_timeline_does_not_apply_to_a_standby_cluster);
     tcase_add_test(tests, member_blocked_by_its_archive_publishes_nofailover);
     tcase_add_test(tests, fatal_archive_is_tried_again_with_a_new_configuration);
-    tcase_add_test(tests, last_primary_is_remembered_until_another_member_leads);
     tcase_add_test(tests, alarm_proposes_a_failover_only_if_the_leader_would_yield);
     tcase_add_test(tests, alarm_does_not_change_during_a_takeover);
     tcase_add_test(tests, last_leader_does_not_resume_a_cluster_that_etcd_does_not_know);

@@ -145,7 +145,7 @@ START_TEST(a_server_that_has_read_a_dismissed_history_is_restarted)
     view.policy.promoting = true;
     view.dcs.n_peers = 0;
     view.drain.archive = ARCHIVE_ENDS;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.pg.held = true;
     run_for(1);
     ck_assert(!view.archive.misled);
@@ -395,16 +395,16 @@ static void end_promotions_wait(enum ending ending)
 START_TEST(a_promotion_restarts_a_server_that_aims_later_once)
 {
     end_promotions_wait((enum ending)_i);
-    ck_assert(!view_update_takeover(&view) && !view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view) && !promotion_update_memory(&view));
     run_for(1);
     ck_assert(hidden.history == 2 && archive_start_applies(&view));
     DECIDES(&view, "restart", ACT_RESTART);
     restart_cause_note_plan_begin(&view, ACT_RESTART);
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     restart_cause_note_plan_end(
         &view, &(struct ended){ .action = ACT_RESTART, .plan = OUTCOME_COMPLETED });
     run_for(1); /* a host can send the history again */
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .flush = LSN_NONE }), 3);
 }
 END_TEST
@@ -412,9 +412,9 @@ END_TEST
 START_TEST(a_timeline_that_returns_is_not_given_up)
 {
     end_promotions_wait(ARCHIVE_ENDED);
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.archive = ARCHIVE_HAS_MORE;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     run_for(1);
     ck_assert_uint_eq(hidden.history, 0);
 }
@@ -425,7 +425,7 @@ START_TEST(a_timeline_that_begins_at_the_position_needs_no_restart)
     end_promotions_wait(ARCHIVE_ENDED);
     local.entries[0].switch_at = VIEW_LSN;
     run_for(1);
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -433,7 +433,7 @@ START_TEST(an_accepted_loss_needs_no_restart_otherwise)
 {
     view.policy.promoting = view.requests.accept_loss = true;
     run_for(1);
-    ck_assert(view_update_takeover(&view) && !view.requests.restart);
+    ck_assert(promotion_update_memory(&view) && !view.requests.restart);
     ck_assert(hidden.history == 0 && view.archive.newest == 0);
 }
 END_TEST
@@ -515,7 +515,7 @@ START_TEST(an_accepted_loss_restarts_no_held_server)
     local = (struct timeline){ 2, 1, { { 1, AHEAD } } };
     view.policy.promoting = view.requests.accept_loss = view.pg.held = true;
     run_for(1);
-    ck_assert(view_update_takeover(&view) && !view.requests.restart);
+    ck_assert(promotion_update_memory(&view) && !view.requests.restart);
 }
 END_TEST
 

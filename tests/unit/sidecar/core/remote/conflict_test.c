@@ -59,7 +59,7 @@ START_TEST(an_ordinary_failover_of_the_source_is_no_conflict)
     ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 0);
     ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 1).tli, 0);
     begin_promotion();
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -80,13 +80,13 @@ START_TEST(a_primary_on_a_lower_timeline_does_not_release_a_promotion)
     begin_promotion();
     view.policy.remote_streams = true;
     view.remote = (struct remote_view){ view.pg.system_id, view.pg.timeline };
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     ck_assert(!alarm_says("timeline"));
     view.drain.remote = REMOTE_UNREACHABLE;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     ck_assert(alarm_says("timeline"));
     view.drain.remote = REMOTE_IS_PRIMARY;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -95,14 +95,14 @@ START_TEST(the_promotion_waits_and_then_skips_the_number)
     struct alarms alarms = { 0 };
     begin_promotion();
     view.drain.stalled_ms = 60000;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     promotion_raise_alarm(&alarms, &view);
     ck_assert(strstr(alarms.message[ALARM_PROMOTION_BLOCKED], "dismiss timeline 2"));
     view.archive.timeline = (struct timeline){ .tli = 0 };
     view.drain.archive = ARCHIVE_HAS_MORE;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.archive = ARCHIVE_ENDS;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .flush = LSN_NONE }), 2);
 }
 END_TEST
@@ -111,7 +111,7 @@ START_TEST(a_partial_record_past_the_fork_does_not_hide_the_successor)
 {
     begin_promotion();
     view.pg.standby.replayed = forked.entries[0].switch_at;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 2);
 }
 END_TEST
@@ -156,7 +156,7 @@ START_TEST(either_side_of_a_growing_fork_can_be_dismissed)
     view.dcs.branches.marks[0].promoted_ms = 60000;
     ck_assert(alarm_says("1 s earlier, at 60.") && alarm_says("dismiss timeline 1"));
     begin_promotion();
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     const struct branch_marks growing = view.dcs.branches;
     branch_marks_put(&view.dcs.branches, conflict_branch_to_dismiss(&view, 2));
     ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_ON_DISMISSED);
@@ -253,7 +253,7 @@ START_TEST(a_missing_ancestors_history_must_come_from_the_source)
     view.archive.gap = 2;
     ck_assert(!alarm_says("timeline"));
     begin_promotion();
-    ck_assert(alarm_says("source's pg_wal") && !view_update_takeover(&view));
+    ck_assert(alarm_says("source's pg_wal") && !promotion_update_memory(&view));
 }
 END_TEST
 

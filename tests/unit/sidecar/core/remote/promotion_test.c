@@ -50,9 +50,9 @@ START_TEST(only_the_end_of_the_archive_counts)
     view.drain.stalled_ms = 60000;
     DECIDES(&view, "standby-leader", ACT_WAIT);
     ck_assert(is_blocked() == (_i != ARCHIVE_ENDS));
-    ck_assert(view_update_takeover(&view) == (_i == ARCHIVE_ENDS));
+    ck_assert(promotion_update_memory(&view) == (_i == ARCHIVE_ENDS));
     view.requests.accept_loss = true;
-    (void)view_update_takeover(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(promotion_wait_is_over(&view));
 }
 END_TEST
@@ -67,7 +67,7 @@ START_TEST(a_position_in_other_wal_proves_nothing)
     view.remote.foreign = _i == 1;
     view.pg.standby.wal_exhausted = _i == 2; /* replay has refused what has arrived */
     view.pg.standby.replayed = view.pg.position - 56;
-    ck_assert(view_update_takeover(&view) == (_i == 3));
+    ck_assert(promotion_update_memory(&view) == (_i == 3));
     ck_assert(is_blocked() == (_i < 2));
     view.drain = (struct drain_view){ .remote = REMOTE_UNREACHABLE };
     view.pg.standby.streaming = false;
@@ -91,20 +91,20 @@ END_TEST
 START_TEST(waits_for_what_the_remote_has)
 {
     promoting(true, false);
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_REFUSES;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_UNREACHABLE;
     view.pg.standby.streaming = true;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_STANDBY;
     view.drain.remote_end = view.pg.position + 1;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.pg.position++;
     view.policy.remote_archive = true;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_PRIMARY;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -113,7 +113,7 @@ START_TEST(a_lost_remote_is_not_waited_for)
 {
     promoting(true, false);
     view.drain.remote = REMOTE_UNREACHABLE;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
     ck_assert(archive_need_exists(&view));
 }
@@ -126,7 +126,7 @@ START_TEST(waits_for_a_member_with_more_wal)
     struct member *other = &view_edit_peer(&view, "b")->member;
     other->receive_lsn = view.pg.position + 1;
     other->streaming = false;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
     SAYS(decision, "b has more WAL");
     view.pg.n_walsenders = 0;
@@ -135,7 +135,7 @@ START_TEST(waits_for_a_member_with_more_wal)
     view.dcs.failover.exists = false;
     view.pg.position++;
     other->streaming = true;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -156,19 +156,19 @@ START_TEST(waits_for_an_absent_member_until_it_is_dismissed)
     promoting(false, true);
     make_absent(view_edit_peer(&view, "b"), (enum absence)_i);
     view.drain.archive = ARCHIVE_ENDS;
-    ck_assert(!view_update_takeover(&view) && !is_blocked());
+    ck_assert(!promotion_update_memory(&view) && !is_blocked());
     view.now.ms += view.drain.stalled_ms = 3600000;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     promotion_raise_alarm(&alarms, &view);
     ck_assert(strstr(alarms.message[ALARM_PROMOTION_BLOCKED], "pgvigilctl dismiss member b"));
     names_add(&view.dcs.dismissed, "b");
     view.drain.archive = ARCHIVE_HAS_MORE;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.archive = ARCHIVE_ENDS;
     view.drain.outdated = true;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.outdated = false;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -179,11 +179,11 @@ START_TEST(neither_an_empty_member_nor_one_that_a_primary_overrules_is_waited_fo
     make_absent(peer, NEW_SIDECAR);
     peer->member.role = MEMBER_ROLE_UNINITIALIZED;
     view.drain.remote = REMOTE_UNREACHABLE;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     promoting(true, false);
     make_absent(peer, KEY_EXPIRED);
     view.drain.remote = REMOTE_IS_PRIMARY;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -194,12 +194,12 @@ START_TEST(a_member_that_returns_late_gets_time_to_stream)
     struct peer *peer = view_edit_peer(&view, "b");
     view.drain.remote = REMOTE_UNREACHABLE;
     peer->has_key = peer->member.streaming = false;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.now.ms += 60000;
     peer->has_key = true;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.now.ms += 10000;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -209,7 +209,7 @@ static struct peer *stopped_on_later_timeline(void)
     view.drain.remote = REMOTE_UNREACHABLE;
     struct peer *peer = view_edit_peer(&view, "b");
     peer->member = (struct member){ .name = "b", .data_timeline = view.pg.timeline.tli + 1 };
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     return peer;
 }
 
@@ -222,13 +222,13 @@ START_TEST(a_later_timeline_outlasts_its_members_restart)
     peer->has_key = _i != 0;
     if (_i == 2)
         view.dcs.n_peers = 0;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.stalled_ms = 60000;
     ck_assert(is_blocked());
     names_add(&view.dcs.dismissed, "b");
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
-    (void)view_update_takeover(&view);
+    (void)promotion_update_memory(&view);
     const struct plan_memory plan = { .flush = LSN_NONE };
     ck_assert_uint_eq(gate_used_timeline(&view, &plan), view.pg.timeline.tli + 1);
     view.dcs.reserved_timeline = 0;
@@ -240,13 +240,13 @@ START_TEST(neither_a_brief_stream_nor_another_members_repair_is_evidence)
 {
     struct member *other = &stopped_on_later_timeline()->member;
     copy_member_name(other->name, "other");
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     other->data_timeline = 0;
     other->timeline = view.pg.timeline.tli;
     other->streaming = view.pg.standby.streaming = true;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.pg.standby.streaming = false;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
     SAYS(decision, "b has more WAL");
 }
@@ -260,16 +260,16 @@ START_TEST(only_a_primary_settles_a_dispute)
     view_edit_peer(&view, "b")->member = (struct member){
         .name = "b", .timeline = view.pg.timeline.tli, .streaming = true, .disputes = true
     };
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_PRIMARY; /* the member has not had that answer */
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_STANDBY;
     view.dcs.n_peers = 0;
     view.pg.standby.replayed = view.pg.position;
     view.memory.streams_from = view.pg.position - 1;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_PRIMARY;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -283,9 +283,9 @@ START_TEST(an_earlier_timeline_blocks_for_good_only_past_the_fork)
                                                           .replay_lsn = VIEW_LSN + (_i == 1),
                                                           .replay_waits = true,
                                                           .unproven = _i == 2 };
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.memory.promotion.waits_since = mono_add(view.now, -10000);
-    ck_assert_int_eq(view_update_takeover(&view), _i == 0);
+    ck_assert_int_eq(promotion_update_memory(&view), _i == 0);
 }
 END_TEST
 
@@ -301,10 +301,10 @@ START_TEST(an_unproven_member_with_the_same_number_gets_time_to_dispute)
                               .timeline = view.pg.timeline.tli,
                               .streaming = true,
                               .unproven = _i != 0 };
-    ck_assert_int_eq(view_update_takeover(&view), _i == 0);
+    ck_assert_int_eq(promotion_update_memory(&view), _i == 0);
     other->disputes = _i == 2;
     view.memory.promotion.waits_since = mono_add(view.now, -10000);
-    (void)view_update_takeover(&view);
+    (void)promotion_update_memory(&view);
     ck_assert_int_eq(promotion_wait_is_over(&view), _i != 2);
 }
 END_TEST
@@ -325,7 +325,7 @@ START_TEST(evidence_ends_the_wait_for_a_later_timeline)
         view.drain.remote = REMOTE_IS_PRIMARY;
         view.pg.standby.streaming = true;
     }
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -346,12 +346,12 @@ START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
 {
     promoting(false, true);
     view.requests.accept_loss = true;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     if (_i == 0)
         view.lease.owns_key = false;
     else
         view.policy.promoting = false;
-    ck_assert(!view_update_takeover(&view));
+    ck_assert(!promotion_update_memory(&view));
     ck_assert(!promotion_wait_is_over(&view) && !view.requests.accept_loss);
 }
 END_TEST
@@ -378,7 +378,10 @@ START_TEST(an_asynchronous_failover_keeps_restore_command)
     if (_i == 0)
         view.requests.accept_loss = true;
     else
-        view_ask_failover(&view, "b", "a");
+        view.dcs.holder = (struct lease_holder){ .exists = true,
+                                                 .name = "a",
+                                                 .mod_revision = VIEW_KEY_REVISION,
+                                                 .race = { BASIS_HANDOVER } };
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
     ck_assert(!is_blocked());
 }
@@ -410,12 +413,8 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
     view_of_leaderless(&view);
     if (_i == 1)
         view.dcs.sync.standbys.n = 0;
-    (void)view_update_takeover(&view);
-    const struct memory memory = view.memory;
-    view_of_leader(&view);
-    view.pg.in_recovery = true;
-    view.memory = memory;
-    (void)view_update_takeover(&view);
+    view_acquire(&view);
+    view_reserve(&view);
     ck_assert(archive_need_exists(&view) == (_i == 1));
 }
 END_TEST
@@ -430,9 +429,9 @@ START_TEST(a_manual_failover_does_not_vouch_for_itself)
     view.dcs.sync.standbys.n = 0;
     view.dcs.failover.exists = view.dcs.failover.due = _i != 1;
     copy_member_name(view.dcs.failover.candidate, view.self);
-    view.memory.promotion.last_primary = _i >= 2;
+    view.dcs.own_status = fact_of(_i >= 2);
     view.dcs.optime = view.pg.position + (_i == 3 ? 1 : 0);
-    (void)view_update_takeover(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(archive_need_exists(&view) == (_i == 0 || _i == 3));
 }
 END_TEST
@@ -448,12 +447,10 @@ START_TEST(only_a_completed_handover_skips_the_archive)
     view.dcs.failover.due = _i != 2;
     view.dcs.holder.released = _i == 0 || _i == 3;
     view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
-    (void)view_update_takeover(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(archive_need_exists(&view) == (_i != 0));
 
-    view.lease.owns_key = view.dcs.leader_exists = true;
-    view.dcs.holder.released = false;
-    (void)view_update_takeover(&view);
+    view_acquire(&view);
     ck_assert(archive_need_exists(&view) == (_i != 0));
 }
 END_TEST
@@ -511,9 +508,9 @@ START_TEST(the_wait_does_not_end_across_a_time_jump)
     promoting(false, true);
     view.drain.archive = ARCHIVE_ENDS;
     view.no_time_jump = false;
-    ck_assert(!view_update_takeover(&view) && !promotion_wait_is_over(&view));
+    ck_assert(!promotion_update_memory(&view) && !promotion_wait_is_over(&view));
     view.no_time_jump = true;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -522,7 +519,7 @@ START_TEST(all_wal_of_the_remote_makes_the_archive_unnecessary)
     promoting(true, false);
     view.drain.remote = REMOTE_IS_PRIMARY;
     view.drain.remote_end = view.pg.position;
-    ck_assert(view_update_takeover(&view));
+    ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
     ck_assert(!archive_need_exists(&view));
 }

@@ -259,7 +259,7 @@ START_TEST(reloads)
 }
 END_TEST
 
-/* _i: etcd is away; otherwise nobody leads, and this member may not. */
+/* _i: etcd is away; otherwise the last leader's lease may still hold. */
 START_TEST(reloads_for_a_moved_upstream)
 {
     struct view view;
@@ -269,7 +269,7 @@ START_TEST(reloads_for_a_moved_upstream)
     view.pg.pending_reload = view.pg.standby.follow_stuck = true;
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.dcs.reachable = !_i;
-    view.tags.nofailover = true;
+    view.dcs.holder.released = false;
     struct decision decision = DECIDES(&view, rule, ACT_RELOAD);
     SAYS(decision, "not streaming from b");
     view.pg.standby.upstream[0] = '\0';
