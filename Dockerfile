@@ -87,19 +87,12 @@ RUN [ -z "$PGBACKREST" ] || /src/deploy/pgbackrest/update.sh "$PGBACKREST"
 RUN /src/deploy/pgbackrest/bundle.sh /opt/pgbackrest
 RUN mkdir /records && for package in $(ls /opt/pgbackrest/licenses) pgbackrest; do dpkg --status "$package" >"/records/$package"; done
 
-# Debian's build lacks the fixes in deploy/pgbouncer. Its package supplies only the license and the record for scanners.
+# Debian's build lacks the fixes in deploy/pgbouncer. The record for scanners names the revision whose patches ours has.
 FROM base AS pgbouncer
-RUN apt-get update \
-    && cd /tmp && apt-get download pgbouncer && dpkg-deb -x pgbouncer_*.deb /unpacked \
-    && rm -rf /var/lib/apt/lists/*
-RUN dpkg-deb --field /tmp/pgbouncer_*.deb >/unpacked/status
 COPY deploy/pgbouncer /src/deploy/pgbouncer
-# With this checksum, deploy/pgbouncer/source.tar.gz is built in place of Debian's source.
-ARG PGBOUNCER_SHA256=
-ARG PGBOUNCER_SKIP=
-RUN /src/deploy/pgbouncer/build.sh /unpacked/usr/sbin/pgbouncer && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
-RUN [ -z "$PGBOUNCER_SHA256" ] || sed -i \
-        "s/^Version:.*/Version: $(/unpacked/usr/sbin/pgbouncer --version | sed -n 's/^PgBouncer //p')/" /unpacked/status
+RUN /src/deploy/pgbouncer/build.sh /unpacked/usr/sbin/pgbouncer && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
+    && install -D -m 0644 /src/deploy/pgbouncer/COPYRIGHT /unpacked/usr/share/doc/pgbouncer/copyright \
+    && echo "Architecture: $(dpkg --print-architecture)" | cat /src/deploy/pgbouncer/debian/status - >/unpacked/status
 
 # Not installed, because the package adds a user and a service.
 FROM base AS exporter

@@ -38,10 +38,10 @@ CCACHE  := $(shell command -v ccache)
 PORTABLE := deb manifests
 INNER     = $(PORTABLE) images
 # These compile nothing.
-OUTER    := help clean push release helm docs pgbouncer-source
+OUTER    := help clean push release helm docs
 # The variables that are passed on to the container.
 HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
-HANDED_ON += PGBOUNCER_SHA256 PGBOUNCER_SKIP PGBOUNCER_REFRESH
+HANDED_ON += PGBOUNCER_REFRESH
 
 # SNAPSHOT=1 accepts an expired package index. The name is common, so it counts only on the command line.
 ifeq ($(origin SNAPSHOT),command line)
@@ -233,7 +233,7 @@ pgbouncer:
 	@chmod 0755 $(PGBOUNCER).new && mv $(PGBOUNCER).new $(PGBOUNCER)
 else
 pgbouncer: $(PGBOUNCER)
-$(PGBOUNCER): $(wildcard deploy/pgbouncer/*) $(FLAGS_STAMP)
+$(PGBOUNCER): $(wildcard deploy/pgbouncer/* deploy/pgbouncer/debian/*) $(FLAGS_STAMP)
 	$(call progress,BUILD   $@)
 	$(Q)deploy/pgbouncer/build.sh $@ >$@.log 2>&1 || { tail -n 5 $@.log >&2; false; }
 endif
@@ -244,7 +244,7 @@ install: install-programs
 	@umask 022 && python3 -B deploy/debian/from_help.py $(DESTDIR)$(PREFIX) || echo "pgvigil: installed without manual pages," \
 		"shell completion and the configuration's schema. They need python3, and programs that can run on this machine." >&2
 	+@$(MAKE) --no-print-directory install-pgbouncer || echo "pgvigil: installed without PgBouncer. For a pooler, correct" \
-		"the error above and repeat this, or set pgbouncer.bin to a PgBouncer 1.24 or later." >&2
+		"the error above and repeat this, or use session mode with another PgBouncer in pgbouncer.bin." >&2
 
 ## install-programs: only the programs and the units; PgBouncer's source is downloaded from Debian
 .PHONY: install-programs install-pgbouncer
@@ -276,7 +276,7 @@ help:
 # ---- packages and images ----------------------------------------------------------
 
 ## deb: build the Debian package, as build/pgvigil_VERSION_ARCHITECTURE.deb
-## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing, PGBOUNCER_SOURCE, PGBOUNCER_SHA256)
+## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing)
 ## push: build them on fresh base layers, and push them to REGISTRY=host/folder (NEWER_PGBACKREST=none)
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
 ## manifests: regenerate deploy/kubernetes/pgvigil.yaml, and the descriptions of the chart's values
@@ -284,11 +284,6 @@ help:
 # These use this machine's registry login.
 push release:
 	+@BUILD=$(BUILD) VERSION=$(VERSION) scripts/release/release.sh $@
-
-# The archive may be anywhere on this machine, so it is copied before a container starts.
-deb images push release: $(if $(PGBOUNCER_SOURCE)$(PGBOUNCER_SHA256),pgbouncer-source)
-pgbouncer-source:
-	@deploy/pgbouncer/source.sh --keep
 
 helm:
 	@tests/kube/build helm

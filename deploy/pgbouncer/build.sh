@@ -1,29 +1,29 @@
 #!/bin/sh
 # build.sh FILE: compiles PgBouncer with the patches in "series" into FILE. As root, it installs the packages that it lacks.
 #
-#   PGBOUNCER_SOURCE, PGBOUNCER_SHA256   the makers' archive and its checksum, in place of Debian's source
-#   PGBOUNCER_SKIP="a b"                 patches to leave out
+# The makers' archive is pinned by its checksum, and Debian's patches are copies, so no update of Debian's changes the build.
 set -eu
 here=$(cd -- "$(dirname -- "$0")" && pwd)
 output=$(realpath -m "${1:?usage: build.sh FILE}")
-debian_with_fixes=1.24.1-1+deb13u3
-first_with_debians_fixes=1.26.1
-archive=
-[ -z "${PGBOUNCER_SOURCE:-}${PGBOUNCER_SHA256:-}" ] || archive=$("$here/source.sh")
+version=1.24.1
+checksum=da72a3aba13072876d055a3e58dd4aba4a5de4ed6148e73033185245598fd3e0
+url=https://www.pgbouncer.org/downloads/files/$version/pgbouncer-$version.tar.gz
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
+# shellcheck source=apt.sh
+. "$here/apt.sh"
 
 fail() {
 	echo "$*" >&2
 	exit 1
 }
 
-for name in ${PGBOUNCER_SKIP:-}; do
-	grep -qxF -- "$name" "$here/series" || fail "PGBOUNCER_SKIP names $name, which is not in deploy/pgbouncer/series"
-done
+is_pinned() {
+	[ -f "$1" ] && sha256sum <"$1" | grep -q "^$checksum "
+}
 
-command -v apt-get >/dev/null || fail "PgBouncer is built from Debian's source, which needs Debian 12 or 13"
+command -v apt-get >/dev/null || fail "PgBouncer is built with Debian's packages, which needs Debian 12 or 13"
 missing=
 for package in dpkg-dev gcc make pkg-config libc6-dev libc-ares-dev libevent-dev libpam0g-dev libssl-dev libsystemd-dev; do
 	dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qx installed || missing="$missing $package"
@@ -35,69 +35,20 @@ if [ -n "$missing" ]; then
 	apt-get install -y --no-install-recommends $missing
 fi
 
-# Fetches Debian 13's source with its security patches, and leaves the machine's lists alone.
-mkdir -p sources lists/partial cache
-for list in /etc/apt/sources.list /etc/apt/sources.list.d/*; do
-	[ ! -f "$list" ] || sed -E 's/^deb /deb-src /; s/^Types:.*/Types: deb-src/; s/ bookworm/ trixie/g' "$list" >"sources/${list##*/}"
-done
-set -- -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$work/sources" -o "Dir::State::Lists=$work/lists" \
-	-o "Dir::Cache=$work/cache"
-# Other repositories may have no sources, or a release that the patches do not fit.
-apt-get "$@" update || true
-wanted=$(apt-cache "$@" showsrc pgbouncer | sed -n '/^Version: .*pgdg/d; s/^Version: \(1\.24\.\)/\1/p' | sort -V | tail -n 1)
-apt-get "$@" source "pgbouncer${wanted:+=$wanted}"
-cd pgbouncer-*/
-debian=$PWD
-version=${debian##*/pgbouncer-}
-
-if [ -n "$archive" ]; then
-	mkdir "$work/archive"
-	cd "$work/archive"
-	tar -xf "$archive" --strip-components=1 --no-same-owner
-	version=$(sed -n "s/^PACKAGE_VERSION='\(.*\)'$/\1/p" configure || true)
-	[ -n "$version" ] ||
-		fail "the archive is not a release of PgBouncer with a configure script; use pgbouncer-VERSION.tar.gz from its download page"
-	if [ "$version" = "${debian##*/pgbouncer-}" ]; then
-		echo "Debian has this version, so its security patches are applied"
-		sed '/^#/d; /^$/d' "$debian/debian/patches/series" | while read -r name _; do
-			patch -p1 --forward --batch <"$debian/debian/patches/$name"
-		done
-	elif dpkg --compare-versions "$version" lt "$first_with_debians_fixes" ||
-		dpkg --compare-versions "$version" lt "${debian##*/pgbouncer-}"; then
-		fail "PgBouncer $version lacks security fixes that Debian's ${debian##*/} has; use the latest release"
-	fi
+# Every revision of Debian's package has the same archive.
+archive=$here/source.tar.gz
+if [ ! -e "$archive" ]; then
+	archive=$work/pgbouncer_$version.orig.tar.gz
+	debian_source --download-only || true
+	[ -f "$archive" ] || fail "apt offers no source of PgBouncer $version; save $url as deploy/pgbouncer/source.tar.gz"
 fi
+is_pinned "$archive" || fail "$archive lacks the SHA-256 checksum $checksum; save $url as deploy/pgbouncer/source.tar.gz"
 
-revision=$(dpkg-parsechangelog -l "$debian/debian/changelog" -S Version)
-if [ "$version" = "${debian##*/pgbouncer-}" ] && dpkg --compare-versions "$revision" lt "$debian_with_fixes"; then
-	fail "apt offers PgBouncer $revision, which lacks the security fixes of $debian_with_fixes. Add Debian's security suite to apt's sources, or use a current mirror."
-fi
-
-# True if the patch names vulnerabilities, and the source has a patch of Debian's for each.
-debian_has_fixed() {
-	[ "$version" = "${debian##*/pgbouncer-}" ] && numbers=$(head -n 1 "$1" | grep -o 'CVE-[0-9-]*[0-9]') || return 1
-	for number in $numbers; do
-		grep -qwF "$number" "$debian/debian/patches/series" || return 1
-	done
-}
-
+mkdir source
+cd source
+tar -xf "$archive" --strip-components=1 --no-same-owner
 while read -r name; do
-	patch=$here/$name.patch
-	fixed=$(sed -n 's/^Fixed in: //p' "$patch")
-	case " ${PGBOUNCER_SKIP:-} " in *" $name "*)
-		echo "$name is left out on request"
-		continue
-		;;
-	esac
-	if [ -n "$fixed" ] && dpkg --compare-versions "$version" ge "$fixed"; then
-		echo "PgBouncer $version does not need $name"
-	elif debian_has_fixed "$patch"; then
-		echo "Debian has its own fix in place of $name"
-	elif patch -p1 --reverse --force --dry-run <"$patch" >/dev/null; then
-		echo "this source already has $name"
-	elif ! patch -p1 --forward --batch <"$patch"; then
-		fail "deploy/pgbouncer/$name.patch does not fit PgBouncer $version. Adapt it, or read there what it fixes, and add $name to PGBOUNCER_SKIP."
-	fi
+	patch -p1 --forward --batch <"$here/$name.patch" || fail "deploy/pgbouncer/$name.patch does not fit"
 done <"$here/series"
 
 eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all DEB_CFLAGS_STRIP=-g dpkg-buildflags --export=sh)"

@@ -185,6 +185,7 @@ if [ "$target" = push ]; then
 	exit
 fi
 find_tools
+step release-pgbouncer "comparing Debian's patches of PgBouncer" env PGVIGIL_STAGE=demo scripts/setup/dev.sh deploy/pgbouncer/check.sh
 build_images
 write_files
 push_images >"$out/digests.txt"

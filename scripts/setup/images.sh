@@ -5,7 +5,6 @@
 # pgvigil/node-base:pg15. ETCD=3.6: node-base and etcd with that etcd, tagged etcd3.6
 # (with both: pg15-etcd3.6). REFRESH=word: upgrades the base image's packages, reuses only layers that were built
 # with the same word, and tags the image "release". PGBACKREST=testing: images with that suite's pgBackRest, tagged so.
-# PGBOUNCER_SHA256 and PGBOUNCER_SKIP are those of deploy/pgbouncer/build.sh.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
@@ -54,8 +53,7 @@ checksum() {
 		! recipe | grep -q '^ARG SNAPSHOT' || echo "snapshot=${PGVIGIL_SNAPSHOT:-}"
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
 		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/*.sh deploy/pgbackrest/bin/*
-		! has_pgbouncer || cat deploy/pgbouncer/*.sh deploy/pgbouncer/*.patch deploy/pgbouncer/series
-		! has_pgbouncer || echo "${PGBOUNCER_SHA256:-} ${PGBOUNCER_SKIP:-}"
+		! has_pgbouncer || cat deploy/pgbouncer/*.sh deploy/pgbouncer/*.patch deploy/pgbouncer/series deploy/pgbouncer/debian/*
 	} | sha256sum | cut -c1-16
 }
 
@@ -71,8 +69,6 @@ prepare_etcd() {
 }
 
 build() {
-	! has_pgbouncer ||
-		set -- --build-arg "PGBOUNCER_SHA256=${PGBOUNCER_SHA256:-}" --build-arg "PGBOUNCER_SKIP=${PGBOUNCER_SKIP:-}" "$@"
 	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
 		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite"} \
 		${PGVIGIL_SNAPSHOT:+--build-arg "SNAPSHOT=$PGVIGIL_SNAPSHOT"} "$@" .

@@ -42,6 +42,17 @@ class Reply(NamedTuple):
             at += 4 + max(size, 0)
         return values
 
+    @property
+    def described(self) -> list[tuple[bytes, int, int]]:
+        """Of a RowDescription: the name, type and type modifier of each column."""
+        columns, rest = [], self.body[2:]
+        while rest:
+            name, _, rest = rest.partition(b"\0")
+            oid, modifier = struct.unpack_from("!6xI2xi", rest)
+            columns.append((name, oid, modifier))
+            rest = rest[18:]
+        return columns
+
 
 class Refused(Exception):
     """An ErrorResponse where none was expected."""
@@ -66,6 +77,12 @@ def parse(name: str, sql: str, parameters: int = 0) -> bytes:
 def bind(name: str, *values: str, portal: str = "") -> bytes:
     sized = [struct.pack("!i", len(value.encode())) + value.encode() for value in values]
     return message("B", portal, name, struct.pack("!hh", 0, len(values)), *sized, b"\0\0")
+
+
+def bind_binary(name: str, *values: bytes) -> bytes:
+    """The result is binary too."""
+    sized = [struct.pack("!i", len(value)) + value for value in values]
+    return message("B", "", name, struct.pack("!hhh", 1, 1, len(values)), *sized, struct.pack("!hh", 1, 1))
 
 
 def execute(portal: str = "", rows: int = 0) -> bytes:

@@ -1,6 +1,7 @@
 """Through a pooler, each message of the protocol gets the reply of a direct connection."""
 import contextlib
 import os
+import struct
 import tempfile
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -12,11 +13,12 @@ from lab.pooler import APP, PGBOUNCER
 from lab.released import REPOSITORY
 from lab.wire import COPY_DONE, FLUSH, SYNC, Wire, bind, close, execute, kinds, parse, query, rows_of
 from scenarios.judge import judge
+from scenarios.migration_judge import judge_migrations
 from scenarios.pooler import login_at, set_up_with_tls
 
 from . import case
 
-ROUNDS = 40
+ROUNDS, MIGRATION_STEPS = 40, 500
 SMALL_POOL = {"default_pool_size": 2}
 
 
@@ -38,6 +40,7 @@ def run_judge(context, seeds, program=None):
         for seed in seeds:
             replies += judge(direct, login_at(pooler), seed * len(poolers) + number, ROUNDS, stateful,
                              lambda p=pooler, s=stateful: s or wait_released(p))
+            replies += judge_migrations(direct, login_at(pooler), seed * len(poolers) + number, MIGRATION_STEPS)
         assert pooler.pids(PGBOUNCER) == process, "PgBouncer has crashed"
     context.settle()
     return f"{replies} replies"
@@ -45,7 +48,7 @@ def run_judge(context, seeds, program=None):
 
 @case("pooler-judge")
 def random_messages(context):
-    """Six clients send seeded random messages, with and without TLS, in both modes."""
+    """Six clients send seeded random messages, with and without TLS, in both modes. Others change a table meanwhile."""
     return run_judge(context, range(2))
 
 
@@ -257,9 +260,56 @@ def connection_limit(pooler, connect):
             primary.sql(f"alter role {APP} connection limit -1")
 
 
+def statement_types(pooler, connect):
+    """A migration changes a column, and then the server is replaced, or another client prepares the same text."""
+    texts = {"add": "insert into typed values ($1)", "": "insert into typed values ($1)", "all": "table typed"}
+    for replace_server in (True, False):
+        client, other = connect(), connect()
+        other.value("drop table if exists typed; create table typed (v bigint)")
+        prepare = [*(parse(name, text) for name, text in texts.items()), SYNC]
+        assert kinds(client.ask(*prepare)) == "111Z"
+        other.value("alter table typed alter v type double precision")
+        if replace_server:
+            pooler.console("RECONNECT")
+        else:
+            assert kinds(other.ask(*prepare)) == "111Z"
+        for name in ("add", ""):
+            assert kinds(client.ask(wire.bind_binary(name, struct.pack("!q", 300)), execute(), SYNC)) == "2CZ"
+        client.value("begin; insert into typed values (1)")
+        error, ready = client.ask(bind("all"), execute(), SYNC)
+        assert (error.fields["C"], error.fields["R"], ready.body) == ("0A000", "RevalidateCachedQuery", b"E")
+        client.value("commit")
+        assert kinds(client.ask(wire.describe("all"), SYNC)) == "tEZ"
+        assert rows_of(other.ask(query("table typed"))) == [["300"], ["300"]]
+        other.value("alter table typed alter v type bigint")
+        assert run_statement(client, "all") == [["300"], ["300"]]
+
+
+def wide_statement_types(pooler, connect):
+    """Each description exceeds PgBouncer's buffer."""
+    client, count = connect(), 1500
+    text = "select " + ", ".join(f"${number + 1}::int as {'c' * 60}" for number in range(count))
+    assert kinds(client.ask(parse("wide", text), parse("", text), SYNC)) == "11Z"
+    for name in ("wide", ""):
+        pooler.console("RECONNECT")
+        assert run_statement(client, name, *["7"] * count) == [["7"] * count]
+
+
+def changing_results(pooler, connect):
+    """PostgreSQL lets the result of a prepared FETCH change with its cursor."""
+    client = connect()
+    assert kinds(client.ask(parse("next", "FETCH c"), SYNC)) == "1Z"
+    for columns, row in (("1", ["1"]), ("'a', 2", ["a", "2"])):
+        pooler.console("RECONNECT")
+        client.value(f"begin; declare c cursor for select {columns}")
+        assert run_statement(client, "next") == [row]
+        client.value("commit")
+
+
 PROBES = (unnamed_statement, unnamed_statement_too_large_to_keep, deallocate, statement_settings, failed_copy,
           tls_pending, statement_replies, negotiate_once, default_parameters, local_settings, reset_parameters,
-          terminate, copy_sync, connection_limit, login_at_a_limit)
+          terminate, copy_sync, connection_limit, login_at_a_limit, statement_types, wide_statement_types,
+          changing_results)
 
 
 @case("pooler-protocol")
