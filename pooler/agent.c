@@ -27,7 +27,7 @@ struct agent {
     struct loop *loop;
     const char *path;
     struct pooler_config *config;
-    struct pgbouncer_build build;
+    enum pgbouncer_build build;
     int lock_fd;
     enum phase phase;
     struct follow follow;
@@ -71,9 +71,6 @@ static struct pooler_risks current_risks(const struct agent *agent)
     struct pooler_risks risks = {
         .own_rules = !files_follow_client_tls(agent->config),
         .auth_query = pooler_config_setting(agent->config, "auth_query") != NULL,
-        .search_path =
-            !agent->build.exact_parameters &&
-            files_track_search_path(agent->config, &agent->follow.target, agent->build.version),
     };
     const struct bouncer_status bouncer = bouncer_status(agent->bouncer);
     plaintext_describe(&bouncer.plaintext, risks.plaintext);
@@ -259,7 +256,7 @@ static enum err_code start_components(struct agent *agent, struct err *err)
 }
 
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
-                        struct pgbouncer_build build, struct agent **ret_agent, struct err *err)
+                        enum pgbouncer_build build, struct agent **ret_agent, struct err *err)
 {
     struct agent *agent = mem_struct(struct agent);
     *agent = (struct agent){

@@ -8,7 +8,7 @@ struct agent;
 
 /* Creates and starts the agent. Takes ownership of `config`, even on failure. `path` is borrowed. */
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
-                        struct pgbouncer_build build, struct agent **ret_agent, struct err *err);
+                        enum pgbouncer_build build, struct agent **ret_agent, struct err *err);
 void agent_free(struct agent *agent);
 
 /* Applies changed files now. This also happens every few seconds. */

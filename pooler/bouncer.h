@@ -32,7 +32,7 @@ struct bouncer_spec {
     struct loop *loop;
     struct pooler_config *const *config; /* read at each use: a reload replaces it */
     const struct follow *follow;
-    struct pgbouncer_build build;
+    enum pgbouncer_build build;
     loop_fn *changed; /* called from the loop when there is news in the status */
     void *arg;
 };

@@ -52,7 +52,6 @@ static const struct {
     { "auth_query", auth_query },
     { "max_client_conn", FILES_MAX_CLIENT_CONN },
     { "max_prepared_statements", "200" },
-    { "ignore_startup_parameters", "extra_float_digits" },
     { "listen_backlog", "1024" },
     /* Logins that the former primary refused must not delay those on its successor. */
     { "server_login_retry", "0.02" },
@@ -136,16 +135,6 @@ static void add_tracked_parameters(const struct pooler_config *config, const str
     text_add(to, "\n");
 }
 
-bool files_track_search_path(const struct pooler_config *config, const struct target *target,
-                             int version)
-{
-    auto_text struct text ours = text_new(LIMIT_LOG_LINE);
-    add_tracked_parameters(config, target, &ours);
-    return target->major >= 18 &&
-           (version >= PGBOUNCER_TRACKS_ALL || strstr(text_str(&ours), "search_path") != NULL ||
-            is_listed(pooler_config_setting(config, "track_extra_parameters"), "search_path"));
-}
-
 /* Another name for the database of the look-up, with a lifetime of its own for server connections. */
 static void add_alias(const char *name, const struct target *target, int lifetime_s,
                       struct text *to)
@@ -197,13 +186,18 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
         text_addf(to, "%s = %s%.15g%s", rows[index].name, quote, rows[index].value, quote);
 }
 
-size_t files_count_adapted(const struct pooler_config *config, struct pgbouncer_build build)
+static bool has_own_sessions(const struct pooler_config *config, enum pgbouncer_build build)
 {
-    return config->mode == POOL_MODE_SESSION && build.own_sessions ? ADAPTED_MAX : ADAPTED_MAX - 1;
+    return config->mode == POOL_MODE_SESSION && build == PGBOUNCER_OURS;
+}
+
+size_t files_count_adapted(const struct pooler_config *config, enum pgbouncer_build build)
+{
+    return has_own_sessions(config, build) ? ADAPTED_MAX : ADAPTED_MAX - 1;
 }
 
 static void add_adapted_settings(const struct pooler_config *config, const struct adapted *adapted,
-                                 struct pgbouncer_build build, struct text *to)
+                                 enum pgbouncer_build build, struct text *to)
 {
     for (size_t i = 0; i < files_count_adapted(config, build); i++) {
         files_add_adapted_setting(config, adapted, i, "", to);
@@ -220,7 +214,7 @@ bool files_follow_client_tls(const struct pooler_config *config)
 /* Appends the text of pgbouncer.ini. The user's settings come last: PgBouncer stops reading at an
  * invalid one, and must have seen the primary's address by then. */
 void files_render_ini(const struct pooler_config *config, const struct target *target,
-                      const struct adapted *adapted, struct pgbouncer_build build, struct text *to)
+                      const struct adapted *adapted, enum pgbouncer_build build, struct text *to)
 {
     auto_json json_t *record =
         json_pack("{" TARGET_FIELDS ",s:b}", "member", target->member, "revision",
@@ -242,6 +236,10 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
               ADAPT_LOOKUP_POOL_SIZE);
     add_managed_settings(config, target, to);
     add_tracked_parameters(config, target, to);
+    /* Drivers send this parameter, which only a login of the client's own can pass on. */
+    if (!has_own_sessions(config, build) &&
+        pooler_config_setting(config, "ignore_startup_parameters") == NULL)
+        text_add(to, "ignore_startup_parameters = extra_float_digits\n");
     add_wait_limit(config, "query_wait_timeout", 120, to);
     add_wait_limit(config, "client_login_timeout", 60, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
@@ -262,7 +260,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
 
 /* Replaces PgBouncer's files atomically, because it rereads the password file by itself. */
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
-                          const struct adapted *adapted, struct pgbouncer_build build,
+                          const struct adapted *adapted, enum pgbouncer_build build,
                           struct err *err)
 {
     auto_text struct text users = text_new(LIMIT_FILE);

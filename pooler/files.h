@@ -9,15 +9,9 @@
 #define FILES_INI "pgbouncer.ini"
 #define FILES_TEST_DATABASE "pgvigil_test_login" /* an alias with a pool of its own */
 
-/* PgBouncer versions are encoded as major * 100 + minor. */
-enum { PGBOUNCER_OLDEST = 124 };
-enum { PGBOUNCER_TRACKS_ALL = 126 }; /* tracks search_path whatever its settings say */
-
-/* What "pgbouncer --version" shows. */
-struct pgbouncer_build {
-    int version;
-    bool exact_parameters; /* it has deploy/pgbouncer/exact-parameters.patch */
-    bool own_sessions;     /* it has own-sessions.patch, and so the setting max_sessions */
+enum pgbouncer_build {
+    PGBOUNCER_OURS,  /* has every patch in deploy/pgbouncer */
+    PGBOUNCER_OTHER, /* runs only in session mode */
 };
 
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
@@ -28,20 +22,16 @@ void files_add_adapted_setting(const struct pooler_config *config, const struct 
                                size_t index, const char *quote, struct text *to);
 
 /* The number of those settings. */
-size_t files_count_adapted(const struct pooler_config *config, struct pgbouncer_build build);
-
-/* True if a PgBouncer that starts with these files restores each client's search_path. */
-bool files_track_search_path(const struct pooler_config *config, const struct target *target,
-                             int version);
+size_t files_count_adapted(const struct pooler_config *config, enum pgbouncer_build build);
 
 /* True if the cluster's require_client_tls decides for this pooler. The user's own pg_hba lines
  * decide alone, and so does any client_tls_sslmode but prefer. */
 bool files_follow_client_tls(const struct pooler_config *config);
 
 void files_render_ini(const struct pooler_config *config, const struct target *target,
-                      const struct adapted *adapted, struct pgbouncer_build build, struct text *to);
+                      const struct adapted *adapted, enum pgbouncer_build build, struct text *to);
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
-                          const struct adapted *adapted, struct pgbouncer_build build,
+                          const struct adapted *adapted, enum pgbouncer_build build,
                           struct err *err);
 /* True if pgbouncer.ini was written for the other mode. */
 bool files_have_other_mode(const struct pooler_config *config);

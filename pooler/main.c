@@ -13,7 +13,7 @@
 #include "pooler/files.h"
 #include "json/json.h"
 
-enum { VERSION_MS = 10000, MALLOC_SMALL = 1 << 16 };
+enum { PGBOUNCER_OLDEST = 124, VERSION_MS = 10000, MALLOC_SMALL = 1 << 16 };
 
 static void print_help(void)
 {
@@ -31,14 +31,15 @@ static void print_help(void)
                row->fallback != NULL ? row->fallback : "");
 }
 
-/* Of all builds, only this release's reports own sessions. */
+#define OUR_BUILD "pgvigil patches: 3\n" /* deploy/pgbouncer/version.patch */
 #define LACKS_FIXES                                                                                \
     "%s lacks this release's fixes, so clients can get wrong results or lose writes; remove "      \
     "pgbouncer.bin to use pgvigil's build"
 
 struct version_query {
     struct loop *loop;
-    struct pgbouncer_build build;
+    int version; /* major * 100 + minor */
+    enum pgbouncer_build build;
 };
 
 static void on_version(void *arg, const struct process_result *result)
@@ -48,14 +49,13 @@ static void on_version(void *arg, const struct process_result *result)
     char *end;
     if (at != NULL) {
         long major = strtol(at + strlen("PgBouncer "), &end, 10);
-        query->build.version = *end == '.' ? (int)(major * 100 + strtol(end + 1, NULL, 10)) : 0;
+        query->version = *end == '.' ? (int)(major * 100 + strtol(end + 1, NULL, 10)) : 0;
     }
-    query->build.exact_parameters = strstr(result->output, "exact parameters: yes") != NULL;
-    query->build.own_sessions = strstr(result->output, "own sessions: yes") != NULL;
+    query->build = strstr(result->output, OUR_BUILD) != NULL ? PGBOUNCER_OURS : PGBOUNCER_OTHER;
     loop_stop(query->loop);
 }
 
-static enum err_code query_pgbouncer_build(const char *bin, struct pgbouncer_build *ret_build,
+static enum err_code query_pgbouncer_build(const char *bin, enum pgbouncer_build *ret_build,
                                            struct err *err)
 {
     struct version_query query = { .loop = loop_new() };
@@ -70,11 +70,11 @@ static enum err_code query_pgbouncer_build(const char *bin, struct pgbouncer_bui
         loop_run(query.loop);
     process_free(process);
     loop_free(query.loop);
-    if (code == ERR_OK && query.build.version == 0)
+    if (code == ERR_OK && query.version == 0)
         code = err_set(err, ERR_INVALID, "%s did not report a PgBouncer version", bin);
-    if (code == ERR_OK && query.build.version < PGBOUNCER_OLDEST)
+    if (code == ERR_OK && query.version < PGBOUNCER_OLDEST)
         code = err_set(err, ERR_INVALID, "%s is PgBouncer %d.%d, and 1.24 or later is required",
-                       bin, query.build.version / 100, query.build.version % 100);
+                       bin, query.version / 100, query.version % 100);
     if (code != ERR_OK)
         return err_wrap(err, "set pgbouncer.bin to a PgBouncer 1.24 or later, or leave it out if "
                              "the package or \"make install\" has provided pgvigil's build");
@@ -91,13 +91,13 @@ static void on_signal(void *arg, int signum)
 }
 
 /* Takes ownership of `config`. */
-static int run_agent(const char *path, struct pooler_config *config, struct pgbouncer_build build)
+static int run_agent(const char *path, struct pooler_config *config, enum pgbouncer_build build)
 {
     struct agent *agent;
     struct err err;
     log_info("start: pgvigil-pooler " PGVIGIL_VERSION " for cluster %s, in %s mode", config->scope,
              pooler_config_mode_name(config));
-    if (!build.own_sessions)
+    if (build != PGBOUNCER_OURS)
         log_warn("start: " LACKS_FIXES, config->bin);
     struct loop *loop = loop_new();
     if (agent_new(loop, path, config, build, &agent, &err) != ERR_OK) {
@@ -132,15 +132,19 @@ static int load_config_and_run(const char *path, bool only_check)
 {
     struct pooler_config *config = NULL;
     struct err err;
-    struct pgbouncer_build build = { 0 };
+    enum pgbouncer_build build = PGBOUNCER_OTHER;
     enum err_code code = pooler_config_load(path, &config, &err);
     if (code == ERR_OK)
         code = query_pgbouncer_build(config->bin, &build, &err);
+    if (code == ERR_OK && build != PGBOUNCER_OURS && config->mode != POOL_MODE_SESSION)
+        code = err_set(&err, ERR_REFUSED,
+                       "transaction mode is refused: " LACKS_FIXES ", or set mode to session",
+                       config->bin);
     if (code == ERR_OK && !only_check && getuid() == 0)
         code = err_set(&err, ERR_REFUSED, "PgBouncer does not run as root; use another user");
     if (code != ERR_OK)
         fprintf(stderr, "pgvigil-pooler: %s\n", err.text);
-    else if (only_check && !build.own_sessions)
+    else if (only_check && build != PGBOUNCER_OURS)
         fprintf(stderr, "pgvigil-pooler: warning: " LACKS_FIXES "\n", config->bin);
     if (code != ERR_OK || only_check) {
         pooler_config_free(config);

@@ -11,6 +11,8 @@
 #include "cluster/rest.h"
 #include "http/http.h"
 
+#define USE_HTTPS "set rest.cacert to the cluster's CA, or use https in members"
+
 enum {
     CONNECT_MS = 1000,
     DEAD_PEER_MS = 3000,
@@ -18,11 +20,7 @@ enum {
     RETRY_MAX_MS = 1000,
     UNREGISTERED_MS = 250, /* between polls that a member does not keep open */
     LEAVE_MS = 500,
-    UNVERIFIED_MS = 5000, /* until HTTPS is tried again after a failure */
 };
-
-/* How the credential reaches a member. An http URL does not tell, so the member is asked first. */
-enum channel { CHANNEL_UNKNOWN, CHANNEL_AS_URL, CHANNEL_HTTPS };
 
 struct link {
     struct members *members; /* NULL: the slot is free */
@@ -37,10 +35,6 @@ struct link {
     char tag[LIMIT_NAME];
     int64_t paused, reconnected;
     int status; /* last HTTP status; 0 after a failure, -1 before the first poll */
-    enum channel channel;
-    struct mono anonymous_until; /* HTTPS has failed, so it gets no credential */
-    bool anonymous;              /* `call` has no credential for that reason */
-    bool unverified;             /* that was logged */
     int64_t retry_ms;
     struct http_call *call;
     struct source *timer;
@@ -50,6 +44,7 @@ struct members {
     struct members_spec spec;
     struct http *http;
     struct http_tls *tls;
+    bool https; /* for every member, also one whose URL says http */
     bool login_ready;
     bool leaving;
     char failure[LIMIT_REASON];
@@ -59,7 +54,7 @@ struct members {
     struct member_report sightings[MEMBERS_MAX];
 };
 
-static http_done_fn on_response, on_channel_response;
+static http_done_fn on_response;
 
 /* ---- requests -------------------------------------------------------------------------------- */
 
@@ -75,8 +70,7 @@ static const char *cached_address(void *arg, const char *host)
     return NULL;
 }
 
-static void start_request(struct link *link, const char *url, const char *authorization,
-                          http_done_fn *done)
+static void start_request(struct link *link, const char *url, const char *authorization)
 {
     const struct members *members = link->members;
     /* After a failure, a kept connection may lead to the wrong server. */
@@ -88,20 +82,16 @@ static void start_request(struct link *link, const char *url, const char *author
         .timeout_ms = members->leaving ? LEAVE_MS : POOLER_VALID_MS,
         .connect_timeout_ms = CONNECT_MS,
         .tls = members->tls,
-        .upgrade = authorization != NULL && link->channel == CHANNEL_HTTPS,
+        .upgrade = members->https,
     };
     source_disarm(link->timer);
     http_call_abandon(link->call); /* keeps the connection for reuse */
-    link->call = http_start(members->http, &request, done, link);
+    link->call = http_start(members->http, &request, on_response, link);
 }
 
 static void send_poll(void *arg)
 {
     struct link *link = arg;
-    if (link->channel == CHANNEL_UNKNOWN && !text_starts_with(link->url, "https:")) {
-        start_request(link, link->url, NULL, on_channel_response);
-        return;
-    }
     const struct members *members = link->members;
     const struct pooler_config *config = *members->spec.config;
     char authorization[POOLER_AUTHORIZATION_MAX];
@@ -112,16 +102,15 @@ static void send_poll(void *arg)
     text_addf(&url, "%s?name=%s&tag=%s&paused=%" PRId64 "%s", link->url, config->name, link->tag,
               link->paused, members->leaving ? "&leaving=1" : "");
     text_addf(&url, "&port=%d&reconnected=%" PRId64, config->clients.port, link->reconnected);
-    text_addf(&url, "%s%s", members->risks.auth_query ? "&own_auth_query=1" : "",
-              members->risks.search_path ? "&unsafe_search_path=1" : "");
+    if (members->risks.auth_query)
+        text_add(&url, "&own_auth_query=1");
     if (members->risks.plaintext[0] != '\0')
         text_addf(&url, "%s&plaintext=", members->risks.own_rules ? "&own_rules=1" : "");
     url_add_encoded(&url, members->risks.plaintext);
     if (members->failure[0] != '\0')
         text_add(&url, "&failure=");
     url_add_encoded(&url, members->failure);
-    link->anonymous = mono_before(loop_now(members->spec.loop), link->anonymous_until);
-    start_request(link, text_str(&url), link->anonymous ? NULL : text_str(&header), on_response);
+    start_request(link, text_str(&url), text_str(&header));
 }
 
 static bool build_poll_url(const char *api_url, char ret_url[LIMIT_URL])
@@ -259,7 +248,10 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
         return err_set(err, ERR_CONFLICT, "%s, but this pooler's scope is \"%s\"", result->error,
                        scope);
     if (result->code != ERR_OK)
-        return err_set(err, result->code, "%s", result->error);
+        return err_set(err, result->code, "%s%s", result->error,
+                       result->unverified ? "; set rest.cacert to the cluster's CA" : "");
+    if (result->status == 403 && !link->members->https)
+        return err_set(err, ERR_REFUSED, "it requires HTTPS; " USE_HTTPS);
     if (json_parse(result->body, result->body_len, "response", &json, NULL) != ERR_OK ||
         pooler_answer_from_json(json, ret_answer, NULL) != ERR_OK ||
         !pooler_name_is_valid(ret_answer->tag))
@@ -272,10 +264,8 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
     if (answers_for_another(link, ret_answer))
         return err_set(err, ERR_CONFLICT, "its address is used by member %s", ret_answer->name);
     if (result->status == 401 && !is_url_of(link, ret_answer->api_url))
-        return err_set(err, ERR_REFUSED, "%s",
-                       link->anonymous
-                           ? "HTTPS fails at this URL; list the member by its api_url in members"
-                           : "it rejects the password; set the same one as its pooler.password");
+        return err_set(err, ERR_REFUSED,
+                       "it rejects the password; set the same one as its pooler.password");
     return ERR_OK;
 }
 
@@ -284,7 +274,6 @@ static void handle_poll_failure(struct link *link, const struct err *err)
     if (link->status != 0)
         log_warn("member: cannot follow %s: %s; retrying", link->url, err->text);
     link->status = 0;
-    link->channel = CHANNEL_UNKNOWN;
     link->tag[0] = '\0';
     link->sighting->at = (struct mono){ 0 };
     /* Unlike silence, a stranger at PostgreSQL's address shows that the member is not there. */
@@ -304,7 +293,7 @@ static void handle_poll_failure(struct link *link, const struct err *err)
 
 static void log_registration_change(const struct link *link, int status)
 {
-    if (status == link->status || link->anonymous)
+    if (status == link->status)
         return;
     if (status == 200)
         log_info("member: registered with %s", link->name);
@@ -324,10 +313,11 @@ static void handle_poll_success(struct link *link, const struct http_result *res
     (void)text_copy(link->name, sizeof(link->name), answer->name);
     (void)text_copy(link->tag, sizeof(link->tag), answer->tag);
     (void)text_copy(link->address, sizeof(link->address), result->address);
+    if (link->status <= 0 && answer->takes_https && !members->https)
+        log_warn("member: %s serves HTTPS, but gets this pooler's token in clear; " USE_HTTPS,
+                 link->name);
     log_registration_change(link, result->status);
     link->status = result->status;
-    link->unverified &= link->anonymous;
-    link->channel = answer->takes_https ? CHANNEL_HTTPS : CHANNEL_AS_URL;
     if (link->paused != answer->report.pause)
         /* Stop repeating the acknowledgement, lest a delayed poll overwrite the next one. */
         link->paused = 0;
@@ -336,43 +326,6 @@ static void handle_poll_success(struct link *link, const struct http_result *res
     members->login_ready |= result->status == 200 && answer->login_ready;
     source_arm_in(link->timer, result->status == 200 ? 0 : UNREGISTERED_MS);
     discover_members(members, answer);
-}
-
-/* An unregistered pooler's last request may have been plain HTTP; if not, the next one shows it. */
-static bool only_https_fails(const struct link *link, const struct http_result *result)
-{
-    bool upgraded = link->channel == CHANNEL_HTTPS && !link->anonymous &&
-                    !text_starts_with(link->url, "https:");
-    return upgraded && result->code == ERR_UNREACHABLE &&
-           (result->unverified || link->status != 200);
-}
-
-/* The member's state is public, so the pooler goes on following it, unregistered. */
-static void handle_https_failure(struct link *link, const struct http_result *result)
-{
-    if (!link->unverified)
-        log_warn(
-            "member: HTTPS to %s fails: %s; set rest.cacert to the cluster's CA, and check the member's certificate. Until then, it will not wait for this pooler before a planned stop",
-            link->host, result->error);
-    link->unverified = true;
-    link->anonymous_until = mono_add(loop_now(link->members->spec.loop), UNVERIFIED_MS);
-    source_arm_in(link->timer, 0);
-}
-
-static void on_channel_response(void *arg, const struct http_result *result)
-{
-    struct link *link = arg;
-    struct members *members = link->members;
-    struct pooler_answer answer = { .n_members = 0 };
-    struct err err;
-    link->call = http_call_free(link->call);
-    if (parse_poll_response(link, result, &answer, &err) == ERR_OK) {
-        link->channel = answer.takes_https ? CHANNEL_HTTPS : CHANNEL_AS_URL;
-        send_poll(link);
-        return;
-    }
-    handle_poll_failure(link, &err);
-    members->spec.changed(members->spec.arg);
 }
 
 static void on_response(void *arg, const struct http_result *result)
@@ -384,8 +337,6 @@ static void on_response(void *arg, const struct http_result *result)
     link->call = http_call_free(link->call);
     if (members->leaving)
         stop_polling_member(link);
-    else if (only_https_fails(link, result))
-        handle_https_failure(link, result);
     else if (parse_poll_response(link, result, &answer, &err) == ERR_OK &&
              read_server_address(link, &answer, result->address, &link->sighting->server, &err) ==
                  ERR_OK)
@@ -427,7 +378,9 @@ enum err_code members_configure(struct members *members, struct err *err)
     members->tls = tls;
     for (size_t i = 0; i < MEMBERS_MAX; i++)
         members->links[i].configured = false;
+    members->https = config->cacert != NULL;
     for (size_t i = 0; i < config->members.n; i++) {
+        members->https |= text_starts_with(config->members.item[i], "https:");
         struct link *link = find_or_add_member(members, config->members.item[i], NULL);
         if (link != NULL)
             link->configured = true;

@@ -4,7 +4,10 @@
  *
  * A member is reached at the address that last worked, so DNS is not needed during a handover.
  * After a failure, or if another member answers there, DNS and the address that the primary reports
- * are tried in turn. */
+ * are tried in turn.
+ *
+ * With rest.cacert or an https URL in the configuration, every member is reached by HTTPS. No reply
+ * can change that. */
 #include "loop/loop.h"
 #include "pooler/config.h"
 #include "pooler/core/follow.h"

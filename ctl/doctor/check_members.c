@@ -218,14 +218,6 @@ static void check_poolers(struct check *check, const char *name)
                 "Remove auth_query from pgbouncer.settings (Helm: pooler.parameters)." },
             "pooler %s has an auth_query of your own, which can admit a locked role without its password",
             json_string_at(risks, "auth_query"));
-    if (json_string_at(risks, "search_path") != NULL)
-        check_add_finding(
-            check,
-            (struct finding){
-                LEVEL_WARNING, "pooler-search-path", name,
-                "Upgrade that pooler, remove pgbouncer.bin from its file, and restart it." },
-            "the PgBouncer of pooler %s is not pgvigil's build, so a value that a client gives search_path can run as SQL",
-            json_string_at(risks, "search_path"));
 }
 
 /* The promotion is needed when the remote is lost, and then waits for each member's WAL (R2). */

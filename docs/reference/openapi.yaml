@@ -700,9 +700,9 @@ components:
         poolers: {type: integer, description: "On a primary with `pooler.password`, how many are registered"}
         pooler_risks:
           type: object
-          properties: {auth_query: *string, search_path: *string}
+          properties: {auth_query: *string}
           description: >-
-            With `poolers`, under `auth_query` and `search_path`, the name of a pooler of which `doctor` warns
+            With `poolers`, under `auth_query`, the name of a pooler of which `doctor` warns
         use_pg_rewind: {type: boolean, description: "That setting, as it applies to this member"}
         synchronous_commit:
           type: string

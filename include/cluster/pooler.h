@@ -47,7 +47,6 @@ enum { POOLER_PLAINTEXT_MAX = 160 };
 /* What a pooler reports about itself, for doctor. */
 struct pooler_risks {
     bool auth_query;                      /* the user has replaced ours */
-    bool search_path;                     /* its PgBouncer restores a tracked search_path as SQL */
     bool own_rules;                       /* require_client_tls does not decide for its clients */
     char plaintext[POOLER_PLAINTEXT_MAX]; /* names clients that are connected without TLS; or "" */
 };

@@ -21,7 +21,7 @@ struct pooler_answer {
     char database[LIMIT_NAME]; /* the database that contains POOLER_LOOKUP */
     bool login_ready;          /* this primary has set up POOLER_ROLE */
     bool verified_tls;         /* the members verify PostgreSQL's certificate */
-    bool takes_https;          /* the credential must reach this member by HTTPS */
+    bool takes_https;          /* the member serves HTTPS, whatever its api_url says */
     int major;                 /* of PostgreSQL; 0: not known */
     bool require_client_tls;   /* that setting is in effect */
     bool track_parameters;     /* the setting pooler_track_parameters */

@@ -115,8 +115,8 @@ def switchover(cluster, pooler):
     """Returns whether no client noticed."""
     head("Switchover: planned maintenance behind the pooler")
     old = cluster.wait_leader()
-    with Clients(pooler, 8) as clients:
-        line("8 clients run transactions through PgBouncer, in transaction mode.")
+    with Clients(pooler, 8, reconnect=True) as clients:
+        line("8 clients connect through PgBouncer in session mode, once for each transaction.")
         with Progress("pause the pooler, switch over and resume", lambda: doing(cluster)):
             old.rest("/switchover", "POST", {"leader": old.name}, timeout=60)
             new = cluster.wait_leader(60, other_than=old)
@@ -206,7 +206,7 @@ def main():
     cluster = (ProcessCluster if NATIVE else Cluster)(NAME, LANE, ttl=int(os.environ.get("DEMO_TTL", "10")),
                                                       edit=accept_poolers)
     pooler = new_pooler(cluster)
-    pooler.mode = "transaction"
+    pooler.mode = "session"
     try:
         return cluster.destroy() if sys.argv[1:] == ["down"] else play(cluster, pooler)
     except (Timeout, TimeoutError, CommandFailed) as error:

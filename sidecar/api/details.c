@@ -143,8 +143,6 @@ static json_t *pooler_risks_json(const struct pooler_roster *poolers)
         const struct pooler_entry *pooler = &poolers->entries[i];
         if (pooler->risks.auth_query)
             json_object_set_new(risks, "auth_query", json_string(pooler->name));
-        if (pooler->risks.search_path)
-            json_object_set_new(risks, "search_path", json_string(pooler->name));
     }
     return risks;
 }

@@ -345,7 +345,6 @@ static struct reply parse_pooler_poll(const struct request *request)
         .reconnected = number_arg(request, "reconnected"),
         .port = number_arg(request, "port"),
         .risks = { .auth_query = request_arg(request, "own_auth_query") != NULL,
-                   .search_path = request_arg(request, "unsafe_search_path") != NULL,
                    .own_rules = request_arg(request, "own_rules") != NULL },
         .leaving = request_arg(request, "leaving") != NULL,
     };

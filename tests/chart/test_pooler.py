@@ -93,12 +93,10 @@ def test_the_mode_must_be_chosen_and_stays_out_of_the_shared_file(release):
         assert agent_config(objects) == agent_config(render(release, ON)) and "mode" not in agent_config(objects)
 
 
-def test_an_older_image_has_no_session_mode(release):
-    session = {"enabled": True, "mode": "session"}
-    for image in ("pgvigil/sidecar:1.1.0", f"example.org/sidecar:1.1.0-x@sha256:{'0' * 64}"):
-        refused(release, {"pooler": {**session, "image": image}}, "Set pooler.image")
-        render(release, {"pooler": {**ON["pooler"], "image": image}})
-    render(release, {"pooler": {**session, "image": "example.org/sidecar:1.10.0"}})
+def test_members_with_certificates_are_reached_by_https(release):
+    for mode, scheme in (("auto", "https"), ("require", "https"), ("make", "https"), ("off", "http")):
+        members = agent_config(render(release, {**ON, "tls": {"mode": mode}}))["members"]
+        assert {member.split(":")[0] for member in members} == {scheme}, mode
 
 
 def test_the_primary_and_the_controller_reach_the_poolers(release):

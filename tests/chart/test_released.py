@@ -36,7 +36,7 @@ def test_released_values_are_refused_until_their_images_are_set(release):
 
 @pytest.mark.parametrize("part", ["sidecar", "controller", "etcd", "pooler"])
 def test_an_image_of_an_earlier_release_is_refused(release, part):
-    last = () if part == "pooler" else (":1.1.0", ":1.1.0-etcd3.6", f":1.1.0@sha256:{'0' * 64}")
+    last = (":1.1.0", ":1.2.0", ":1.1.0-etcd3.6", f":1.1.0@sha256:{'0' * 64}")
     for tag in (":0.1.0", ":v0.7.0", ":1.0.0-etcd3.6", f":1.0.0@sha256:{'0' * 64}", *last):
         refused(release, {part: {"image": f"r.test/{part}{tag}"}}, f"{part}.image")
     for name in ("r.test/own:0.2.1", "r.test/own:1.0.01", "r.test/own:1.1.01", "r.test/own:11.0.0"):

@@ -74,7 +74,7 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 
 {{/* Programs before 1.1.0 cannot run beside this chart's images. With those of 1.1.0 or 1.2.0, as after `--reuse-values`, an upgrade
-     would succeed and fix nothing. Only a pooler may stay pinned to them. Only the numbers of actual releases count, because
+     would succeed and fix nothing. Only the numbers of actual releases count, because
      other tags can be the user's own. */}}
 {{- define "pgvigil.refuseOldRelease" -}}
 {{- $old := ":v?(0[.][1-7]|1[.]0)[.]0([-_+][^/]*|@.*)?$" }}
@@ -92,7 +92,7 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- $stale := list }}
 {{- range $part := list "sidecar" "controller" (ternary "etcd" "" (empty (include "pgvigil.external" .))) "pooler" | compact }}
 {{- $image := get (get $.Values $part | default dict) "image" | default "" }}
-{{- if regexMatch (ternary $old $earlier (eq $part "pooler")) $image }}{{ $stale = append $stale (printf "%s.image=%s" $part $image) }}{{ end }}
+{{- if regexMatch $earlier $image }}{{ $stale = append $stale (printf "%s.image=%s" $part $image) }}{{ end }}
 {{- end }}
 {{- with $stale }}
 {{- fail (printf "%s: the values name an earlier release of pgvigil, so the pods would not be upgraded. Set the images of %s, and keep a suffix such as -etcd3.6; --reset-then-reuse-values does so for those that you never set. To stay on the earlier release, use its chart. If such a tag is your own, choose another; see docs/upgrading.md" (join ", " .) $.Chart.AppVersion) }}

@@ -6,11 +6,8 @@
 
 {{/* It has no default, because either value would harm some installation. */}}
 {{- define "pgvigil.poolerMode" -}}
-{{- $image := .Values.pooler.image | default "" }}
 {{- if not .Values.pooler.mode }}
 {{- fail "pooler.mode is missing. Set it to session, which suits every application but reconnects clients in a switchover. Set it to transaction, as releases before 1.2.0 behaved, only if no client keeps state between transactions, such as SET, temporary tables or LISTEN" }}
-{{- else if and (eq .Values.pooler.mode "session") (regexMatch `:v?1\.1\.[0-9]+[^/]*$` $image) }}
-{{- fail (printf "pooler.mode: the image %s has only transaction mode. Set pooler.image to that of release 1.2.0 or later" $image) }}
 {{- end }}
 {{- .Values.pooler.mode }}
 {{- end }}
@@ -49,7 +46,7 @@
 scope: {{ include "pgvigil.fullname" . | quote }}
 members:
 {{- range $ordinal := until (min 2 (include "pgvigil.dataPods" .) | int) }}
-  - {{ include "pgvigil.scheme" $ }}://{{ include "pgvigil.fullname" $ }}-{{ $ordinal }}.{{ include "pgvigil.domain" $ }}:8008
+  - {{ if include "pgvigil.certificates" $ }}https{{ else }}http{{ end }}://{{ include "pgvigil.fullname" $ }}-{{ $ordinal }}.{{ include "pgvigil.domain" $ }}:8008
 {{- end }}
 password_file: /etc/pgvigil/pooler-password/password
 hold_timeout: {{ .Values.pooler.holdTimeout | default 30 | int }}

@@ -9,7 +9,7 @@ import threading
 
 from lab.cluster import Timeout, wait_for
 from lab.docker import docker
-from lab.pooler import APP, APP_PASSWORD, DEBIANS, PGBOUNCER, start_pooler
+from lab.pooler import APP, APP_PASSWORD, PGBOUNCER, start_pooler
 from scenarios.pooler import set_up, trust
 
 from . import case
@@ -178,21 +178,12 @@ def survives(pooler, probe):
 
 @case("pooler-advisories")
 def advisories(context):
-    """Our PgBouncer withstands each. The result names those that Debian's package does not."""
+    """Our PgBouncer withstands each."""
     (cluster,) = set_up(context, poolers=0)
     cluster.docker_options = ("-e", "MALLOC_PERTURB_=165")  # overwrites what is freed
-    debian = start_pooler(cluster, pgbouncer=CONFIG | DEBIANS)
-    shipped = start_pooler(cluster, 2, pgbouncer=CONFIG)
-    context.others += [debian, shipped]
-    trust(cluster.leader(), debian, shipped)
-    failing = []
+    pooler = start_pooler(cluster, pgbouncer=CONFIG)
+    context.others.append(pooler)
+    trust(cluster.leader(), pooler)
     for probe in PROBES:
-        survives(shipped, probe)
-        try:
-            survives(debian, probe)
-        except (AssertionError, OSError, KeyError, Timeout):
-            failing.append(probe.__name__)
-            wait_for("a PgBouncer to replace", lambda: debian.pids(PGBOUNCER), 20)
-            debian.signal(PGBOUNCER, signal.SIGKILL)
+        survives(pooler, probe)
     context.settle()
-    return f"Debian's package fails {', '.join(failing) or 'none'}"

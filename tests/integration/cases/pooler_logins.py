@@ -68,7 +68,7 @@ def judge(primary, poolers, changes, prefix, reconnect=False):
 @case("pooler-logins")
 def logins(context):
     """After any change to a role, both builds of PgBouncer accept the passwords that PostgreSQL accepts alone."""
-    cluster, debian = set_up(context, config={"pgbouncer": DEBIANS})
+    cluster, debian = set_up(context, config={"mode": "session", "pgbouncer": DEBIANS})
     shipped = start_pooler(cluster, 2)
     context.others.append(shipped)
     primary = cluster.wait_leader()
@@ -84,7 +84,7 @@ def logins(context):
         before = len(pooler.show("USERS")), len(pooler.show("POOLS"))
         assert not any(identity(pooler, f"made_up_{number}", "") for number in range(20))
         assert (len(pooler.show("USERS")), len(pooler.show("POOLS"))) == before
-    assert [code for code in findings(primary) if "pooler" in code] == ["pooler-search-path"] * (int(PG) >= 18)
+    assert not [code for code in findings(primary) if "pooler" in code]
     context.settle()
 
 

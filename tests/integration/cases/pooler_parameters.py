@@ -1,9 +1,8 @@
 """Our PgBouncer gives each client its own parameters back, exactly and as data."""
-from lab.cluster import PG, wait_for
-from lab.pooler import APP, APP_PASSWORD, DEBIANS, new_pooler, start_pooler
+from lab.cluster import PG
+from lab.pooler import APP, APP_PASSWORD, new_pooler
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority
-from scenarios.in_place import findings
 from scenarios.pooler import set_up
 from scenarios.settings import set_parameters
 
@@ -83,10 +82,4 @@ def parameters(context):
             check(other, client, "search_path", path)
             check(pooler.connect(client_encoding=encoding), other, "search_path", path)
     assert not primary.sql(f"select * from {APP}.t")
-
-    assert "pooler-search-path" not in findings(primary)
-    debian = start_pooler(cluster, 2, pgbouncer=DEBIANS)
-    context.others.append(debian)
-    wait_for("doctor's verdict on another build",
-             lambda: ("pooler-search-path" in findings(primary)) == (int(PG) >= 18), 20, 1)
     context.settle()

@@ -26,6 +26,14 @@ SEEN = """select row(current_setting('app.tenant', true), current_user, to_regcl
     current_setting('synchronous_commit'), current_setting('timezone'), current_setting('extra_float_digits'),
     (select count(*) from pg_listening_channels()), (select count(*) from pg_prepared_statements))"""
 
+STARTUP = ({"options": "-c search_path=app,public"}, {"statement_timeout": "7s", "search_path": "x", "app.tenant": "é"},
+           {"options": r"-e --statement-timeout=9s -capp.tenant=a\ b\\ -S 900"},
+           {"TimeZone": "Asia/Tokyo", "options": "-c TimeZone=UTC"}, {"role": "reader"}, {"role": "postgres"},
+           {"no_such_parameter": "1"}, {"options": "-c log_statement=all"}, {"options": "template1"},
+           {"options": "-c statement_timeout=soon"}, {"options": "-c app.tenant=" + "t" * 9000})
+SETTINGS = """select row(current_user, current_setting('app.tenant', true), array(select setting from pg_settings where
+    name in ('search_path', 'statement_timeout', 'DateStyle', 'TimeZone', 'work_mem') order by name))"""
+
 
 def connect(server, user=APP, **settings):
     return Wire(login_at(server)._replace(user=user)).log_in(0, **settings)
@@ -38,6 +46,23 @@ def refusal(server, user=APP, **settings):
             return None
     except Refused as error:
         return error.args[0]
+
+
+def login_with(server, parameters):
+    """The session's settings, also after a reset, or the error."""
+    try:
+        with connect(server, **parameters) as client:
+            return [client.value(SETTINGS), client.value("reset all"), client.value(SETTINGS)]
+    except Refused as error:
+        return error.args[0]
+
+
+def check_ignored(primary, pooler):
+    """Neither the session gets an ignored parameter, nor the look-up one that would make it fail."""
+    pooler.console("SET ignore_startup_parameters = 'unknown, statement_timeout'")
+    pooler.console("RECONNECT")
+    given = {"unknown": "1", "role": "reader", "options": "-c unknown=1 -c work_mem=7MB --Statement-Timeout=9s"}
+    assert login_with(pooler, given) == login_with(primary, {"role": "reader", "work_mem": "7MB"})
 
 
 def transcript(server):
@@ -95,7 +120,10 @@ def sessions(context):
                 f" set role {APP}; create table {APP}.t as select 1 as n; reset role")
     assert transcript(pooler) == transcript(primary)
     assert dump(pooler) == dump(primary)
-    assert refusal(pooler, options="-c work_mem=1GB")
+    assert [login_with(pooler, given) for given in STARTUP] == [login_with(primary, given) for given in STARTUP]
+    assert "10000 bytes" in refusal(pooler, options=f"-c app.tenant={'t' * 10000}")["M"]
+    assert all(refusal(pooler, replication=kind) for kind in ("true", "database"))
+    check_ignored(primary, pooler)
     for user, password in ((APP, "wrong"), ("postgres", "demo-superuser")):
         login = login_at(pooler)._replace(user=user, password=password)
         with pytest.raises(Refused), Wire(login) as client:
@@ -170,7 +198,7 @@ def sessions_switchover(context):
 
 @case("pooler-sessions-other-build")
 def sessions_other_build(context):
-    """With Debian's PgBouncer a session keeps its state too, and ends with its primary."""
+    """With Debian's PgBouncer a session keeps its state too, and ends with its primary. Transaction mode is refused."""
     cluster, pooler = set_up(context, config={**SESSION, "pgbouncer": DEBIANS})
     with connect(pooler) as client, connect(pooler) as other:
         client.value("set app.tenant = 'one'")
@@ -180,6 +208,10 @@ def sessions_other_build(context):
         assert farewell(client) and not refusal(pooler)
     assert not pooler.metric("pgvigil_pooler_config_rejected")
     assert "lacks this release's fixes" in pooler.logs()
+    pooler.configure({**pooler.default_config(), "mode": "transaction", "pgbouncer": DEBIANS})
+    for options in ("--check-config", ""):
+        said = pooler.exec("sh", "-c", f"pgvigil-pooler {options} {pooler.config_path} 2>&1 || echo failed")
+        assert "transaction mode is refused" in said and said.endswith("failed"), said
     context.settle()
 
 

@@ -195,12 +195,24 @@ def pooler_without_ca(context):
     cluster = up_with_https(context, authority)
     context.load()
     with captured(context, cluster.data) as traffic:
-        pooler = start_pooler(context, authority)
+        pooler = start_pooler(context, authority, cacert=FILES["cert"])
         wait_for("the remedy", lambda: "set rest.cacert" in pooler.logs(), 20)
-        wait_for("a poll without the credential", lambda: b"/pgvigil/pooler?name=" in traffic(), 20)
         pooler.configure({**pooler.default_config(), "rest": {"cacert": FILES["ca"]},
                           "pgbouncer": {"settings": POOLER_TLS}})
         docker("kill", "--signal=HUP", pooler.container)
         pooler.wait_ready()
-        assert SECRETS[1] not in traffic()
+        assert SECRETS[1] not in traffic() and b"/pgvigil/pooler" not in traffic()
+    context.settle()
+
+
+@case("rest-https-pooler-plain-member")
+def pooler_with_plain_member(context):
+    """A pooler with a CA neither gives its credential to a member without HTTPS, nor follows it."""
+    cluster = context.up(edit=accept_poolers)
+    context.load()
+    with captured(context, cluster.data) as traffic:
+        pooler = start_pooler(context, Authority(context), cacert=FILES["ca"])
+        wait_for("a failed poll of each member", lambda: pooler.logs().count("cannot follow") >= len(cluster.data), 20)
+        assert pooler.rest("/readiness")[0] != 200
+        assert traffic() and SECRETS[1] not in traffic()
     context.settle()

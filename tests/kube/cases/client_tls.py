@@ -233,42 +233,6 @@ def return_with_make(context):
     return words[0]
 
 
-@case("pooler-pinned-to-1.1.0", own=True, **POOLER)
-def pinned_pooler(context):
-    """A pooler of 1.1.0 hides a switchover of new members that require TLS. A return without its step only waits."""
-    release, words = install_1_1_0(context), []
-    pinned = release.values["sidecar.image"]
-    upgrade_reusing_values(release, f"--set=pooler.image={pinned}")
-    follow_advice_on_https(release)
-    output(release, "edit-config", "--force", "-s", "require_client_tls=true")
-    wait_poolers(release)
-    assert {pod["spec"]["containers"][0]["image"] for pod in release.pods("pooler")} == {pinned}
-    application = Application(release).start()
-    application.expect(plaintext=False, services=["primary"])
-    application.expect(plaintext=True, services=["pooler"])
-
-    context.begin_watch()
-    writer = context.writer = PooledWriter(release).start()
-    began = writer.now()
-    switch_over(release)
-    writer.wait_writes(after=writer.now())
-    assert not [line for line in writer.lines(began) if line[0] == "E"]
-    words.append(context.settle(began))
-
-    with one_switchover(context, words):
-        primary = release.primary()
-        release.helm("rollback", release.name)
-        wait_for("the refusal of 1.1.0's controller", lambda: "HTTPS is required" in release.kubectl(
-            "logs", "--tail=-1", "-l", "app.kubernetes.io/component=controller"), 300, 2)
-        context.writer.wait_writes(after=context.writer.now())
-        assert release.primary() == primary
-        step_before_the_return(release)
-        wait_rollout(release)
-    assert version_of(release) == "1.1.0"
-    context.tear_down()
-    return " / ".join(words)
-
-
 @case("client-tls-renewed-ca", singleInstance=True, roles=ROLES, **{"tls.mode": "given"})
 def renewed_ca(context):
     """The Secrets of the application and of a role follow the members' CA."""

@@ -111,7 +111,6 @@ static const struct {
     { STATUS("a", "details: {poolers: 0}"), 3, "leader=warning(no-pooler)" },
     { STATUS("a", "details: {poolers: 1, pooler_risks: {}}"), 0, "" },
     { DETAILS("a", "pooler_risks: {auth_query: p}"), 3, "leader=warning(pooler-auth-query)" },
-    { DETAILS("a", "pooler_risks: {search_path: p}"), 3, "leader=warning(pooler-search-path)" },
     { ALARM("collation-version"), 3, "members=warning(collation-version)" },
     { STATUS("b", "details: null"), 4,
       "disk=unknown(not-checked) archive=unknown(not-checked) slots=unknown(not-checked)" },

@@ -13,7 +13,7 @@
 #define VALID BASE "password: 'se\"cret'\n"
 
 static const struct target target = { "a b", 12, "10.0.0.1", 5433, "postgres" };
-static const struct pgbouncer_build ours = { PGBOUNCER_OLDEST, true, true };
+static const enum pgbouncer_build ours = PGBOUNCER_OURS;
 static char dir[LIMIT_NAME], path[LIMIT_PATH];
 static struct pooler_config *config;
 static struct err err;
@@ -100,7 +100,7 @@ START_TEST(sessions_get_a_fresh_backend_whatever_the_user_sets)
     ck_assert(ini_has("\npool_mode = session\n"));
     ck_assert(ini_has(
         "server_lifetime = 0\nclient_idle_timeout = 0\nserver_fast_close = 0\nmax_sessions"));
-    ck_assert_uint_lt(files_count_adapted(config, (struct pgbouncer_build){ 0 }),
+    ck_assert_uint_lt(files_count_adapted(config, PGBOUNCER_OTHER),
                       files_count_adapted(config, ours));
 }
 END_TEST
@@ -178,10 +178,6 @@ START_TEST(tracking_follows_the_cluster_unless_the_user_decides)
         ck_assert_ptr_null(line);
     else
         ck_assert(line != NULL && text_starts_with(line, tracking[_i].line));
-    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_OLDEST),
-                     tracking[_i].line != NULL && strstr(tracking[_i].line, "search_path") != NULL);
-    ck_assert_int_eq(files_track_search_path(config, &primary, PGBOUNCER_TRACKS_ALL),
-                     primary.major >= 18);
 }
 END_TEST
 
