@@ -2,12 +2,11 @@
 import base64
 import contextlib
 import os
-import signal
 import socket
 import struct
 import threading
 
-from lab.cluster import Timeout, wait_for
+from lab.cluster import wait_for
 from lab.docker import docker
 from lab.pooler import APP, APP_PASSWORD, PGBOUNCER, start_pooler
 from scenarios.pooler import set_up, trust

@@ -2,7 +2,7 @@
 import contextlib
 import ssl
 
-from lab.cluster import PG, wait_for
+from lab.cluster import wait_for
 from lab.pooler import APP, APP_PASSWORD, DEBIANS, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.certificates import Authority

@@ -11,7 +11,7 @@ from kubelab.cluster import wait_for
 from kubelab.credentials import make_secrets
 from kubelab.findings import findings, paste, wait_finding
 from kubelab.plugin import output
-from kubelab.poolers import PooledWriter, switch_over, wait_poolers
+from kubelab.poolers import wait_poolers
 from kubelab.release import Release
 from kubelab.tls import DNS_S, requires_client_tls, wait_rollout
 from kubelab.upgrades import install_release, upgrade_reusing_values, version_of
