@@ -12,7 +12,7 @@ debian_source --download-only || {
 	echo "apt offers no source of PgBouncer 1.24, so its security patches cannot be compared; check apt's sources" >&2
 	exit 1
 }
-tar -xf pgbouncer_*.debian.tar.* debian/patches
+/usr/lib/apt/apt-helper cat-file "$PWD"/pgbouncer_*.debian.tar.* | tar -x debian/patches
 cd debian/patches
 sed '/^#/d; s/ .*//' series | xargs sha256sum >"$work/offered"
 if grep -vxFf "$here/debian/reviewed" "$work/offered" >&2; then
