@@ -111,7 +111,7 @@ struct tls_gate controller_evaluate_tls_mode(struct controller *controller, bool
         warn_with_event(
             controller, "Plaintext",
             "this cluster does not use TLS, because --reuse-values kept the former default "
-            "tls.mode=off. Turn TLS on online with helm upgrade --set tls.mode=require");
+            "tls.mode=off. Turn TLS on online with helm upgrade --reuse-values --set tls.mode=require");
     else
         tls->reported[0] = '\0';
     return gate;

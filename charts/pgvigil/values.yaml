@@ -23,14 +23,14 @@ commonLabels: {}
 # --- Cluster ---
 
 # What a commit waits for.
-# `on`: a standby has flushed it, which costs one round trip. Without a standby, the primary continues alone and
+# `on`, or not set: a standby has flushed it, which costs one round trip. Without a standby, the primary continues alone and
 # reports it.
 # [`strict`](docs/replication/standbys.md#strict-synchronous-mode): without a standby, commits block; consider
 # `replicas: 3`.
 # [`quorum`](docs/replication/standbys.md): any one of the standbys has flushed it, so a slow or lost one delays no
 # commit. It is for three or more `replicas`, and a failover needs all other standbys.
 # `off`: the primary has flushed it. That is fastest, but a failover can lose recent commits.
-synchronousMode: "on"
+synchronousMode: null
 # Number of data pods, 2 to 9: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2
 # Run [one data pod](docs/install/single-instance.md) without a witness or failover, for development and CI. It can
@@ -83,7 +83,7 @@ postgresql:
   tuning: "off"
   # `pg_hba.conf` lines, added after pgvigil's own. Empty: any user from any address, with a password. `postgres` can
   # connect from any address too, unless a line [names that user](docs/configure/passwords.md#restrict-superuser-access).
-  hba: []
+  hba: null
   # The application's database, created at bootstrap. Empty: none. pgvigil's own schemas are always in `postgres`.
   database: app
   # The owner of that database. Empty: the database's name. The password is in the Secret `<release>-app`.
@@ -376,8 +376,8 @@ storage:
 # `backup.options`.
 
 backup:
-  # Archive WAL and take backups with pgBackRest. A change replaces the data pods.
-  enabled: false
+  # Archive WAL and take backups with pgBackRest. Off unless it is set. A change replaces the data pods.
+  enabled: null
   s3:
     # An existing bucket, without `s3://` or a path.
     bucket: ""
@@ -532,7 +532,7 @@ networkPolicy:
   # Create NetworkPolicies.
   enabled: true
   # Peers that may connect to PostgreSQL. Empty: any.
-  clients: []
+  clients: null
   # Peers outside the release that may connect to port 8008 (metrics and status). Empty: any.
   monitoring: []
   # Additional ingress rules. Ports of `extraContainers` need one, such as `{ports: [{port: 9187}]}`.

@@ -108,7 +108,7 @@ service/{{ .Release.Namespace }}
 
 {{/* The dynamic settings that the values set: what a new cluster begins with, and what the controller keeps in force. */}}
 {{- define "pgvigil.settings" -}}
-{{- $mode := ternary true false (or (eq (toString .Values.synchronousMode) "on") (eq (toString .Values.synchronousMode) "true")) -}}
+{{- $mode := ternary true false (or (kindIs "invalid" .Values.synchronousMode) (has (toString .Values.synchronousMode) (list "on" "true"))) -}}
 {{- if eq (toString .Values.synchronousMode) "quorum" }}{{ $mode = "quorum" }}{{ end -}}
 {{- $all := ternary "hostssl" "host" (ne (include "pgvigil.tls" .) "") -}}
 {{- $password := include "pgvigil.hbaPassword" . -}}
@@ -139,6 +139,7 @@ service/{{ .Release.Namespace }}
 {{- if eq (toString .Values.ttl) "quick" }}{{ $_ := set $own "short_lease" 2 }}{{ end -}}
 {{- if .Values.singleInstance }}{{ $_ := set $own "failsafe_mode" true }}{{ end -}}
 {{- $settings := mergeOverwrite $own (deepCopy .Values.settings) -}}
+{{- if not $settings.slots }}{{ $_ := unset $settings "slots" }}{{ end -}}
 {{- /* Other modes omit synchronous_mode_strict; the controller then removes it from /config if the chart had set it. */}}
 {{- if eq (toString .Values.synchronousMode) "strict" -}}
 {{- $_ := set (set $settings "synchronous_mode" true) "synchronous_mode_strict" true -}}

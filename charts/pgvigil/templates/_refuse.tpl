@@ -117,6 +117,7 @@
 {{- include "pgvigil.refuseStorage" . }}
 {{- include "pgvigil.refuseTls" . }}
 {{- include "pgvigil.refuseStandby" . }}
+{{- include "pgvigil.refuseOmitted" . }}
 {{- include "pgvigil.refuseMajorChange" . }}
 {{- end }}
 
