@@ -136,9 +136,12 @@ static void add_configured_alt_names(const struct tls_secrets *tls, struct text 
     auto_free char *more = mem_strdup(tls->options->certificate_names);
     char *rest = more;
     char *name;
-    while ((name = strsep(&rest, ", ")) != NULL)
-        if (name[0] != '\0')
-            text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
+    while ((name = strsep(&rest, ", ")) != NULL) {
+        if (text_is_address(name))
+            text_addf(to, ",IP:%s", name);
+        if (name[0] != '\0') /* before version 15, libpq compares an address only with these */
+            text_addf(to, ",DNS:%s", name);
+    }
 }
 
 static void add_server_alt_names(const struct tls_secrets *tls, struct text *to)

@@ -173,15 +173,20 @@ json_t *configs_for_admin(const struct inventory *inventory, const char *rest_pa
 
 /* ---- certificates ---- */
 
+/* Before version 15, libpq compares an address only with the DNS names. */
 static void add_host(struct text *names, const char *host)
 {
-    text_addf(names, ",%s:%s", text_is_address(host) ? "IP" : "DNS", host);
+    if (text_is_address(host))
+        text_addf(names, ",IP:%s", host);
+    text_addf(names, ",DNS:%s", host);
 }
 
 struct text configs_certificate_names(const struct inventory *inventory,
                                       const struct machine *machine)
 {
-    struct text names = text_newf(LIMIT_FILE, "DNS:localhost,IP:127.0.0.1,IP:::1");
+    struct text names = text_newf(LIMIT_FILE, "DNS:localhost");
+    add_host(&names, "127.0.0.1");
+    add_host(&names, "::1");
     add_host(&names, machine->host);
     for (size_t i = 0; machine->kind != MACHINE_WITNESS && i < inventory->n_alt_names; i++)
         add_host(&names, inventory->alt_names[i]);

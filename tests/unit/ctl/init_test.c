@@ -1,6 +1,8 @@
 /* pgvigilctl init, run in a temporary directory. */
 #include <check.h>
 #include <getopt.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -139,11 +141,26 @@ START_TEST(each_machine_gets_only_its_secrets)
 }
 END_TEST
 
+/* As libpq 14 checks it, which ignores IP names. */
+static bool has_dns_name(const char *path, const char *name)
+{
+    auto_free char *pem = content(path);
+    BIO *input = BIO_new_mem_buf(pem, -1);
+    X509 *certificate = PEM_read_bio_X509(input, NULL, NULL, NULL);
+    bool found =
+        X509_check_host(certificate, name, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1;
+    X509_free(certificate);
+    BIO_free(input);
+    return found;
+}
+
 START_TEST(certificates_fit_their_machines)
 {
     ck_assert_int_eq(init(DEMO " --pooler p=10.0.0.21 --alt-name db.example"), CTL_OK);
     ck_assert(is_valid("demo/n1/member", "10.0.0.11") && is_valid("demo/n1/member", NULL));
     ck_assert(is_valid("demo/n2/member", "fd00::12") && !is_valid("demo/n2/member", "10.0.0.11"));
+    ck_assert(has_dns_name("demo/n1/member/tls.crt", "10.0.0.11"));
+    ck_assert(has_dns_name("demo/n2/member/tls.crt", "fd00::12"));
     ck_assert(is_valid("demo/w/member", "witness.example"));
     ck_assert(is_valid("demo/n1/member", "db.example") && !is_valid("demo/w/member", "db.example"));
     ck_assert(is_valid("demo/p/pooler", "db.example") && !is_valid("demo/p/pooler", NULL));
