@@ -16,6 +16,9 @@
 /* BUFFER_BYTES is the capacity of a pipe, so a read never splits one of the server's writes. */
 enum { BUFFER_BYTES = 65536, PENDING_MAX = 2, DRAIN_MS = 250, REPORT_MS = 1000 };
 
+/* etcd logs this for each request to its HTTP API. It matters only with users, which ours has not. */
+#define ETCD_GATEWAY_WARNING "\"msg\":\"ignoring common name in gRPC-gateway proxy request\""
+
 struct job {
     uint64_t child;
     struct timespec started;
@@ -114,8 +117,12 @@ static void relay_child_log(struct log_relay *relay, const struct job *job)
     struct result result = { .failure.child = job->child };
     ssize_t got = 0;
     while ((got = read_while_watching(relay, job->fd, buffer, sizeof(buffer))) > 0) {
-        log_scan_feed(&scan, buffer, (size_t)got);
-        log_queue_add(&relay->queue, buffer, (size_t)got);
+        size_t len = (size_t)got;
+        if (job->data_dir[0] == 0) /* PostgreSQL's lines can quote a client */
+            len = log_scan_remove_lines(buffer, len, ETCD_GATEWAY_WARNING);
+        log_scan_feed(&scan, buffer, len);
+        if (len > 0)
+            log_queue_add(&relay->queue, buffer, len);
     }
     close(job->fd);
     if (scan.failure[0] == 0)

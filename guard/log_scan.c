@@ -190,3 +190,17 @@ const char *log_scan_finish(struct log_scan *scan)
     process_line(scan);
     return scan->logging ? scan->failure : scan->plain;
 }
+
+size_t log_scan_remove_lines(char *bytes, size_t len, const char *text)
+{
+    size_t kept = 0;
+    for (size_t at = 0, size = 0; at < len; at += size) {
+        const char *end = memchr(bytes + at, '\n', len - at);
+        size = end != NULL ? (size_t)(end - bytes) + 1 - at : len - at;
+        if (end != NULL && memmem(bytes + at, size, text, strlen(text)) != NULL)
+            continue;
+        memmove(bytes + kept, bytes + at, size);
+        kept += size;
+    }
+    return kept;
+}

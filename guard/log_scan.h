@@ -18,6 +18,9 @@ struct log_scan {
     bool logging;                     /* a message with a severity was seen */
 };
 
+/* Removes the whole lines that contain `text`, and returns the new length. */
+size_t log_scan_remove_lines(char *bytes, size_t len, const char *text);
+
 void log_scan_feed(struct log_scan *scan, const char *bytes, size_t len);
 /* Ends the input. Returns one line of printable ASCII, or "" if no cause was found. */
 const char *log_scan_finish(struct log_scan *scan);

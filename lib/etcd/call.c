@@ -315,8 +315,8 @@ static void on_stream_line(void *arg, const char *line, size_t len)
 }
 
 /* Only an etcd with users needs the Accept header, to tell that the gateway's certificate is not
- * the caller's. With --client-cert-auth it makes etcd log a warning, so it is removed for managed
- * etcd. */
+ * the caller's. With --client-cert-auth it makes etcd write a warning for each request, which the
+ * guard drops. Managed etcd does not get it, so that no request waits for the log where etcd allows that. */
 const char *accept_header(const struct etcd *etcd)
 {
     return etcd->managed ? "Accept:" : "Accept: */*";

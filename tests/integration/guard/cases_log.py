@@ -78,5 +78,14 @@ def log_is_forwarded_completely(world):
     check(guard.log().count('#') == 200000 and 'FATAL:  broken' in guard.log(), 'lines were lost')
 
 
+def log_lacks_etcds_warning_for_each_request(world):
+    guard = world.guard()
+    line = '{"level":"warn","msg":"ignoring common name in gRPC-gateway proxy request","common-name":"n1"}'
+    failure_of(guard.sidecar(), ['/bin/sh', '-c', 'echo kept >&2; echo "$0" >&2; ' + FAILS[2], line])
+    check('kept' in guard.log() and 'FATAL:  broken' in guard.log(), 'lines were lost')
+    check(line not in guard.log().splitlines(), 'the warning was logged')
+
+
 CASES = [log_names_the_cause_of_a_failed_start, log_on_a_full_disk_keeps_the_cause,
-         log_that_blocks_does_not_delay_fencing, log_that_blocks_does_not_stop_the_child, log_is_forwarded_completely]
+         log_that_blocks_does_not_delay_fencing, log_that_blocks_does_not_stop_the_child, log_is_forwarded_completely,
+         log_lacks_etcds_warning_for_each_request]

@@ -46,12 +46,21 @@ START_TEST(truncates_long_lines)
 }
 END_TEST
 
+START_TEST(removes_only_whole_lines)
+{
+    char log[] = "a noise\nkept\nnoise b\nnoise\nalso\ncut noise";
+    log[log_scan_remove_lines(log, strlen(log), "noise")] = 0;
+    ck_assert_str_eq(log, "kept\nalso\ncut noise");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("log_scan");
     TCase *tcase = tcase_create("cause");
     tcase_add_loop_test(tcase, finds_the_cause, 0, (int)(sizeof(logs) / sizeof(logs[0])));
     tcase_add_test(tcase, truncates_long_lines);
+    tcase_add_test(tcase, removes_only_whole_lines);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
