@@ -38,12 +38,12 @@ RUN [ -x /usr/local/bin/etcd ] || { \
         && rm -rf /root/go /root/.cache /var/lib/apt/lists/*; \
     }
 
-# As in the official image: LANG, translations, Debian's wrappers first in PATH, and no CA certificates.
-# Unlike it, this one has the older names of time zones.
+# As in the official image: LANG, translations, Debian's wrappers first in PATH, and neither CA certificates nor the
+# older names of time zones.
 FROM base AS postgres
 RUN echo 'path-include /usr/share/locale/*' >/etc/dpkg/dpkg.cfg.d/translations \
     && apt-get update \
-    && apt-get install -y -o Dpkg::Options::=--force-confold postgresql-17 locales tzdata tzdata-legacy \
+    && apt-get install -y -o Dpkg::Options::=--force-confold postgresql-17 locales tzdata \
     && echo 'en_US.UTF-8 UTF-8' >>/etc/locale.gen && locale-gen \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && install -d -o postgres -g postgres -m 0700 /var/lib/postgresql/data
