@@ -77,6 +77,21 @@ static void compare_standby(struct check *check, const json_t *member, const jso
                 json_string_value(item));
 }
 
+static void report_unlogged(struct check *check, const json_t *tables)
+{
+    size_t i;
+    const json_t *table;
+    json_array_foreach (tables, i, table)
+        if (json_is_string(table))
+            check_add_finding(
+                check,
+                (struct finding){ LEVEL_WARNING, "unlogged-table", NULL,
+                                  "Run ALTER TABLE ... SET LOGGED. If its rows may be lost, run "
+                                  "COMMENT ON TABLE ... IS '" INSTALLATION_DISPOSABLE "'." },
+                "the unlogged table %s has rows, which every switchover, rollout or failover removes",
+                json_string_value(table));
+}
+
 void check_installation(struct check *check)
 {
     check_add_trust_lines(check);
@@ -84,6 +99,7 @@ void check_installation(struct check *check)
         return;
     const json_t *primary = installation_of(check, check->primary), *member;
     size_t i;
+    report_unlogged(check, json_object_get(primary, "unlogged"));
     json_array_foreach (check->members, i, member) {
         if (primary == NULL || member == check->primary || json_true_at(member, "witness") ||
             json_true_at_path(member, "status.tags.nofailover"))

@@ -65,6 +65,16 @@ void check_sync_standby(struct check *check)
                 "loss, and compare the tables with the publisher's after a failover; "
                 "see docs/guarantees.md#commits-that-are-not-covered." },
             "the cluster subscribes to another server, and a failover can skip subscribed rows");
+    if (json_true_at_path(details, "settings.synchronous_mode_unset")) {
+        check_add_finding(
+            check,
+            (struct finding){
+                LEVEL_WARNING, "asynchronous", NULL,
+                "Run \"pgvigilctl edit-config -s synchronous_mode=true\", after which commits wait "
+                "for a standby. To accept the risk, set it to false." },
+            "synchronous_mode is not set, so a failover can lose acknowledged commits");
+        return;
+    }
     if (!json_true_at_path(details, "settings.synchronous_mode")) {
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;

@@ -166,7 +166,7 @@ paths:
       tags: [status]
       security: *protected
       description: >-
-        For `doctor`: the list `lacks` of files and locales that are in use and missing, and the object `has` of
+        For `doctor`: the list `lacks` of files and locales that are in use and missing, the list `unlogged` of such tables with rows, and the object `has` of
         settings that a successor needs. It opens each database. After 2 s it returns a result of the last 10 minutes,
         or 202
       responses:
@@ -687,9 +687,10 @@ components:
             synchronous_node_count: *integer
             maximum_lag_on_failover: *integer
             quorum_commit: *boolean
+            synchronous_mode_unset: *boolean
           description: >-
             `ttl`, `synchronous_mode`, `synchronous_mode_strict`, `synchronous_node_count`, `maximum_lag_on_failover`
-            and, in quorum mode, `quorum_commit`
+            and, in quorum mode, `quorum_commit`. `synchronous_mode_unset` is true if the cluster's settings lack that mode
         guard_connected: {type: boolean, description: Whether a data member's sidecar is connected to its guard}
         warnings:
           type: array

@@ -167,6 +167,9 @@ static void add_cluster_details(json_t *details, const struct details_input *inp
         json_object_set_new(details, "poolers", json_integer(view->poolers.registered));
         json_object_set_new(details, "pooler_risks", pooler_risks_json(input->state->poolers));
     }
+    if (input->mode_unset && !policy->sync_on)
+        json_object_set_new(json_object_get(details, "settings"), "synchronous_mode_unset",
+                            json_true());
     if (policy->sync_quorum)
         json_object_set_new(json_object_get(details, "settings"), "quorum_commit", json_true());
 }

@@ -7,7 +7,8 @@
 struct details_input {
     const struct api_state *state;
     const struct config *config;
-    bool archiving; /* the leader's archive_mode is on */
+    bool archiving;  /* the leader's archive_mode is on */
+    bool mode_unset; /* /config lacks synchronous_mode */
     struct mono now;
 };
 

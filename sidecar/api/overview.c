@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "cluster/archive_json.h"
+#include "cluster/keys.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/details.h"
 #include "sidecar/api/routes.h"
@@ -35,10 +36,14 @@ static json_t *own_status(const struct overview *overview, const struct api_stat
 {
     const struct control_dcs_spec *spec = overview->spec;
     const char *ledger = cluster_value(spec->cluster, ARCHIVE_LEDGER_KEY);
+    const char *stored = cluster_value(spec->cluster, KEY_CONFIG);
+    auto_json json_t *config = stored != NULL ? json_parse_or_null(stored, strlen(stored)) : NULL;
+    const json_t *mode = json_object_get(config, "synchronous_mode");
     return details_status(&(struct details_input){
         .state = state,
         .config = spec->config,
         .archiving = ledger_from_json(ledger).tli != 0,
+        .mode_unset = config != NULL && (mode == NULL || json_is_null(mode)),
         .now = clock_mono(),
     });
 }

@@ -29,7 +29,7 @@ struct installation {
 };
 
 /* Each line is "-" and something that is missing, or "+", a key, a tab and something that is there,
- * or "!" and a trust line, or "?" and a client without TLS. */
+ * or "!" and a trust line, or "?" and a client without TLS, or "~" and an unlogged table. */
 
 /* A collation's locale is loaded when it is first used. */
 #define TRY_COLLATIONS                                                                             \
@@ -64,6 +64,17 @@ struct installation {
 #define MISSING_COLLATIONS                                                                         \
     "SELECT '-the locale of the collation ' || unnest(current_setting('pgvigil.collations')::text[])"
 
+/* A query of the table would wait for locks, and could run its owner's functions. A file with pages
+ * therefore counts, unless the statistics know of dead rows and no live one. */
+#define UNLOGGED_TABLES                                                                            \
+    "(SELECT format('~%s in database %I', oid::regclass, current_database()) FROM pg_class"        \
+    " WHERE relkind = 'r' AND CASE WHEN relpersistence = 'u'"                                      \
+    " THEN (pg_stat_file(pg_relation_filepath(oid), true)).size > 0"                               \
+    " AND (pg_stat_get_live_tuples(oid) > 0 OR pg_stat_get_dead_tuples(oid) = 0)"                  \
+    " AND strpos(coalesce(obj_description(oid, 'pg_class'), ''), '" INSTALLATION_DISPOSABLE        \
+    "') = 0"                                                                                       \
+    " END ORDER BY 1 LIMIT 20)"
+
 /* Only settings that a successor needs, and whose values are no secret. */
 #define SETTINGS                                                                                             \
     "SELECT format(E'+%1$s\\t%1$s', CASE WHEN name ~ 'libraries$' THEN btrim(item, ' \"') || ' in ' || name" \
@@ -86,8 +97,8 @@ struct installation {
     " WHERE NOT ssl AND NOT encrypted AND usename IS NOT NULL AND backend_type = 'client backend'" \
     " AND NOT client_addr <<= ANY ('{127.0.0.0/8,::1}'::inet[]) ORDER BY 1 LIMIT 100)"
 
-static const char inventory_sql[] =
-    TRY_COLLATIONS MISSING_FILES " UNION ALL " MISSING_EXTENSIONS " UNION ALL " MISSING_COLLATIONS;
+static const char inventory_sql[] = TRY_COLLATIONS MISSING_FILES
+    " UNION ALL " MISSING_EXTENSIONS " UNION ALL " MISSING_COLLATIONS " UNION ALL " UNLOGGED_TABLES;
 static const char server_sql[] =
     SETTINGS " UNION ALL " HBA_RULES " UNION ALL " TRUST_LINES_SQL " UNION ALL " PLAINTEXT_CLIENTS;
 
@@ -143,6 +154,7 @@ static void on_walked(void *arg, const char *lines, const char *error)
     }
     auto_free char *copy = mem_strdup(lines);
     json_t *lacks = json_array(), *has = json_object(), *trusts = json_array();
+    json_t *unlogged = json_array();
     auto_json json_t *plaintext = json_array();
     for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;) {
         char *tab = strchr(line, '\t');
@@ -153,13 +165,16 @@ static void on_walked(void *arg, const char *lines, const char *error)
             json_array_append_new(trusts, json_string(line + 1));
         } else if (line[0] == '?') {
             json_array_append_new(plaintext, json_string(line + 1));
+        } else if (line[0] == '~') {
+            json_array_append_new(unlogged, json_string(line + 1));
         } else if (line[0] == '+' && tab != NULL) {
             *tab = '\0';
             json_object_set_new(has, line + 1, json_string(tab + 1));
         }
     }
-    installation->last = json_pack("{s:o,s:o,s:o,s:o*}", "lacks", lacks, "has", has, "trusts",
-                                   trusts, "client_tls", client_tls_json(installation, plaintext));
+    installation->last =
+        json_pack("{s:o,s:o,s:o,s:o,s:o*}", "unlogged", unlogged, "lacks", lacks, "has", has,
+                  "trusts", trusts, "client_tls", client_tls_json(installation, plaintext));
     installation->last_at = loop_now(installation->server->loop);
     reply_with_last(installation);
 }

@@ -3,6 +3,7 @@
 from lab.cluster import PASSWORDS, wait_for
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority
+from scenarios.in_place import findings
 from scenarios.promotion import assert_complete, follow_remote, remove_standby_cluster, wait_blocked, wait_primary
 from scenarios.settings import set_parameters, start
 
@@ -78,4 +79,27 @@ def doctor_subscription(context):
     wait_for("the warning", warns, 60, 1)
     primary.sql("drop subscription feed", timeout=60)
     wait_for("its end", lambda: not warns(), 60, 1)
+    context.settle()
+
+
+@case("doctor-unstated-risks")
+def doctor_unstated_risks(context):
+    """doctor warns of unlogged rows and of asynchronous mode, until its remedies are followed."""
+    cluster = context.up()
+    context.load(lanes=1, pause=0.05)
+    primary = cluster.wait_leader()
+
+    def expect(code, present):
+        wait_for(f"{code}: {present}", lambda: (code in findings(primary)) == present, 30, 0.5)
+
+    primary.sql("create unlogged table cache (n int)")
+    assert not {"unlogged-table", "asynchronous"} & set(findings(primary))
+    for sql, warns in (("insert into cache values (1)", True), ("delete from cache", False),
+                       ("insert into cache values (2)", True),
+                       ("comment on table cache is 'pgvigil: disposable'", False)):
+        primary.sql(sql)
+        expect("unlogged-table", warns)
+    for value, warns in (("null", True), ("false", False), ("true", False)):
+        primary.ctl("edit-config", "--force", "-s", f"synchronous_mode={value}")
+        expect("asynchronous", warns)
     context.settle()

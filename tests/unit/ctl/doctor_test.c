@@ -65,6 +65,10 @@ static const struct {
 } cases[] = {
     { "{}", 0, "" },
     { "etcd: null", 0, "" },
+    { "members: {a: {installation: {unlogged: [t in database d]}}}", 3,
+      "installation=warning(unlogged-table)" },
+    { DETAILS("a", "settings: {synchronous_mode: false, synchronous_mode_unset: true}"), 3,
+      "sync-standby=warning(asynchronous)" },
     { "members: {a: {installation: {trusts: []}}, b: {installation: {trusts: []}}}", 0, "" },
     { "members: {b: {installation: {trusts: [line 1]}}}", 3,
       "installation=warning(superuser-trusted)" },
