@@ -29,7 +29,9 @@ bool server_open(struct server *server, const char *path, struct mono now)
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0)
         return false;
-    (void)unlink(path);
+    struct stat present; /* bind() refuses any other file, which may be the user's */
+    if (lstat(path, &present) == 0 && S_ISSOCK(present.st_mode))
+        (void)unlink(path);
     mode_t before = umask(0177);
     bool bound_ok = bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
     (void)umask(before);
@@ -54,8 +56,9 @@ void server_close(struct server *server)
 {
     server_close_fd(&server->sidecar_fd);
     server_close_fd(&server->handshake_fd);
+    if (server->listen_fd >= 0)
+        (void)unlink(server->path);
     server_close_fd(&server->listen_fd);
-    (void)unlink(server->path);
 }
 
 static void server_disconnect_sidecar(struct server *server, const char *why, struct mono now)

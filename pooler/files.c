@@ -14,6 +14,8 @@
 
 #define FILES_USERS "users.txt"
 #define FILES_HBA "pg_hba.conf"
+#define INI_MARK "; pgvigil-pooler overwrites this file."
+#define USERS_MARK "\"" POOLER_ROLE "\" \""
 #define LOOKUP_DATABASE "pgvigil_lookup" /* session mode: an alias whose connections are reused */
 #define TARGET_FIELDS "s:s,s:I,s:s,s:i,s:s,s:b"
 
@@ -65,6 +67,27 @@ static const struct {
     { "log_stats", "0" },
 };
 
+/* run_dir could be that of another PgBouncer, or hold the user's files of the same names. */
+static enum err_code check_files_are_ours(const struct pooler_config *config, struct err *err)
+{
+    static const char *const files[][2] = { { FILES_INI, INI_MARK },
+                                            { FILES_USERS, USERS_MARK },
+                                            { FILES_HBA, FILES_TEST_DATABASE } };
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        char path[LIMIT_PATH];
+        auto_text struct text content = text_new(LIMIT_FILE);
+        enum err_code code =
+            file_read(path_join(path, config->run_dir, files[i][0]), &content, NULL);
+        bool ours = content.len == 0 || strstr(text_str(&content), files[i][1]) != NULL;
+        if (code != ERR_NOT_FOUND && (code != ERR_OK || !ours))
+            return err_set(err, ERR_REFUSED,
+                           "pgvigil-pooler has not written %s, and would replace it; set run_dir "
+                           "to a directory of its own",
+                           path);
+    }
+    return ERR_OK;
+}
+
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err)
 {
     if (mkdir(config->run_dir, 0700) != 0 && errno != EEXIST)
@@ -76,8 +99,10 @@ enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd
         return err_set(err, ERR_CONFLICT,
                        "another pgvigil-pooler uses run_dir %s; give each pooler its own",
                        config->run_dir);
-    *ret_fd = take_fd(&fd);
-    return ERR_OK;
+    enum err_code code = check_files_are_ours(config, err);
+    if (code == ERR_OK)
+        *ret_fd = take_fd(&fd);
+    return code;
 }
 
 static void add_managed_settings(const struct pooler_config *config, const struct target *target,
@@ -223,8 +248,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
                   "require_client_tls", target->require_client_tls);
     text_add(to, ";");
     json_write(to, record);
-    text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
-              target->host, target->port);
+    text_addf(to, "\n" INI_MARK "\n[databases]\n* = host=%s port=%d\n", target->host, target->port);
     /* The short lifetime makes each test log in to the server again. */
     add_alias(FILES_TEST_DATABASE, target, 1, to);
     if (config->mode == POOL_MODE_SESSION)
@@ -266,7 +290,7 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
     auto_text struct text users = text_new(LIMIT_FILE);
     auto_text struct text hba = text_new(LIMIT_FILE);
     auto_text struct text ini = text_new(LIMIT_FILE);
-    text_add(&users, "\"" POOLER_ROLE "\" \"");
+    text_add(&users, USERS_MARK);
     for (const char *at = config->password; *at != '\0'; at++)
         text_addf(&users, "%c%s", *at, *at == '"' ? "\"" : "");
     text_add(&users, "\"\n");

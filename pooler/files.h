@@ -14,7 +14,8 @@ enum pgbouncer_build {
     PGBOUNCER_OTHER, /* runs only in session mode */
 };
 
-/* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
+/* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed.
+ * Refuses a directory with another program's files of PgBouncer's names. */
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
 
 /* Appends "name = value" of one of the settings that follow the load. `quote` surrounds the value. */

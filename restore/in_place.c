@@ -17,14 +17,6 @@
 #include "restore/restore.h"
 #include "restore/wal_search.h"
 
-/* A publisher's slot is past the restored position. The catalog is shared, and ALTER SUBSCRIPTION
- * would need a connection to each database. */
-static const char disable_subscriptions[] =
-    "UPDATE pg_catalog.pg_subscription SET subenabled = false FROM pg_catalog.pg_database d"
-    " WHERE subenabled AND d.oid = subdbid RETURNING pg_catalog.format("
-    "'the restore has disabled subscription %I in database %I, which would skip changes%s"
-    " copy its tables again before you enable it', subname, datname, ";
-
 static const char list_leftovers[] =
     "SELECT 'the restore has brought back ' || count(*) || ' prepared transactions with their locks;"
     " commit or roll back those in pg_prepared_xacts' FROM pg_catalog.pg_prepared_xacts HAVING count(*) > 0;\n"
@@ -83,22 +75,24 @@ enum err_code in_place_set_passwords(const struct server *server, struct err *er
 
 enum err_code in_place_adapt_catalogs(const struct server *server, struct err *err)
 {
-    auto_text struct text sql = text_newf(
-        LIMIT_FILE, "%s'%s');\n%s", disable_subscriptions,
-        server->options->undo != NULL ? " if it has run since the first restore; in that case,"
-                                      : ";",
-        list_leftovers);
+    /* A publisher's slot is past the restored position. */
+    const char *consequence =
+        server->options->undo != NULL
+            ? "which would skip changes if it has run since the first restore; in that case, copy its tables again before you enable it"
+            : "which would skip changes; copy its tables again before you enable it";
+    auto_text struct text sql = text_new(LIMIT_FILE);
     auto_text struct text warnings = text_new(LIMIT_FILE / 4);
     enum err_code code = restore_check_wal_end(server, err);
     if (code == ERR_OK)
         code = restore_check_limits(server, err);
     if (code == ERR_OK)
         code = locate_drops(server, &warnings, err);
+    if (code == ERR_OK)
+        code = restore_disable_subscriptions(server, consequence, err);
     if (code != ERR_OK)
         return code;
-    if (restore_run_sql(server, text_str(&sql), &warnings, err) != ERR_OK)
-        return err_wrap(err, "could not disable the subscriptions in the restored data");
-    text_clear(&sql);
+    if (restore_run_sql(server, list_leftovers, &warnings, err) != ERR_OK)
+        return err_wrap(err, "could not query the restored data");
     warnings_add_sql(&sql, text_str(&warnings));
     return warnings.len > 0 ? restore_run_sql(server, text_str(&sql), NULL, err) : ERR_OK;
 }

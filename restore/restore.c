@@ -4,11 +4,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/clean.h"
 #include "base/file.h"
 #include "cluster/restored.h"
+#include "postgres/warnings.h"
 #include "program/progress.h"
 #include "restore/history_file.h"
 #include "restore/inherited.h"
@@ -164,12 +166,31 @@ enum err_code restore_check_limits(const struct server *server, struct err *err)
                           : code;
 }
 
+enum err_code restore_disable_subscriptions(const struct server *server, const char *consequence,
+                                            struct err *err)
+{
+    auto_text struct text names = text_new(LIMIT_FILE), sql = text_new(LIMIT_FILE);
+    text_add(&sql, "SELECT pg_catalog.format('%I in database %I', subname, datname)"
+                   " FROM pg_catalog.pg_subscription, pg_catalog.pg_database d"
+                   " WHERE subenabled AND d.oid = subdbid;\n");
+    warnings_disable_subscriptions_sql(&sql, consequence);
+    if (restore_run_sql(server, text_str(&sql), &names, err) != ERR_OK)
+        return err_wrap(err,
+                        "could not disable the subscriptions in the restored data as \"%s\", which "
+                        "must be a superuser of the source",
+                        server->options->user);
+    for (char *rest = names.data, *name; (name = strsep(&rest, "\n")) != NULL && name[0] != '\0';)
+        progress_print("disabled subscription %s", name);
+    return ERR_OK;
+}
+
 static enum err_code finish_after_promotion(const struct server *server, struct err *err)
 {
     enum err_code code = restore_check_wal_end(server, err);
-    if (code == ERR_OK)
-        (void)restore_check_limits(server, &(struct err){ .code = ERR_OK });
-    return code;
+    if (code != ERR_OK)
+        return code;
+    (void)restore_check_limits(server, &(struct err){ .code = ERR_OK });
+    return restore_disable_subscriptions(server, WARNINGS_COPIED_SUBSCRIPTION, err);
 }
 
 /* ---- recovery ---- */

@@ -12,3 +12,6 @@ enum { RESTORE_SCRIPT_MAX = 32 << 20 }; /* it can have a few lines for each data
 /* Runs statements, which may contain passwords, in --database. `rows` may be NULL. */
 enum err_code restore_run_sql(const struct server *server, const char *sql, struct text *rows,
                               struct err *err);
+/* See warnings_disable_subscriptions_sql. Also prints their names. */
+enum err_code restore_disable_subscriptions(const struct server *server, const char *consequence,
+                                            struct err *err);

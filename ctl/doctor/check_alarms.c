@@ -75,7 +75,7 @@ static const struct known_alarm {
     { "slot-undeclared", "slots", LEVEL_WARNING, "Declare the slot, or add it to ignore_slots" },
     { "slot-failing", "slots", LEVEL_WARNING, "Correct the cause before the next failover" },
     { "archive-gap", "archive", LEVEL_CRITICAL,
-      "Start the former primary, or take a new base backup" },
+      "Correct the cause that the alarm names, or take a new base backup" },
     { "archive-failing", "archive", LEVEL_WARNING, "Repair archive_command or its destination" },
     { "foreign-timeline", "archive", LEVEL_WARNING,
       "Stop any other server's archiving, then follow the alarm's advice" },

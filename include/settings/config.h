@@ -23,7 +23,8 @@ struct config_login {
     char *previous_password; /* the old password during a rotation; set by the sidecar */
     char *sslmode, *sslkey, *sslcert, *sslpassword, *sslrootcert, *sslcrl, *sslcrldir;
     char *gssencmode, *channel_binding, *sslnegotiation;
-    char *krbsrvname; /* postgresql.krbsrvname, the same in every login */
+    char *krbsrvname;     /* postgresql.krbsrvname, the same in every login */
+    bool shares_password; /* a login with this user name has a password */
 };
 
 /* restapi.verify_client */

@@ -15,6 +15,8 @@ struct method {
 
 struct method method_for_replica(const struct config *config, const char *name);
 struct method method_for_bootstrap(const struct config *config);
+/* True if bootstrap.method runs the user's command, and is none of the built-in methods. */
+bool method_bootstraps_by_command(const struct config *config);
 
 /* Returns true if any of the named replica methods works without a running source server. */
 bool methods_work_without_leader(const struct config *config, const struct text_list *names);

@@ -333,6 +333,16 @@ static enum err_code default_state_dir_and_pgpass(struct config *config, struct 
     return code;
 }
 
+static void mark_shared_passwords(struct config_postgresql *pg)
+{
+    struct config_login *const logins[] = { &pg->superuser, &pg->replication,   &pg->rewind,
+                                            &pg->remote,    &pg->remote_rewind, NULL };
+    for (struct config_login *const *login = logins; *login != NULL; login++)
+        for (struct config_login *const *other = logins; *other != &pg->remote; other++)
+            (*login)->shares_password |=
+                (*other)->password != NULL && text_equal((*login)->username, (*other)->username);
+}
+
 static enum err_code check_required_options(struct config *config, bool witness, struct err *err)
 {
     struct option_table table = config_options();
@@ -436,6 +446,7 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = read_tags(config, &tags, err);
     if (code != ERR_OK)
         return code;
+    mark_shared_passwords(&config->postgresql);
     warn_ineffective_tags(config, &tags, warnings);
     if (!witness) {
         config_warn_methods(config, warnings);

@@ -77,3 +77,10 @@ void config_warn_methods(const struct config *config, struct text *warnings)
                       method.name);
     }
 }
+
+bool method_bootstraps_by_command(const struct config *config)
+{
+    const char *name = config->bootstrap.method;
+    return name != NULL && strcmp(name, "initdb") != 0 &&
+           method_for_bootstrap(config).command != NULL;
+}

@@ -272,8 +272,10 @@ static const struct option rows[] = {
              .help = "libpq's krbsrvname, for all of pgvigil's connections"),
     ENV_ROW("postgresql.config_dir", OPTION_TEXT, postgresql.config_dir, "POSTGRESQL_CONFIG_DIR",
             .help = "directory of postgresql.conf; default: data_dir"),
-    ENV_ROW("postgresql.pgpass", OPTION_TEXT, postgresql.pgpass, "POSTGRESQL_PGPASS",
-            .help = "password file written by pgvigil; default: `<state_dir>/pgpass`"),
+    ENV_ROW(
+        "postgresql.pgpass", OPTION_TEXT, postgresql.pgpass, "POSTGRESQL_PGPASS",
+        .help =
+            "password file for the configured passwords, whose other lines are kept; default: `<state_dir>/pgpass`"),
     FILE_ROW(
         "postgresql.database", OPTION_TEXT, postgresql.database, .fallback = "postgres",
         .help =

@@ -13,6 +13,7 @@
 #include "sidecar/core/upgrade/obstacles.h"
 #include "sidecar/core/upkeep/archive_clock.h"
 #include "sidecar/postgres/access/damage_check.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/storage/archive_conflict.h"
 #include "json/json.h"
 
@@ -249,6 +250,19 @@ static void add_damage_alarm(const struct backups *backups, struct alarms *alarm
         sound != NULL ? sound : "");
 }
 
+/* The archiver has reported success for the missing file, so no other alarm shows this. */
+static void add_window_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    const json_t *gap = json_object_get(backups->report, "gap");
+    if (is_primary(backups) && gap != NULL && json_int_at(gap, "until") == 0 &&
+        !alarm_active(alarms, ALARM_ARCHIVE_GAP))
+        alarm_raise(alarms, ALARM_ARCHIVE_GAP,
+                    "the archive lacks WAL file %s, so no later time can be recovered although WAL "
+                    "is archived. If archive-push-queue-max has discarded it, raise or remove that "
+                    "option of pgBackRest. Then run \"pgvigilctl backup\"",
+                    json_string_or_empty(gap, "file"));
+}
+
 /* A weekly verification stays within the limit. */
 static void add_expiry_alarm(const struct backups *backups, struct alarms *alarms)
 {
@@ -283,6 +297,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
     add_timeline_alarm(backups, alarms);
     add_damage_alarm(backups, alarms);
+    add_window_alarm(backups, alarms);
     add_expiry_alarm(backups, alarms);
     add_sharing_alarm(backups, alarms);
     if (failure != NULL)
@@ -413,16 +428,17 @@ static bool repository_is_shared(const struct backups *backups)
 static void send_instructions(struct backups *backups)
 {
     const struct pg_paths *paths = &backups->server->paths;
+    const struct config_login *superuser = &backups->server->config->postgresql.superuser;
     if (backups->role == NULL)
         return;
     mailbox_set_instructions(
         backups->mailbox,
         json_pack(
-            "{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*,s:o*,s:I,s:I,s:s*,s:b}",
+            "{s:b,s:O,s:I,s:s,s:s,s:i,s:s*,s:s,s:O*,s:o*,s:o*,s:o*,s:b,s:o*,s:o*,s:I,s:I,s:s*,s:b}",
             "archive_stuck", archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role",
             backups->role, "archived_since", (json_int_t)backups->archived_since, "data_dir",
-            paths->data, "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass,
-            "user", backups->server->config->postgresql.superuser.username, "request",
+            paths->data, "host", paths->local_host, "port", paths->port, "pgpass",
+            pgpass_file_for(paths, superuser), "user", superuser->username, "request",
             backups->request, "history", timeline_history_json(backups), "cluster",
             identity_json(backups), "predecessor", predecessor_json(backups), "damaged",
             backups->view->pg.damage[0] != '\0', "restore", restore_json(backups), "search",

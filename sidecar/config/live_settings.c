@@ -273,6 +273,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .any_stopped = json_object_size(settings->stopped_members) > 0,
         .stopped = json_true_at(settings->stopped_members, local->name),
         .failsafe = settings->failsafe_mode,
+        .bootstrap_by_command = method_bootstraps_by_command(local),
         .use_rewind = settings->use_pg_rewind,
         .clone_on_divergence = settings->clone_on_divergence,
         .clone_on_rewind_failure = settings->clone_on_rewind_failure,

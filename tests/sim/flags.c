@@ -100,6 +100,7 @@ static const char *const excused[] = {
     "policy.check_timeline",
     "policy.remote_apply",
     "policy.any_stopped",
+    "policy.bootstrap_by_command",
     "policy.remote_restores",
     "policy.remote_methods_unknown",
     "policy.clone_without_leader",

@@ -164,6 +164,12 @@ static void plan_bootstrap(struct plan_builder *plan)
     add_start_primary(plan, &no_standbys, 0);
     add_step(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
     add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
+    if (view->policy.bootstrap_by_command) { /* it has started without workers for subscriptions */
+        add_stop_and_kill(plan, STOP_MS);
+        add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
+        add_start_primary(plan, &no_standbys, 0);
+        add_step(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
+    }
     add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }

@@ -66,6 +66,7 @@ struct guard_view {
     FIELD(bool, any_stopped)                                                                           \
     FIELD(bool, stopped) /* stopped_members names this member */                                       \
     FIELD(bool, failsafe)                                                                              \
+    FIELD(bool, bootstrap_by_command) /* the user's command creates the first data directory */        \
     FIELD(bool, use_rewind)                                                                            \
     FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */                 \
     FIELD(bool, clone_on_rewind_failure)                                                               \

@@ -13,6 +13,7 @@
 #include "settings/password.h"
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/conf/client_tls.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "json/json.h"
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };
@@ -129,7 +130,7 @@ void conf_conninfo(const struct pg_paths *paths, const struct conf_target *targe
     add_keyword(to, "application_name", target->application_name);
     add_keyword(to, "replication", target->walsender ? "true" : NULL);
     add_keyword(to, "target_session_attrs", target->primary ? "primary" : NULL);
-    add_keyword(to, "passfile", paths->pgpass);
+    add_keyword(to, "passfile", pgpass_file_for(paths, login));
     text_addf(to, " connect_timeout='%d'", CONNECT_TIMEOUT_S);
     if (target->long_transfer)
         text_add(to, " keepalives_idle='10' keepalives_interval='5' keepalives_count='3'");

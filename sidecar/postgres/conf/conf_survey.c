@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "postgres/data_sync.h"
 #include "sidecar/postgres/conf/conf_log.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "json/json.h"
 
 #define DISABLED "# pgvigil disabled this line ("
@@ -164,23 +165,29 @@ static void report_disabled_lines(struct conf_survey *survey, const char *path)
     }
 }
 
+static void add_temporary_line(struct text *file, const char *name, const char *value)
+{
+    auto_text struct text line = text_new(LIMIT_FILE);
+    conf_add_setting(&line, name, value);
+    if (file->len > 0 && file->data[file->len - 1] != '\n')
+        text_add(file, "\n");
+    text_addf(file, "%.*s" TEMPORARY, (int)line.len - 1, text_str(&line));
+}
+
 /* Appends the settings of conf_log.h. Each goes to postgresql.auto.conf only if it must override a
  * line there. */
 static void add_log_overrides(struct conf_survey *survey, const struct conf_evidence *evidence,
                               bool to_auto_conf, struct text *file)
 {
     for (const char *const *name = conf_log_parameters; *name != NULL; name++) {
-        auto_text struct text value = text_new(LIMIT_FILE), line = text_new(LIMIT_FILE);
+        auto_text struct text value = text_new(LIMIT_FILE);
         if ((conf_scan_find(&survey->auto_scan, *name) != NULL) != to_auto_conf ||
             !conf_log_override(*name, conf_survey_configured_value(survey, *name), &value))
             continue;
         survey->log_unreadable = !evidence->start_failed;
         if (!evidence->start_failed)
             return;
-        conf_add_setting(&line, *name, text_str(&value));
-        if (file->len > 0 && file->data[file->len - 1] != '\n')
-            text_add(file, "\n");
-        text_addf(file, "%.*s" TEMPORARY, (int)line.len - 1, text_str(&line));
+        add_temporary_line(file, *name, text_str(&value));
     }
 }
 
@@ -212,6 +219,8 @@ static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *p
                    true);
     report_disabled_lines(survey, path);
     add_log_overrides(survey, evidence, true, &survey->auto_conf);
+    if (held_subscriptions_exist(paths))
+        add_temporary_line(&survey->auto_conf, "max_logical_replication_workers", "0");
     survey->auto_differs = survey->auto_conf.len != text.len ||
                            memcmp(text_str(&survey->auto_conf), text_str(&text), text.len) != 0;
 }

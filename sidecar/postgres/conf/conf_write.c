@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,13 +13,15 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/text.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/lock_files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/standby_signal.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700, GROUP_DIR = 0750, PUBLIC_DIR = 0755 };
+enum { PRIVATE_DIR = 0700, GROUP_DIR = 0750 };
 
 static enum err_code write_text(const char *path, const char *content, struct err *err)
 {
@@ -33,12 +34,7 @@ enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_
                                 struct err *err)
 {
     enum err_code code = dir_make(paths->state_dir, PRIVATE_DIR, err);
-    if (code != ERR_OK || files->pgpass == NULL)
-        return code;
-    char directory[LIMIT_PATH]; /* may be under /run */
-    (void)text_copy(directory, sizeof(directory), paths->pgpass);
-    (void)dir_make_all(dirname(directory), PUBLIC_DIR, NULL);
-    return file_replace(paths->pgpass, files->pgpass, strlen(files->pgpass), PRIVATE_FILE, err);
+    return code != ERR_OK || files->pgpass == NULL ? code : pgpass_write(paths, files->pgpass, err);
 }
 
 /* As Patroni does, renames the original postgresql.conf to postgresql.base.conf, which ours
@@ -125,13 +121,15 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
 {
     char path[LIMIT_PATH];
     const char *directory = write->paths->conf_dir;
+    bool standby = write->signal == CONF_SIGNAL_STANDBY || write->signal == CONF_SIGNAL_HELD;
     enum err_code code = preserve_base_file(write->paths, err);
+    if (code == ERR_OK && standby)
+        code = held_subscriptions_release(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);
     if (code == ERR_OK)
-        code = write->signal == CONF_SIGNAL_STANDBY || write->signal == CONF_SIGNAL_HELD
-                   ? bootstrap_trust_end(write->paths, err)
-                   : bootstrap_trust_apply(write->paths, err);
+        code = standby ? bootstrap_trust_end(write->paths, err)
+                       : bootstrap_trust_apply(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
@@ -186,20 +184,10 @@ static bool file_differs(const char *path, const char *content)
            (file_read(path, &text, NULL) != ERR_OK || strcmp(text_str(&text), content) != 0);
 }
 
-bool conf_check_pgpass(const struct pg_paths *paths)
-{
-    struct stat st;
-    if (stat(paths->pgpass, &st) != 0)
-        return errno != ENOENT;
-    if ((st.st_mode & 0777) != PRIVATE_FILE)
-        (void)chmod(paths->pgpass, PRIVATE_FILE);
-    return true;
-}
-
 bool conf_auxiliary_files_differ(const struct pg_paths *paths, const struct conf_files *files)
 {
     char path[LIMIT_PATH];
-    return file_differs(paths->pgpass, files->pgpass) ||
+    return (files->pgpass != NULL && pgpass_differs(paths, files->pgpass)) ||
            file_differs(path_join(path, paths->conf_dir, "pg_hba.conf"), files->hba) ||
            file_differs(path_join(path, paths->conf_dir, "pg_ident.conf"), files->ident) ||
            file_differs(path_join(path, paths->data, DATADIR_DYNAMIC), files->dynamic_config);

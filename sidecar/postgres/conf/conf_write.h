@@ -40,9 +40,6 @@ enum err_code conf_write(const struct conf_write *write, struct err *err);
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err);
 
-/* Restores the mode without which libpq ignores the password file. False if the file is missing. */
-bool conf_check_pgpass(const struct pg_paths *paths);
-
 /* True if the password file, pg_hba.conf, pg_ident.conf or patroni.dynamic.json differs on disk or
  * is unreadable. */
 bool conf_auxiliary_files_differ(const struct pg_paths *paths, const struct conf_files *files);

@@ -11,6 +11,7 @@
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/conf/upstream_address.h"
 #include "sidecar/postgres/listen_name.h"
 
@@ -187,7 +188,7 @@ static void compare_files(void *arg)
 {
     struct compare_job *job = arg;
     job->survey = conf_survey_new(&job->paths, &job->files, CONF_RUNNING);
-    job->differs = !conf_check_pgpass(&job->paths) || job->survey->differs;
+    job->differs = !pgpass_check(&job->paths, job->files.pgpass) || job->survey->differs;
     if (job->users_only)
         return;
     job->differs |= conf_auxiliary_files_differ(&job->paths, &job->files);

@@ -14,6 +14,7 @@
 #include "sidecar/core/health/login_fault.h"
 #include "sidecar/postgres/access/damage_file.h"
 #include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/staging.h"
@@ -414,9 +415,8 @@ static void run_command(struct pg_op *op, const struct method *method)
     source.hostaddr = ""; /* a script may expect a single host */
     if (op->host[0] != '\0')
         op_conninfo(op, source, &conninfo);
-    auto_text struct text passfile =
-        text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
-    const char *const env[] = { text_str(&passfile), NULL };
+    auto_free char *passfile = pgpass_variable(&op->server->paths, source.login);
+    const char *const env[] = { passfile, NULL };
     arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
                         method->name);
     if (!method->no_params) {

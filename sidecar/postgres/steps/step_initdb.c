@@ -13,6 +13,7 @@
 #include "settings/password.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/steps/step_import.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -34,7 +35,7 @@ struct complete_job {
     char *hba;      /* lines for pg_hba.conf */
     char *recovery; /* recovery settings */
     char *trust;    /* see bootstrap_trust_line */
-    bool keep_recovery_conf, restored;
+    bool keep_recovery_conf, restored, by_command;
 };
 
 static void drop_complete_job(void *arg)
@@ -112,6 +113,11 @@ static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, 
     if (code == ERR_OK) /* a restored database does not need post_bootstrap */
         code = job->restored ? file_remove(paths->post_bootstrap, err)
                              : file_replace(paths->post_bootstrap, "", 0, 0600, err);
+    if (code == ERR_OK && job->by_command) /* the hold is a line in this file */
+        code = append_lines(data, "postgresql.auto.conf", "", err);
+    if (code == ERR_OK)
+        code = job->by_command ? held_subscriptions_begin(paths, err)
+                               : held_subscriptions_release(paths, err);
     if (code == ERR_OK)
         code = bootstrap_trust_begin(paths, job->trust, err);
     return code == ERR_OK ? populate_finish_bootstrap(paths, err) : code;
@@ -143,11 +149,6 @@ static bool is_custom_method(const struct config_bootstrap *bootstrap)
            !import_is_bootstrap_method(bootstrap);
 }
 
-static bool runs_command(const struct config_bootstrap *bootstrap)
-{
-    return is_custom_method(bootstrap) && !restore_is_bootstrap_method(bootstrap);
-}
-
 static char *recovery_settings(const json_t *wanted)
 {
     const char *name;
@@ -171,7 +172,8 @@ static void finish_bootstrap(struct pg_op *op)
     const struct config *config = op->server->config;
     const json_t *section = method_for_bootstrap(config).section;
     job->keep_recovery_conf = method_flag(section, "keep_existing_recovery_conf");
-    if (runs_command(&config->bootstrap))
+    job->by_command = method_bootstraps_by_command(config);
+    if (job->by_command)
         job->trust = bootstrap_trust_line(&op->server->paths, &config->postgresql.superuser);
     job->restored = restore_is_bootstrap_method(&op->server->config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
@@ -342,7 +344,8 @@ static void begin_bootstrap(struct pg_op *op)
     op_set_activity(op, MEMBER_INITDB);
     conf_generate(op->conf, &job->files);
     job->password = mem_strdup(password);
-    job->by = runs_command(&op->server->config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
+    job->by =
+        method_bootstraps_by_command(op->server->config) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
     op_work_with_job(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
 }
 

@@ -6,7 +6,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "postgres/session_settings.h"
+#include "postgres/warnings.h"
+#include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/steps/options.h"
@@ -14,7 +17,8 @@
 #include "sidecar/postgres/steps/step_list.h"
 
 struct role_creation {
-    bool trusted; /* pg_hba.conf has the temporary line of bootstrap_trust.h */
+    bool trusted;             /* pg_hba.conf has the temporary line of bootstrap_trust.h */
+    bool holds_subscriptions; /* see held_subscriptions.h */
 };
 
 /* Appends the SQL that creates a role. It has only the SCRAM verifier, never the password. */
@@ -34,10 +38,16 @@ static void reload_hba(struct pg_op *op, enum err_code code, const struct err *e
         op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, op_finish_query);
 }
 
+static enum err_code end_bootstrap_markers(const struct pg_paths *paths, struct err *err)
+{
+    enum err_code code = bootstrap_trust_end(paths, err);
+    return code == ERR_OK ? held_subscriptions_release(paths, err) : code;
+}
+
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
 {
     if (!op_fail_if_error(op, answer->code, answer->err))
-        op_work(op, bootstrap_trust_end, reload_hba);
+        op_work(op, end_bootstrap_markers, reload_hba);
 }
 
 /* Creates the roles. Runs once connected, so that verifiers use the server's SCRAM iterations. */
@@ -46,30 +56,34 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
     if (op_fail_if_error(op, answer->code, answer->err))
         return;
     const struct config_postgresql *pg = &op->server->config->postgresql;
-    bool trusted = op_state(op, struct role_creation)->trusted;
+    const struct role_creation *due = op_state(op, struct role_creation);
     auto_text struct text sql = text_new(1 << 14);
     passwords_forget(op->passwords);
     add_role(op, &sql, &pg->replication);
     if (!text_equal(pg->rewind.username, pg->replication.username))
         add_role(op, &sql, &pg->rewind);
-    if (trusted && pg->superuser.password != NULL)
+    if (due->trusted && pg->superuser.password != NULL)
         (void)role_password_add_sql(&sql, op->admin, pg->superuser.username, pg->superuser.password,
                                     NULL);
+    if (due->holds_subscriptions)
+        warnings_disable_subscriptions_sql(&sql, WARNINGS_COPIED_SUBSCRIPTION);
     text_add(&sql, "RESET track_activities");
-    op_query(op, text_str(&sql), SESSION_ANY, trusted ? after_password_set : op_finish_query);
+    op_query(op, text_str(&sql), SESSION_ANY,
+             due->trusted || due->holds_subscriptions ? after_password_set : op_finish_query);
 }
 
-static enum err_code check_trust_line(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code read_markers(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    bool *trusted = arg;
+    struct role_creation *due = arg;
     (void)err;
-    *trusted = bootstrap_trust_is_on(paths);
+    due->trusted = bootstrap_trust_is_on(paths);
+    due->holds_subscriptions = held_subscriptions_exist(paths);
     return ERR_OK;
 }
 
 static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    op_state(op, struct role_creation)->trusted = *(bool *)op->job;
+    *op_state(op, struct role_creation) = *(struct role_creation *)op->job;
     if (!op_fail_if_error(op, code, err))
         op_query(op, "SET track_activities = off", SESSION_ANY,
                  create_roles); /* see SESSION_SECRET */
@@ -77,7 +91,7 @@ static void connect_for_roles(struct pg_op *op, enum err_code code, const struct
 
 void pg_create_roles(struct pg_op *op)
 {
-    op_work_with_job(op, mem_struct(bool), free, check_trust_line, connect_for_roles);
+    op_work_with_job(op, mem_struct(struct role_creation), free, read_markers, connect_for_roles);
 }
 
 /* STEP_POST_BOOTSTRAP. A marker file records that the command is due. It is therefore repeated only
@@ -148,9 +162,8 @@ static void run_command(struct pg_op *op)
         .version = pg_server_version(op->server),
     };
     conf_conninfo(&op->server->paths, &target, &conninfo);
-    auto_text struct text passfile =
-        text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
-    env[0] = text_str(&passfile);
+    auto_free char *passfile = pgpass_variable(&op->server->paths, target.login);
+    env[0] = passfile;
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
     op_run_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);

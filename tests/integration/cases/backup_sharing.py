@@ -67,3 +67,20 @@ def deleted_wal(context):
     wait_no_alarms(old, new)
     assert not any("backup-not-shared" in node.logs() for node in (old, new))
     context.settle()
+
+
+@case("backup-discarded-wal")
+def discarded_wal(context):
+    """archive-push-queue-max discards WAL, and reports success. An alarm lasts until its remedy is followed."""
+    context.make(shared=True)
+    primary, _ = begin(context, VOLUME)
+    backup.wait_backups(primary, ["full"])
+    backup.configure(primary, {**VOLUME, "archive-push-queue-max": "1MB"})
+    write_segments(primary, 2)
+    wait_for("the alarm", lambda: "archive-gap" in primary.alarms(), 100, 1)
+    wait_alarm(primary, "archive-gap", "archive-push-queue-max")
+    backup.configure(primary, VOLUME)
+    primary.ctl("backup", timeout=180)
+    wait_for("the alarm's end", lambda: "archive-gap" not in primary.alarms(), 30, 0.5)
+    assert backup.report(primary)["gap"]["until"]
+    context.settle()

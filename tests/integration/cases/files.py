@@ -3,7 +3,7 @@
 import time
 
 from lab import backup
-from lab.cluster import DATA, wait_for
+from lab.cluster import DATA, PASSWORDS, wait_for
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority
 from scenarios.members import roles
@@ -39,6 +39,35 @@ def files_survive_rewind(context):
     pgpass = f"{DATA}/pg/pgvigil/pgpass"
     primary.exec("chmod", "660", pgpass)
     wait_for("the password file's mode", lambda: primary.exec("find", pgpass, "-perm", "600"), 30, 0.5)
+    context.settle()
+
+
+@case("files-own-pgpass")
+def own_pgpass(context):
+    """Without configured passwords, the user's ~/.pgpass serves every login. It keeps its lines also with them."""
+    home_file = "/var/lib/postgresql/.pgpass"
+    lines = "# mine\n" + "".join(f"*:*:*:{user}:{password}\n" for user, password in PASSWORDS.items())
+    cluster = context.up()
+    context.load(pause=0.02)
+    for node in reversed(roles(cluster)):
+        node.exec("sh", "-ec", f"umask 077; cat >{home_file}", stdin=lines)
+        config = cluster.config_of(node)
+        config["postgresql"]["pgpass"] = home_file
+        node.stop()
+        node.configure(config)
+        node.start()
+        cluster.wait_healthy()
+        content = node.exec("cat", home_file)
+        assert content.endswith(lines.strip()) and content.count(PASSWORDS["replicator"]) == 2, content
+        for login in config["postgresql"]["authentication"].values():
+            del login["password"]
+        node.stop()
+        node.configure(config)
+        node.start()
+        cluster.wait_healthy()
+    fail_over_and_rewind(context, cluster.wait_leader())
+    for node in cluster.data:
+        assert node.exec("cat", home_file) == lines.strip()
     context.settle()
 
 

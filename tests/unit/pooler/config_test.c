@@ -148,6 +148,22 @@ START_TEST(one_agent_per_run_dir)
 }
 END_TEST
 
+static const char *const own_files[] = { "pgbouncer.ini", "users.txt", "pg_hba.conf" };
+
+START_TEST(a_run_dir_with_the_users_files_is_refused)
+{
+    auto_close int fd = -1;
+    auto_text struct text users = text_newf(LIMIT_NAME, "; the user's own\n");
+    ck_assert_int_eq(load(VALID "pgbouncer: {hba: [host all all all md5]}"), ERR_OK);
+    ck_assert_int_eq(files_write(config, &target, &(struct adapted){ 0 }, ours, &err), ERR_OK);
+    ck_assert_int_eq(files_lock_run_dir(config, &fd, &err), ERR_OK);
+    close(take_fd(&fd));
+    ck_assert_int_eq(file_replace_in_directory(config->run_dir, own_files[_i], &users, &err),
+                     ERR_OK);
+    ck_assert_int_eq(files_lock_run_dir(config, &fd, &err), ERR_REFUSED);
+}
+END_TEST
+
 #define TRACKED "track_extra_parameters = IntervalStyle"
 static const struct {
     bool enabled;
@@ -224,6 +240,7 @@ int main(void)
     tcase_add_loop_test(tests, clients_need_tls_with_the_cluster_unless_the_user_decides, 0,
                         sizeof(client_tls) / sizeof(client_tls[0]));
     tcase_add_test(tests, one_agent_per_run_dir);
+    tcase_add_loop_test(tests, a_run_dir_with_the_users_files_is_refused, 0, 3);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
