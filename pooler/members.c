@@ -237,6 +237,16 @@ static bool answers_for_another(const struct link *link, const struct pooler_ans
     return false;
 }
 
+static const char *failure_hint(const struct link *link, const struct http_result *result)
+{
+    if (result->unverified)
+        return "; set rest.cacert to the cluster's CA";
+    if (link->configured && link->members->https && !text_starts_with(link->url, "https:"))
+        return "; HTTPS is used because of rest.cacert or an https URL, so the member must serve it "
+               "(pgvigil.tls.restapi)";
+    return "";
+}
+
 /* Parses a poll response, and rejects one from a member that has taken over the address. Even with
  * the same scope, another cluster's member does not know the password and has another URL. */
 static enum err_code parse_poll_response(const struct link *link, const struct http_result *result,
@@ -248,8 +258,7 @@ static enum err_code parse_poll_response(const struct link *link, const struct h
         return err_set(err, ERR_CONFLICT, "%s, but this pooler's scope is \"%s\"", result->error,
                        scope);
     if (result->code != ERR_OK)
-        return err_set(err, result->code, "%s%s", result->error,
-                       result->unverified ? "; set rest.cacert to the cluster's CA" : "");
+        return err_set(err, result->code, "%s%s", result->error, failure_hint(link, result));
     if (result->status == 403 && !link->members->https)
         return err_set(err, ERR_REFUSED, "it requires HTTPS; " USE_HTTPS);
     if (json_parse(result->body, result->body_len, "response", &json, NULL) != ERR_OK ||

@@ -23,13 +23,13 @@ commonLabels: {}
 # --- Cluster ---
 
 # What a commit waits for.
-# `on`, or not set: a standby has flushed it, which costs one round trip. Without a standby, the primary continues alone and
+# `on`: a standby has flushed it, which costs one round trip. Without a standby, the primary continues alone and
 # reports it.
 # [`strict`](docs/replication/standbys.md#strict-synchronous-mode): without a standby, commits block; consider
 # `replicas: 3`.
 # [`quorum`](docs/replication/standbys.md): any one of the standbys has flushed it, so a slow or lost one delays no
 # commit. It is for three or more `replicas`, and a failover needs all other standbys.
-# `off`: the primary has flushed it. That is fastest, but a failover can lose recent commits.
+# `off`: the primary has flushed it. That is fastest, but a failover can lose recent commits. Not set: `on`.
 synchronousMode: null
 # Number of data pods, 2 to 9: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2

@@ -31,8 +31,9 @@ void refusal_after_cycle(struct sim *sim, int i, const struct machine_event *obs
     if (!node->machine.decision.race_blocked)
         return;
     /* These only space the attempts: the twin would run the script, or the command, before S4. */
- bool retries = view_pre_promote_failed(&node->view) || (node->view.pg.standby.archive_fatal && archive_is_read_by(sim, i));
- if (!retries && rng_chance(&sim->rng, TWIN_PERMILLE))
+    bool retries = view_pre_promote_failed(&node->view) ||
+                   (node->view.pg.standby.archive_fatal && archive_is_read_by(sim, i));
+    if (!retries && rng_chance(&sim->rng, TWIN_PERMILLE))
         ask_twin(sim, i, observed);
     if (sim->healed_us == 0 && !sim->quiet && rng_chance(&sim->rng, RESTART_PERMILLE)) {
         sim->counters.situation[SITUATION_RESTARTED_IN_REFUSAL]++;

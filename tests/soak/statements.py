@@ -20,6 +20,7 @@ SCHEMA = ";".join([
     *(TABLE.format(t=t) for t in range(TABLES)),
     "create sequence numbers",
     "create table switched as select generate_series(1, 100) n",
+    "comment on table switched is 'pgvigil: disposable'",
     "create materialized view totals as select n, count(*) from mixed0 group by n",
     "create unique index on totals(n)",
     "select lo_create(1)"])

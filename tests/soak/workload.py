@@ -29,6 +29,7 @@ SCHEMA = f"""
     create publication ledger for table ledger;
     create table unreplicated(id bigint);
     create unlogged table cache(id bigint primary key);
+    comment on table cache is 'pgvigil: disposable';
     create table steps(id bigint, step int);
     create table dumped as select generate_series(1, 5) id;
     create table rewritten(n int primary key);

@@ -170,9 +170,10 @@ bool basis_rests_on_request(const struct view *view)
 {
     const struct race *race = &view->dcs.holder.race;
     bool vouched = race->basis == BASIS_SYNC || race->basis == BASIS_HANDOVER;
-    bool was_standby_leader = !cluster_kind(view)->leader_is_primary || view->memory.promotion.cleared_for != 0;
- return basis_is_stored(view) && race_is_current(view) && !was_standby_leader && race->request != 0 &&
-           (!vouched || replay_blocks_promotion(view));
+    bool was_standby_leader =
+        !cluster_kind(view)->leader_is_primary || view->memory.promotion.cleared_for != 0;
+    return basis_is_stored(view) && race_is_current(view) && !was_standby_leader &&
+           race->request != 0 && (!vouched || replay_blocks_promotion(view));
 }
 
 bool basis_request_is_withdrawn(const struct view *view)

@@ -150,7 +150,7 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
 {
     const struct failover_request *request = &view->dcs.failover;
     if (!may_hand_over(view) || !view_failover_due(view) || takeover_accepts_loss(view))
- return false;
+        return false;
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL && any_candidate_is_still_connecting(view))

@@ -26,10 +26,10 @@ def restore_a_subscriber(context, method, section):
     cluster.start()
     publisher = start_publisher(context)
     primary = cluster.wait_healthy()
+    primary.exec("tee", "-a", f"{PGDATA}/postgresql.auto.conf", stdin="max_logical_replication_workers = 3\n")
     backup.start(*cluster.data)
     backup.wait_backups(primary, ["full"])
     primary.sql("create table feed (n int)")
-    primary.sql("alter system set max_logical_replication_workers = 3")
     primary.sql("create subscription news connection %s publication feed with (copy_data = false)",
                 f"host={publisher.ip} user=postgres password={PASSWORDS['postgres']}", timeout=60)
     publisher.sql("insert into feed values (1)")

@@ -125,10 +125,10 @@ START_TEST(a_standby_leader_keeps_the_consent_only_for_a_pending_promotion)
     struct decision decision = { .action = ACT_WAIT };
     ck_assert(rule_failover_request_done(&view, &decision) == (_i != 1));
     view.dcs.failover.exists = _i == 1;
- view.policy.standby_cluster = view.policy.promoting = false;
- view.memory.promotion.cleared_for = view.lease.create_revision;
- damage();
- ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_RESERVE_TIMELINE),
+    view.policy.standby_cluster = view.policy.promoting = false;
+    view.memory.promotion.cleared_for = view.lease.create_revision;
+    damage();
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_RESERVE_TIMELINE),
                      _i == 1 ? GATE_OPEN : GATE_CLOSED);
 }
 END_TEST

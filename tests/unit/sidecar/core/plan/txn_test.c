@@ -253,11 +253,11 @@ START_TEST(a_handover_without_a_clean_stop_names_no_successor)
     (void)text_copy(step.name, sizeof(step.name), "b");
     step.needs_clean_stop = true;
     view.pg.down.clean_stop = _i == 1;
- struct peer *b = view_edit_peer(&view, "b");
- b->answered = true;
- b->timeline = view.pg.timeline;
- b->position = view.pg.position + 120;
- SENDS(STEP_RELEASE_KEY,
+    struct peer *b = view_edit_peer(&view, "b");
+    b->answered = true;
+    b->timeline = view.pg.timeline;
+    b->position = view.pg.position + 120;
+    SENDS(STEP_RELEASE_KEY,
           _i == 1 ? LEADING "-> -leader holder failover" : LEADING "-> -leader holder");
 }
 END_TEST
