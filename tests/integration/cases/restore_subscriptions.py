@@ -2,6 +2,7 @@
 from lab import backup
 from lab.cluster import PASSWORDS, wait_for
 from lab.source import Source
+from scenarios.archive import hold_shared_volume
 from scenarios.backups import VOLUME
 from scenarios.in_place import findings
 from scenarios.restore import PGDATA, SOURCE_CONFIG, archive_all, lose_everything
@@ -26,6 +27,7 @@ def restore_a_subscriber(context, method, section):
     cluster.start()
     publisher = start_publisher(context)
     primary = cluster.wait_healthy()
+    context.load(lanes=1, pause=0.05)
     primary.exec("tee", "-a", f"{PGDATA}/postgresql.auto.conf", stdin="max_logical_replication_workers = 3\n")
     backup.start(*cluster.data)
     backup.wait_backups(primary, ["full"])
@@ -34,7 +36,9 @@ def restore_a_subscriber(context, method, section):
                 f"host={publisher.ip} user=postgres password={PASSWORDS['postgres']}", timeout=60)
     publisher.sql("insert into feed values (1)")
     wait_for("the subscribed row", lambda: primary.sql("table feed"), 30, 0.3)
+    context.writer.stop()
     archive_all(primary)
+    hold_shared_volume(cluster)
     lose_everything(context)
     wait_for("a free slot", lambda: publisher.sql("select from pg_replication_slots where not active"), 90, 0.3)
     publisher.sql("insert into feed values (2)")
@@ -58,7 +62,7 @@ def restore_a_subscriber(context, method, section):
     assert "restart-required" not in findings(primary)
     primary.sql("alter subscription news enable")
     wait_for("the next row", lambda: len(primary.sql("table feed")) == 2, 30, 0.3)
-    context.load()
+    context.load(table="load_after", lanes=1, pause=0.05)
     context.settle()
 
 
