@@ -2,9 +2,9 @@
 import json
 
 import pytest
-from rendering import chart_copy, mock_lookup, one, render, settings
 
 from lab.docker import CommandFailed
+from rendering import chart_copy, mock_lookup, one, render, settings
 
 SLOT = {"type": "logical", "database": "app", "plugin": "pgoutput"}
 ANY = "host all all all scram-sha-256"
@@ -13,7 +13,8 @@ GUARDED = (
     ({"backup": {"enabled": True, "volume": {"size": "1Gi"}}}, "--set backup.enabled=false"),
     *(({"synchronousMode": mode}, "--set synchronousMode=on") for mode in ("strict", "quorum", "off")),
     ({"settings": {"synchronous_mode_strict": True}}, "--set synchronousMode=on"),
-    *(({"settings": {"slots": {"cdc": slot}}}, "--set-json 'settings.slots={}'") for slot in (SLOT, {"type": "physical"})),
+    *(({"settings": {"slots": {"cdc": slot}}}, "--set-json 'settings.slots={}'")
+      for slot in (SLOT, {"type": "physical"})),
     *(({"postgresql": {"hba": lines}}, "--set-json 'postgresql.hba=[]'") for lines in (
         ["host app app 10.0.0.0/8 scram-sha-256"], ["hostssl all all all scram-sha-256"],
         ["host all postgres all reject", ANY])),
@@ -44,8 +45,9 @@ def test_an_omission_is_refused_until_it_is_confirmed(release, values, confirmat
 
 
 STANDBY = {"enabled": False, "host": "far", "auth": {"secret": "far", "username": "far"}, "tls": {"sslmode": "prefer"}}
-HARMLESS = ({}, {"synchronousMode": "on", "backup": {"enabled": False}, "postgresql": {"hba": []}, "settings": {"slots": {}}},
-            {"pooler": {"enabled": True, "mode": "session"}, "monitoring": {"postgres": True}},
+STATED = {"synchronousMode": "on", "backup": {"enabled": False}, "postgresql": {"hba": []}, "settings": {"slots": {}},
+          "networkPolicy": {"clients": []}}
+HARMLESS = ({}, STATED, {"pooler": {"enabled": True, "mode": "session"}, "monitoring": {"postgres": True}},
             {"tls": {"mode": "off"}}, {"tls": {"mode": "make"}}, {"standbyCluster": {**STANDBY, "enabled": True}},
             {"networkPolicy": {"ingress": [{"ports": [{"port": 5432}], "from": [{"podSelector": {}}]}]}})
 
@@ -58,6 +60,5 @@ def test_other_changes_pass(release, values):
 
 
 def test_an_omitted_value_has_its_default(release):
-    stated = HARMLESS[1] | {"networkPolicy": {"clients": []}}
     assert settings(render(release, {}))["synchronous_mode"] is True
-    assert settings(render(release, {})) == settings(render(release, stated))
+    assert settings(render(release, {})) == settings(render(release, STATED))

@@ -55,8 +55,8 @@ def restore_a_subscriber(context, method, section):
     backup.enable(cluster, {"repo1-path": "/shared/copy"})
     cluster.start()
     primary = cluster.wait_healthy(180)
-    assert primary.sql("select subenabled, current_setting('max_logical_replication_workers') from pg_subscription") == [
-        (False, "3")]
+    assert primary.sql("select subenabled from pg_subscription") == [(False,)]
+    assert primary.sql("show max_logical_replication_workers") == [("3",)]
     assert primary.sql("table feed") == [(1,)] and publisher.sql(slot) == before
     wait_for("the warning", lambda: "subscription news in database postgres" in primary.ctl("doctor", ok=None), 60, 1)
     assert "restart-required" not in findings(primary)
