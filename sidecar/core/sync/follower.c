@@ -68,12 +68,27 @@ void followers_update(struct follower followers[LIMIT_MEMBERS], const struct pg_
             follower_update(&followers[i], primary, at);
 }
 
+/* Puts the member's follower at `place`. The list of peers shifts when a member comes or goes. */
+static void move_follower(struct follower followers[LIMIT_MEMBERS], size_t place, const char *name)
+{
+    for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
+        if (strcmp(followers[i].name, name) != 0)
+            continue;
+        const struct follower other = followers[place];
+        followers[place] = followers[i];
+        followers[i] = other;
+        return;
+    }
+}
+
 /* Time during which the primary itself did not answer the probe is not counted against its
  * standbys. */
 void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
                          struct mono at, struct view *view)
 {
     size_t n = view->pg.state == PG_UP && !view->pg.in_recovery ? view->dcs.n_peers : 0;
+    for (size_t i = 0; i < n; i++)
+        move_follower(followers, i, view->dcs.peers[i].member.name);
     for (size_t i = n; i < LIMIT_MEMBERS; i++)
         followers[i].name[0] = '\0';
     for (size_t i = 0; i < n; i++) {

@@ -307,10 +307,11 @@ bool sync_is_last_resort(const struct view *view, const struct peer *peer)
     return peer->member.state == MEMBER_STARTING && view->policy.sync_strict;
 }
 
+/* Any client can have the member's name and slot, so its key must say that it streams (S11). */
 bool sync_may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    bool usable = peer->member.state == MEMBER_RUNNING ||
+    bool usable = (peer->member.state == MEMBER_RUNNING && peer->member.streaming) ||
                   (sync_is_last_resort(view, peer) && !peer->member.unproven);
     if (!peer->has_key || !usable || peer->member.tags.nosync ||
         peer->unanswered_probes >= SYNC_PROBES)

@@ -200,6 +200,8 @@ struct walsender *view_add_walsender(struct view *view, const char *name)
                                   .sync_priority = 1,
                                   .flush = VIEW_LSN };
     put(sender->name, name);
+    if (view_peer(view, name) != NULL)
+        view_edit_peer(view, name)->member.streaming = true;
     return sender;
 }
 

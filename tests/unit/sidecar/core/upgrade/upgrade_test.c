@@ -189,7 +189,7 @@ START_TEST(the_record_shows_what_remains)
     view.upgrade.files.stage = STAGE_SPENT;
     other()->upgrade.unfinished = true;
     decides("upgrade-due", ACT_RECORD_UPGRADE, "cloning b");
-    other()->upgrade.unfinished = false;
+    other()->upgrade.unfinished = other()->streaming = false;
     decides("upgrade-due", ACT_RECORD_UPGRADE, "waiting for a standby");
     other()->streaming = true;
     decides("upgrade-due", ACT_RECORD_UPGRADE, "statistics");
