@@ -124,10 +124,11 @@ bool fault_disk_set_back(struct sim *sim, struct fault *fault)
     return true;
 }
 
+/* After a restore, such a directory could be the one that the restore keeps, and reinit is refused (T3). */
 bool fault_disk_bad(struct sim *sim, struct fault *fault)
 {
     struct pg *pg = &sim->pg[fault->target];
-    if (!node_goes(sim, fault->target))
+    if (sim->restored_branch != 0 || !node_goes(sim, fault->target))
         return false;
     if (rng_chance(&sim->rng, 500)) {
         pg->dir = DATA_DIR_BROKEN;
