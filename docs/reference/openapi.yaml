@@ -657,6 +657,9 @@ components:
           description: >-
             The [estimated time](../runbook.md#pgvigilslowfailover) that a promotion would spend on replay; absent if
             short or unknown
+        awaits_wal:
+          type: boolean
+          description: "`true` if the received WAL ends inside a record, and every record before that is replayed"
         warming_error:
           type: string
           description: Why [`standby_warm_size`](../replication/standbys.md#warm-standby) has no effect

@@ -217,6 +217,15 @@ static void add_leadership_fields(json_t *object, const struct api_state *state,
         json_object_set_new(object, "leader_key", json_integer(leading.create_revision));
 }
 
+/* Only if the positions do not show it, because the received WAL ends inside a record. */
+static void add_replay_end(json_t *object, const struct view *view)
+{
+    const struct pg_standby_view *standby = &view->pg.standby;
+    if (view->pg.state == PG_UP && standby->replay_wait == REPLAY_AWAITS_WAL &&
+        standby->replayed < view->pg.position)
+        json_object_set_new(object, "awaits_wal", json_true());
+}
+
 static void add_failover_vote(json_t *object, const struct view *view)
 {
     struct vote vote = vote_own_final_position(view);
@@ -271,6 +280,7 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
         if (state->view->pg.standby.replay_ms > 0)
             json_object_set_new(object, "replay_ms",
                                 json_integer(state->view->pg.standby.replay_ms));
+        add_replay_end(object, state->view);
         add_failover_vote(object, state->view);
     }
     return object;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/basis.h"
 #include "sidecar/core/election/candidate.h"
@@ -96,8 +97,7 @@ static void update_memory(struct machine *machine)
     catch_up_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
-    await_replay_update_memory(view, run_current_action(&machine->run),
-                               run_current_step(&machine->run));
+    await_replay_update_memory(view, &machine->run);
     upgrade_update_memory(view, run_current_action(&machine->run));
     if (view_is_halted(view))
         view->memory.halted_at = view->now;
@@ -309,9 +309,23 @@ static bool has_yet_to_catch_up(const struct run *run)
     return false;
 }
 
+static bool awaits_replay(const struct run *run)
+{
+    return run->running && run_current_step(run)->kind == STEP_AWAIT_REPLAY;
+}
+
+/* The first moments of a round show whether it is a short one. */
+static bool is_in_short_round(const struct machine *machine)
+{
+    struct mono began = machine->run.memory.replay_round.began;
+    return awaits_replay(&machine->run) &&
+           !mono_true_for(began, machine->view->now, REPLAY_SHORT_MS);
+}
+
 static bool awaits_position(const struct machine *machine)
 {
-    return is_handing_over(&machine->run) || has_yet_to_catch_up(&machine->run) ||
+    return is_in_short_round(machine) || is_handing_over(&machine->run) ||
+           has_yet_to_catch_up(&machine->run) ||
            (machine->decision.poll_peers && catch_up_awaited_peer(machine->view) != NULL);
 }
 
@@ -342,12 +356,21 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         handle_plan_end(machine, effects);
     if (awaits_position(machine))
         effects->poll_peers_ms = CYCLE_HANDOVER_MS;
-    else if (machine->decision.poll_peers || stall_leader_is_stalled(machine->view) ||
-             catch_up_polls_ahead(machine->view))
+    else if (machine->decision.poll_peers || awaits_replay(run) ||
+             stall_leader_is_stalled(machine->view) || catch_up_polls_ahead(machine->view))
         effects->poll_peers_ms = machine->view->dcs.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
 }
 
 /* --- the next cycle --- */
+
+/* The leader adds this standby to /sync only once its key says that it streams (S11). */
+static bool is_about_to_stream(const struct view *view)
+{
+    const struct pg_standby_view *standby = &view->pg.standby;
+    return view->policy.sync_on && view->pg.state == PG_UP && view_other_leads(view) &&
+           !standby->streaming && !standby->follow_stuck &&
+           text_equal(standby->upstream, view->dcs.leader);
+}
 
 static bool needs_frequent_cycles(const struct machine *machine)
 {
@@ -356,7 +379,7 @@ static bool needs_frequent_cycles(const struct machine *machine)
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
            guard_watch_report_is_pending(&machine->guard) || sync_expects_standby_soon(view) ||
-           short_grant_probe_is_due(view);
+           is_about_to_stream(view) || short_grant_probe_is_due(view);
 }
 
 static void schedule_no_later_than(struct cycle_timing *timing, int64_t due_in_ms)

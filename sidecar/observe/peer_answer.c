@@ -64,6 +64,7 @@ enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answe
     struct peer_answer answer = {
         .in_recovery = json_object_get(xlog, "location") == NULL,
         .streaming = text_equal(json_string_at(json, "replication_state"), "streaming"),
+        .awaits_wal = json_true_at(json_object_get(json, "pgvigil"), "awaits_wal"),
         .timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0,
     };
     code = answer.in_recovery ? get_standby_position(positions, &answer, err)

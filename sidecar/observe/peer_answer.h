@@ -12,6 +12,7 @@ struct peer_answer {
     bool streaming;
     lsn_t position; /* primary: xlog.location; standby: max(received, replayed) */
     lsn_t replayed;
+    bool awaits_wal;
     uint32_t timeline;     /* 0: not reported */
     char name[LIMIT_NAME]; /* of the member that answered; "": not reported */
     struct vote vote;

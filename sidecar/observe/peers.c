@@ -148,6 +148,7 @@ static void fill_peer(const struct query *query, struct mono now, struct peer *p
     peer->streaming = query->answer.streaming;
     peer->position = query->answer.position;
     peer->replayed = query->answer.replayed;
+    peer->awaits_wal = query->answer.awaits_wal;
     peer->vote = query->answer.vote;
     if (peer->timeline.tli != query->answer.timeline) /* else keep the history read from etcd */
         peer->timeline = (struct timeline){ .tli = query->answer.timeline };

@@ -72,6 +72,8 @@ DESCRIBE_ENUM(archive_verdict, [ARCHIVE_UNCHECKED] = "unchecked", [ARCHIVE_HAS_M
 DESCRIBE_ENUM(member_role, [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
               [MEMBER_ROLE_REPLICA] = "replica", [MEMBER_ROLE_PRIMARY] = "primary",
               [MEMBER_ROLE_DEMOTED] = "demoted", [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader");
+DESCRIBE_ENUM(replay_wait_stage, [REPLAY_WAIT_NONE] = "none", [REPLAY_WAIT_RUNNING] = "running",
+              [REPLAY_WAIT_GIVEN_UP] = "given_up", [REPLAY_WAIT_PASSED] = "passed");
 #define BASIS_TEXT(name, text) [BASIS_##name] = (text),
 DESCRIBE_ENUM(race_basis, RACE_BASES(BASIS_TEXT));
 #define PHASE_TEXT(name, text) [UPGRADE_##name] = (text),
@@ -227,10 +229,6 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, moved_back)                                                                        \
     TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
     FIELD(int, newest_major)
-#define REPLAY_TREND_FIELDS(FIELD, TEXT, LIST)                                                     \
-    FIELD(int64_t, lowest_ms)                                                                      \
-    FIELD(lsn_t, lowest_bytes)                                                                     \
-    FIELD(struct mono, fell_at)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \
@@ -349,9 +347,6 @@ DESCRIBE_STRUCT(ADMIN_REQUESTS_FIELDS);
 #undef PARENT
 #define PARENT sync_backoff
 DESCRIBE_STRUCT(SYNC_BACKOFF_FIELDS);
-#undef PARENT
-#define PARENT replay_trend
-DESCRIBE_STRUCT(REPLAY_TREND_FIELDS);
 #undef PARENT
 #define PARENT replay_wait_memory
 DESCRIBE_STRUCT(REPLAY_WAIT_MEMORY_FIELDS);

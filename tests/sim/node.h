@@ -30,7 +30,7 @@ struct poll {
     bool asked, answered, in_recovery;
     bool in_vain; /* a moment ago; asked again */
     int branch;
-    lsn_t position;
+    lsn_t position, replayed;
     struct vote vote;
     int64_t sent_us;
 };

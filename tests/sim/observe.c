@@ -374,6 +374,8 @@ static void fill_dcs(struct sim *sim, int i)
         peer->answered = fresh && poll->answered;
         peer->in_recovery = poll->in_recovery;
         peer->position = poll->position;
+        peer->replayed = poll->replayed;
+        peer->awaits_wal = poll->replayed == poll->position;
         peer->vote = poll->vote;
         put_timeline(sim, &peer->timeline, peer->answered ? poll->branch : -1);
     }
@@ -397,6 +399,7 @@ static void on_peer_answer(struct sim *sim, const struct event *event)
     poll->vote.revision = event->arg[2] >> 1;
     poll->vote.position = poll->vote.revision != 0 ? poll->position : LSN_NONE;
     poll->branch = pg->branch;
+    poll->replayed = pg->in_recovery ? pg_replayed(pg) : LSN_NONE;
     node_wake(sim, event->host);
 }
 

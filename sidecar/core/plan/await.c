@@ -138,7 +138,7 @@ static enum await check_server_stopped(const struct view *view, const struct ste
 static enum await check_successor_has_wal(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_AWAIT_REPLAY)
-        return done_if(!await_replay_is_useful(view, step->name));
+        return done_if(!await_replay_is_due(view));
     if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
     if (!view->guard.tree_alive && !view->pg.down.clean_stop)

@@ -14,6 +14,15 @@ enum await {
     AWAIT_FAILED,
 };
 
+/* One round of STEP_AWAIT_REPLAY. */
+struct replay_round {
+    lsn_t goal;
+    struct mono began;   /* 0: none has */
+    int64_t previous_ms; /* the duration of the round before */
+    lsn_t lowest;        /* the least that was left to replay, first seen at fell_at */
+    struct mono fell_at;
+};
+
 /* State that a running plan passes from one step to the next. */
 struct plan_memory {
     /* The primary's flush LSN, which STEP_READ_FLUSH read after commits were seen to wait (S2). */
@@ -29,8 +38,9 @@ struct plan_memory {
     struct mono upgrade_began;  /* when the pause of an upgrade began */
     uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
     uint32_t reserved_timeline; /* the one that this plan recorded for its promotion; 0: none */
-    bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
-    bool catching_up; /* the source of STEP_CATCH_UP was still ahead when that step began */
+    struct replay_round replay_round;
+    bool wal_appended; /* STEP_FETCH_WAL has added WAL that the standby does not report */
+    bool catching_up;  /* the source of STEP_CATCH_UP was still ahead when that step began */
 };
 
 enum await step_check_condition(const struct view *view, const struct step *step,

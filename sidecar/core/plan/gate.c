@@ -10,6 +10,7 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
+#include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/archive_start.h"
@@ -226,7 +227,7 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return gate_for_giving_up_data(view, step, memory);
     if (plan->action == ACT_RESTART && kind == STEP_START_STANDBY && !step->holds)
         return gate_for_standby_restart(view);
-    if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY)
+    if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY && !await_replay_is_brief(view))
         return (struct gate){ GATE_YIELDS, "the handover is decided again after its wait" };
     if (replaces_running_leader(view, plan, kind))
         return gate_for_replacing_leader(view, plan);

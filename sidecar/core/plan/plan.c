@@ -375,10 +375,10 @@ static void plan_handover(struct plan_builder *plan)
     }
 
     copy_member_name(plan->result->successor, successor);
-    const char *awaited =
-        plan->decision->peer[0] != '\0' ? successor : await_replay_slowest(view, successor);
-    if (await_replay_is_useful(view, awaited))
-        add_step_for_member(plan, STEP_AWAIT_REPLAY, AWAIT_REPLAY_MS, awaited)->optional = true;
+    if (successor[0] != '\0' && await_replay_is_due(view)) {
+        add_optional_step(plan, STEP_READ_FLUSH, FRESH_POSITION_MS);
+        add_step_for_peer(plan, STEP_AWAIT_REPLAY, AWAIT_REPLAY_MS)->optional = true;
+    }
     if (view->pg.state == PG_UP)
         add_checkpoint_before_stop(plan, at_most_stop_timeout(view, CHECKPOINT_MS));
     add_before_stop_script(plan);

@@ -125,12 +125,12 @@
     X(AWAIT_SYNC_NAMES, "await synchronous names") /* waits until a session sees them */           \
     /* checks that a test commit waits for SyncRep and all WAL senders have priority 0 (S2) */     \
     X(VERIFY_COMMIT_WAITS, "verify commits wait")                                                  \
-    X(READ_FLUSH, "read flush position") /* saves the primary's flush LSN for AWAIT_SYNC */        \
+    X(READ_FLUSH, "read flush position") /* saves the primary's flush LSN for the next wait */     \
     /* waits until the named standbys are synchronous and have flushed that position (S2) */       \
     X(AWAIT_SYNC, "await sync")                                                                    \
     /* writes a WAL record, so that the standbys reply and waiting commits are released */         \
     X(WAKE_WAITERS, "wake waiters")                                                                \
-    X(AWAIT_REPLAY, "await replay") /* waits until step.name has little WAL left to replay */      \
+    X(AWAIT_REPLAY, "await replay") /* until step.name ("": each successor) has caught up */       \
     /* waits until step.name ("": any of step.names) has the shutdown checkpoint record */         \
     X(AWAIT_RECEIVED, "await standby")                                                             \
     X(WRITE_CONF, "write configuration") /* rewrites the files that differ */                      \

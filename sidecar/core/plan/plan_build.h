@@ -13,7 +13,8 @@ enum {
     STOP_MS = 20000, /* a fast shutdown with its checkpoint; then all processes are killed */
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
-    UNSENT_WAL_MS = 500, /* clients are waiting for the promotion */
+    UNSENT_WAL_MS = 500,     /* clients are waiting for the promotion */
+    FRESH_POSITION_MS = 250, /* without it, that of the last probe counts */
     SYNC_REMOVAL_MS = 2000,
     /* Limit for reaching the leader. Exceeds the 5 s connection timeout, so that error is
      * reported. */

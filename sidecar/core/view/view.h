@@ -222,12 +222,18 @@ struct catch_up_memory {
     VIEW_MEMBERS(CATCH_UP_MEMORY_FIELDS)
 };
 
+enum replay_wait_stage {
+    REPLAY_WAIT_NONE,
+    REPLAY_WAIT_RUNNING,
+    REPLAY_WAIT_GIVEN_UP, /* replay does not catch up, so a switchover may be refused */
+    REPLAY_WAIT_PASSED,
+};
+
 /* A handover's wait for its successor's replay (core/plan/await_replay.h). */
 #define REPLAY_WAIT_MEMORY_FIELDS(FIELD, TEXT, LIST)                                               \
-    FIELD(struct mono, since)        /* 0: none has begun */                                       \
-    FIELD(int64_t, request_revision) /* of /failover; 0 for a stop */                              \
-    FIELD(bool, refusable)           /* the handover has not gone past the wait */                 \
-    FIELD(struct replay_trend, trend)
+    FIELD(enum replay_wait_stage, stage)                                                           \
+    FIELD(struct mono, since)                                                                      \
+    FIELD(int64_t, request_revision) /* of /failover; 0 for a stop */
 struct replay_wait_memory {
     VIEW_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)
 };

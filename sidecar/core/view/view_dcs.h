@@ -49,6 +49,7 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(bool, streaming)                                                                         \
     FIELD(lsn_t, position) /* max(received, replayed), or the primary's location */                \
     FIELD(lsn_t, replayed)                                                                         \
+    FIELD(bool, awaits_wal) /* its replay has no complete record left */                           \
     /* the timeline ID, and the history entries if they are known */                               \
     FIELD(struct timeline, timeline)                                                               \
     FIELD(struct vote, vote)

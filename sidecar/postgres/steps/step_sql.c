@@ -116,6 +116,7 @@ static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *
         return;
     }
     op->memory->flush = flush;
+    probe_run_now(op->server->probe); /* the next step compares the standbys with it */
     op_done(op);
 }
 

@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import json
+import re
 import threading
 
 import psycopg2
@@ -17,6 +18,7 @@ from . import Skip, case, now, within
 
 READS_PER_S = 100
 PAGES = 12000
+PATIENCE_S = 5
 METRIC = "pgvigil_promotion_replay_seconds"
 
 
@@ -104,6 +106,19 @@ def awaited(context):
     return f"the switchover took {took:.1f} s; " + within("write gap", gap, 1.0)
 
 
+@case("slow-replay-without-estimate")
+def without_estimate(context):
+    """A switchover right after a burst waits for its few hundred kilobytes, for which there is no estimate yet."""
+    cold = ColdStandby(context)
+    cold.add_backlog(10)
+    began = now()
+    assert switch(cold.primary, cold.standby) == 200
+    took, gap = now() - began, cold.gap(began)
+    assert gap < took / 2, (gap, took)
+    finish(context)
+    return f"the switchover took {took:.1f} s; " + within("write gap", gap, 1.0)
+
+
 @case("slow-replay-remedy")
 def remedy(context):
     """While replay falls further behind, a switchover is refused. After the runbook's checkpoint it is quick."""
@@ -170,32 +185,54 @@ def stop_in_grace(context):
     return f"the stop took {took:.1f} s; write gap {gap:.1f} s"
 
 
+def with_steps_in_log(_, config):
+    config["log"] = {**config.get("log", {}), "level": "DEBUG"}
+
+
 @case("replay-not-awaited")
 def not_awaited(context):
-    """No switchover waits in an idle cluster, for a warm standby under load, or for paused or delayed replay."""
-    cluster = context.up()
+    """The wait ends at once for a warm standby, also inside a record, and for paused or delayed replay."""
+    cluster = context.up(edit=with_steps_in_log)
+    waits = []
 
-    def hand_over():
+    def hand_over(name):
         primary, standby = roles(cluster)
         assert standby.metric(METRIC) == 0 and not slow_failovers(primary)
         assert switch(primary, standby) == 200
-        assert not evidence.planned(primary, "await replay")
-        cluster.wait_healthy()
+        steps = re.findall(r"step: read flush position \w+ (?:in|after) (\d+) ms.*?step: await replay \w+ \w+ (\d+) ms",
+                           primary.logs(), re.DOTALL)
+        took = sum(map(int, steps[-1])) / 1000
+        assert took < PATIENCE_S, f"{name}: the wait was given up"
+        waits.append(within(name, took, 0.05))
 
     def write_backlog(name):
         primary, standby = roles(cluster)
         primary.sql(f"create table {name} as select repeat('x', 900) from generate_series(1, 15000)", timeout=60)
         wait_for("the report", lambda: "pgvigil_replay_waits" in cluster.key(f"members/{standby.name}"), 30, 0.2)
 
-    hand_over()
+    hand_over("idle")
+    cluster.wait_healthy()
+    primary, standby = roles(cluster)
+    session = primary.connect()
+    context.more.append(session.close)
+
+    def ends_inside_record():
+        session.cursor().execute("select pg_logical_emit_message(true, 'p', repeat('x', 100000))")
+        return wait_for("the report", lambda: standby.rest("/patroni")[1]["pgvigil"].get("awaits_wal"), 5, 0.1)
+    wait_for("WAL that ends inside a record", ends_inside_record, 60)
+    hand_over("open transaction")
+    cluster.wait_healthy()
     context.load().wait_writes(30)
-    hand_over()
+    hand_over("load")
+    cluster.wait_healthy()
     roles(cluster)[1].sql("select pg_wal_replay_pause()")
     write_backlog("paused")
-    hand_over()
+    hand_over("paused")
+    cluster.wait_healthy()
     set_delay(*roles(cluster), "1h")
     write_backlog("delayed")
-    primary, standby = roles(cluster)
-    assert switch(primary, standby) == 200 and not evidence.planned(primary, "await replay")
+    standby = roles(cluster)[1]
+    hand_over("delayed")
     set_delay(standby, standby, "0")
     context.settle()
+    return "; ".join(waits)

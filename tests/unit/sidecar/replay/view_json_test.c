@@ -127,6 +127,7 @@ static void fill_memory(struct memory *memory)
 {
     memset(memory, 1, sizeof(*memory));
     memory->replay.stall = REPLAY_STALL_NO_WAL;
+    memory->replay_wait.stage = REPLAY_WAIT_PASSED;
     memory->admission = ADMISSION_DELAYED;
     memset(memory->failsafe_ack_to, 0, LIMIT_NAME);
     fill_names(&memory->promotion.later_members);

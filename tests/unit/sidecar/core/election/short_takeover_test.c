@@ -11,8 +11,10 @@
 
 static struct view view;
 
+/* A handover is past its wait for replay. */
 static struct plan planned(void)
 {
+    view.memory.replay_wait.stage = REPLAY_WAIT_PASSED;
     const struct decision decision = decide(&view);
     return plan_for_decision(&view, &decision);
 }

@@ -14,6 +14,9 @@ enum { TICK_MS = 100 };
 static struct view view;
 static struct run run;
 static struct member *successor;
+static struct walsender *sender;
+
+enum { BACKLOG = 300000 }; /* bytes, which a cold standby needs seconds for */
 
 static void set_up(void)
 {
@@ -22,43 +25,61 @@ static void set_up(void)
     run = (struct run){ .running = false };
     successor = &view_edit_peer(&view, "b")->member;
     successor->replay_ms = 9000;
+    sender = view_edit_walsender(&view, "b");
+    successor->replay_lsn = sender->replay = view.pg.position - BACKLOG;
 }
 
-static void update_memory(void)
+static void cycle(void)
 {
-    await_replay_update_memory(&view, run_current_action(&run), run_current_step(&run));
+    struct effects effects = { .cycle_now = false };
+    await_replay_update_memory(&view, &run);
+    run_step_has_no_operation(&run, &effects);
+    run_advance(&run, &view, &effects);
 }
 
-/* Returns true if the handover waits. */
-static bool begin(void)
+static bool waits(void)
+{
+    return run.running && run_current_step(&run)->kind == STEP_AWAIT_REPLAY;
+}
+
+/* Returns true if the handover waits. The primary has flushed `unseen` bytes since its last probe. */
+static bool begin_after(lsn_t unseen)
 {
     struct effects effects = { .cycle_now = false };
     run.running = false;
-    update_memory();
+    await_replay_update_memory(&view, &run);
     const struct decision decision = decide(&view);
     ck_assert_int_eq(decision.action, ACT_HANDOVER);
     run.plan = plan_for_decision(&view, &decision);
     run_begin(&run, &view, &effects);
-    run_step_has_no_operation(&run, &effects);
-    update_memory();
-    return run_current_step(&run)->kind == STEP_AWAIT_REPLAY;
+    if (run_current_step(&run)->kind != STEP_READ_FLUSH)
+        return false;
+    run.memory.flush = view.pg.position + unseen;
+    cycle();
+    cycle();
+    return waits();
 }
 
-/* Returns for how long the wait lasts, while the estimate changes so much in each tick. */
-static int64_t wait_ms(int64_t change_ms, int64_t limit_ms)
+static bool begin(void)
+{
+    return begin_after(0);
+}
+
+/* Returns for how long the wait lasts, while so many bytes are replayed and written in each tick. */
+static int64_t wait_ms(lsn_t replayed, lsn_t written, int64_t limit_ms)
 {
     int64_t ms = 0;
-    for (; run.running && run.at == 0 && ms < limit_ms; ms += TICK_MS) {
-        struct effects effects = { .cycle_now = false };
+    for (; waits() && ms < limit_ms; ms += TICK_MS) {
         view.now.ms += TICK_MS;
         view.lease.held_until.ms += TICK_MS;
         view.guard.deadline.ms += TICK_MS;
         view_edit_peer(&view, "b")->progress_at = view.now;
-        successor->replay_ms += change_ms;
-        update_memory();
-        run_advance(&run, &view, &effects);
+        sender->flush = view.pg.position += written;
+        sender->replay =
+            sender->replay + replayed < sender->flush ? sender->replay + replayed : sender->flush;
+        cycle();
     }
-    update_memory();
+    await_replay_update_memory(&view, &run);
     return ms;
 }
 
@@ -76,25 +97,59 @@ static void stop_with_grace(int64_t stop_in_ms)
     view.guard.stop_by.ms = stop_in_ms != 0 ? view.now.ms + stop_in_ms : 0;
 }
 
-START_TEST(a_switchover_waits_until_replay_has_caught_up)
+START_TEST(a_switchover_waits_for_a_small_backlog_without_an_estimate)
 {
+    successor->replay_ms = 0;
     ck_assert(begin());
     ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
-    ck_assert_int_eq(wait_ms(-TICK_MS / 2, 99000), 18000);
+    ck_assert_int_eq(wait_ms(BACKLOG / 120, 0, 99000), 12000 + TICK_MS);
+    successor->replay_ms = 9000; /* an estimate that is out of date refuses nothing */
     ck_assert(goes_on());
-    successor->replay_ms = 9000; /* the handover has begun */
-    view.now.ms += REPLAY_PATIENCE_MS;
-    struct decision decision = { .action = ACT_WAIT };
-    ck_assert(!await_replay_refuse(&view, &decision));
 }
 END_TEST
 
+START_TEST(a_burst_since_the_last_probe_is_awaited)
+{
+    sender->replay = view.pg.position;
+    ck_assert(begin_after(BACKLOG));
+}
+END_TEST
+
+START_TEST(a_warm_standby_holds_nothing_up)
+{
+    sender->replay = view.pg.position - (lsn_t)_i;
+    ck_assert(begin() == _i);
+    ck_assert_int_eq(wait_ms(BACKLOG, 1000, 99000), _i * TICK_MS);
+    ck_assert(run.running && run_current_step(&run)->kind == STEP_CHECKPOINT);
+}
+END_TEST
+
+START_TEST(rounds_repeat_while_they_shrink)
+{
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(BACKLOG / 32, BACKLOG / 64, 99000),
+                     3200 + 1600 + 800 + 400 + 200 + 100);
+    ck_assert(goes_on());
+}
+END_TEST
+
+START_TEST(a_round_ends_when_no_complete_record_is_left)
+{
+    struct peer *peer = view_edit_peer(&view, "b");
+    peer->answered = peer->awaits_wal = true;
+    peer->replayed = sender->replay;
+    peer->position = view.pg.position - (lsn_t)_i; /* 1: the response is from before that WAL */
+    ck_assert(begin() == _i);
+}
+END_TEST
+
+/* Replay stands (0), creeps (1), or is slower than the clients (2). */
 START_TEST(a_long_replay_refuses_the_switchover)
 {
-    successor->replay_ms = 90000;
+    static const int64_t lasts_ms[] = { REPLAY_PATIENCE_MS, AWAIT_REPLAY_MS, 4000 + 8000 };
     ck_assert(begin());
-    ck_assert_int_eq(wait_ms(_i == 0 ? 1 : -1, 99000),
-                     _i == 0 ? REPLAY_PATIENCE_MS : AWAIT_REPLAY_MS);
+    ck_assert_int_eq(wait_ms(_i == 2 ? BACKLOG / 40 : (lsn_t)_i, _i == 2 ? BACKLOG / 20 : 0, 99000),
+                     lasts_ms[_i]);
     ck_assert(!run.running);
     const struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     SAYS(decision, "--accept-delay");
@@ -109,7 +164,7 @@ START_TEST(a_short_or_accepted_replay_is_not_refused)
     view.dcs.failover.accepts_delay = _i == 1;
     view.policy.stopped = _i == 2;
     ck_assert(begin());
-    ck_assert_int_eq(wait_ms(0, 99000), (_i == 0 ? REPLAY_LONG_MS : 0) + REPLAY_PATIENCE_MS);
+    ck_assert_int_eq(wait_ms(0, 0, 99000), REPLAY_PATIENCE_MS);
     ck_assert(goes_on());
 }
 END_TEST
@@ -119,7 +174,7 @@ START_TEST(a_forced_or_scheduled_switchover_waits_less)
     view.dcs.failover.accepts_delay = _i == 0;
     view.dcs.failover.scheduled = _i == 1;
     ck_assert(begin());
-    ck_assert_int_eq(wait_ms(-1, 99000), REPLAY_FORCED_MS);
+    ck_assert_int_eq(wait_ms(1, 0, 99000), REPLAY_FORCED_MS);
     ck_assert(goes_on() == (_i == 0));
 }
 END_TEST
@@ -130,7 +185,7 @@ START_TEST(a_stop_waits_for_a_sixth_of_its_grace_period)
                          limit_ms[] = { 1700, 5000, 20000, 300 };
     stop_with_grace(stop_in_ms[_i]);
     ck_assert(begin());
-    ck_assert_int_eq(wait_ms(-1, 99000), limit_ms[_i]);
+    ck_assert_int_eq(wait_ms(1, 0, 99000), limit_ms[_i]);
     ck_assert(goes_on());
 }
 END_TEST
@@ -138,10 +193,10 @@ END_TEST
 START_TEST(neither_an_interruption_nor_a_stop_extends_the_wait)
 {
     ck_assert(begin());
-    (void)wait_ms(-1, 1000);
+    (void)wait_ms(1, 0, 1000);
     stop_with_grace(5000);
     ck_assert(begin());
-    ck_assert_int_eq(wait_ms(-1, 99000), 1000);
+    ck_assert_int_eq(wait_ms(1, 0, 99000), 1000);
     ck_assert(goes_on());
 }
 END_TEST
@@ -151,12 +206,12 @@ START_TEST(a_withdrawn_or_replaced_request_ends_the_plan)
     ck_assert(begin());
     view.dcs.failover.exists = _i == 1;
     view.dcs.failover.mod_revision++;
-    ck_assert_int_eq(wait_ms(-1, 99000), TICK_MS);
+    ck_assert_int_eq(wait_ms(1, 0, 99000), TICK_MS);
     ck_assert(!run.running);
 }
 END_TEST
 
-START_TEST(a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait)
+START_TEST(a_failover_a_damaged_primary_and_replay_that_is_held_up_do_not_wait)
 {
     if (_i == 0)
         view_ask_failover(&view, "", "b");
@@ -164,23 +219,8 @@ START_TEST(a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait)
         (void)text_copy(view.pg.damage, sizeof(view.pg.damage), "a file is missing");
     if (_i == 2)
         stop_with_grace(20000);
-    if (_i == 3)
-        successor->replay_ms = 0;
+    successor->replay_waits = _i == 3;
     ck_assert(!begin());
-}
-END_TEST
-
-START_TEST(a_burst_is_awaited_until_it_has_an_estimate)
-{
-    struct walsender *sender = view_edit_walsender(&view, "b");
-    sender->replay = sender->flush - (9 << 20);
-    successor->replay_ms = 0;
-    successor->replay_waits = true;
-    ck_assert(!begin());
-    successor->replay_waits = false;
-    ck_assert(begin());
-    ck_assert_int_eq(wait_ms(0, 99000), 2500);
-    ck_assert(goes_on());
 }
 END_TEST
 
@@ -196,8 +236,9 @@ static void befall(int fault)
 START_TEST(a_fault_during_the_wait_keeps_the_primary_running)
 {
     ck_assert(begin());
+    (void)wait_ms(1, 0, 1000);
     befall(_i);
-    (void)wait_ms(0, 99000);
+    (void)wait_ms(0, 0, 99000);
     ck_assert(!goes_on());
 }
 END_TEST
@@ -205,7 +246,7 @@ END_TEST
 START_TEST(a_fault_during_the_checkpoint_does_too)
 {
     const struct plan_memory memory = { 0 };
-    successor->replay_ms = 0;
+    sender->replay = view.pg.position;
     ck_assert(!begin());
     size_t stop = 0;
     while (run.plan.steps[stop].kind != STEP_STOP_FAST)
@@ -220,7 +261,7 @@ START_TEST(the_synchronous_standby_with_less_replay_is_chosen)
 {
     view_ask_failover(&view, "a", "");
     view_add_peer(&view, "c")->member.receive_lsn = successor->receive_lsn - 1;
-    (void)view_add_walsender(&view, "c");
+    view_add_walsender(&view, "c")->replay = view.pg.position;
     names_add(&view.dcs.sync.standbys, "c");
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
     view_edit_peer(&view, "c")->member.replay_waits = true;
@@ -228,7 +269,7 @@ START_TEST(the_synchronous_standby_with_less_replay_is_chosen)
     view_edit_peer(&view, "c")->member.replay_waits = false;
     stop_with_grace(20000); /* either may win the leader race */
     ck_assert(begin());
-    ck_assert_str_eq(run_current_step(&run)->name, "b");
+    ck_assert_str_eq(run.plan.successor, "c");
     view.dcs.sync = (struct sync_state){ .exists = false };
     successor->streaming = view_edit_peer(&view, "c")->member.streaming = true;
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
@@ -240,15 +281,19 @@ int main(void)
     Suite *suite = suite_create("core/await_replay");
     TCase *tests = tcase_create("await_replay");
     tcase_add_checked_fixture(tests, set_up, NULL);
-    tcase_add_test(tests, a_switchover_waits_until_replay_has_caught_up);
-    tcase_add_loop_test(tests, a_long_replay_refuses_the_switchover, 0, 2);
+    tcase_add_test(tests, a_switchover_waits_for_a_small_backlog_without_an_estimate);
+    tcase_add_test(tests, a_burst_since_the_last_probe_is_awaited);
+    tcase_add_loop_test(tests, a_warm_standby_holds_nothing_up, 0, 2);
+    tcase_add_test(tests, rounds_repeat_while_they_shrink);
+    tcase_add_loop_test(tests, a_round_ends_when_no_complete_record_is_left, 0, 2);
+    tcase_add_loop_test(tests, a_long_replay_refuses_the_switchover, 0, 3);
     tcase_add_loop_test(tests, a_short_or_accepted_replay_is_not_refused, 0, 3);
     tcase_add_loop_test(tests, a_forced_or_scheduled_switchover_waits_less, 0, 2);
     tcase_add_loop_test(tests, a_stop_waits_for_a_sixth_of_its_grace_period, 0, 4);
     tcase_add_test(tests, neither_an_interruption_nor_a_stop_extends_the_wait);
     tcase_add_loop_test(tests, a_withdrawn_or_replaced_request_ends_the_plan, 0, 2);
-    tcase_add_loop_test(tests, a_failover_a_damaged_primary_and_an_unknown_time_do_not_wait, 0, 4);
-    tcase_add_test(tests, a_burst_is_awaited_until_it_has_an_estimate);
+    tcase_add_loop_test(tests, a_failover_a_damaged_primary_and_replay_that_is_held_up_do_not_wait,
+                        0, 4);
     tcase_add_loop_test(tests, a_fault_during_the_wait_keeps_the_primary_running, 0, 3);
     tcase_add_loop_test(tests, a_fault_during_the_checkpoint_does_too, 0, 2);
     tcase_add_test(tests, the_synchronous_standby_with_less_replay_is_chosen);

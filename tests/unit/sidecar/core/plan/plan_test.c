@@ -196,7 +196,7 @@ START_TEST(handover)
     view.guard.stop_requested = true;
     PLANS(
         &view, ACT_HANDOVER,
-        "checkpoint?, fast stop {b}?, kill, await standby {b}?, release key, fast stop {b}?, kill");
+        "read flush position?, await replay?, checkpoint?, fast stop {b}?, kill, await standby {b}?, release key, fast stop {b}?, kill");
     view_edit_peer(&view, "b")->has_key = false;
     PLANS(&view, ACT_HANDOVER, "checkpoint?, " STOP ", release key");
     view.pg.state = PG_STARTING;
@@ -205,7 +205,7 @@ START_TEST(handover)
     view_ask_failover(&view, "a", "b");
     PLANS(
         &view, ACT_HANDOVER,
-        "checkpoint?, fast stop {b}?, kill, await standby:b {b}?, release key:b, fast stop {b}?, kill");
+        "read flush position?, await replay:b?, checkpoint?, fast stop {b}?, kill, await standby:b {b}?, release key:b, fast stop {b}?, kill");
 }
 END_TEST
 

@@ -311,9 +311,10 @@ START_TEST(switchover_narrows_sync)
 {
     leads("bc", "bc", 1);
     view_ask_failover(&view, "a", "c");
-    PLANS(&view, ACT_HANDOVER,
-          "checkpoint?, fast stop {c}?, kill, await standby:c {b,c}?, narrow /sync?, "
-          "release key:c, fast stop {c}?, kill");
+    PLANS(
+        &view, ACT_HANDOVER,
+        "read flush position?, await replay:c?, checkpoint?, fast stop {c}?, kill, await standby:c {b,c}?, narrow /sync?, "
+        "release key:c, fast stop {c}?, kill");
     view_edit_walsender(&view, "c")->flush = VIEW_LSN - (2 << 20);
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
 }
