@@ -25,7 +25,6 @@ static const char *const excused[] = {
     "pg.stall.restart_repairs",
     "pg.stall.one_database",
     "pg.damage_shared",
-    "pg.followed",
     "pg.checking",
     "pg.unsearched",
     "pg.search_demanded",

@@ -301,6 +301,7 @@ void observe_pg(struct sim *sim, int i)
     const struct pg *files = &sim->pg[i]; /* the sidecar knows what it has written */
     view->state = pg->state;
     view->in_recovery = pg->in_recovery;
+    view->followed = pg->state == PG_UP && pg->in_recovery && pg->has_streamed;
     fill_data(sim, i, view);
     bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
     view->primary.shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;

@@ -259,14 +259,13 @@ static const char *reason_to_delay_acquiring_key(const struct view *view, char t
     return NULL;
 }
 
-/* Was this member restored from a backup without a leader, and is it missing from /failsafe? Other
+/* May this member have been restored from a backup without a leader, and is it missing from /failsafe? Other
  * unlisted members may acquire a released leader key, because they have followed the leader
  * (L6). */
 static bool is_restored_and_not_in_failsafe(const struct view *view)
 {
-    return view->policy.clone_without_leader && view->memory.clone_unproven &&
-           view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
-           !takeover_is_requested(view);
+    return view->policy.clone_without_leader && !view->pg.followed && view->dcs.failsafe.n > 0 &&
+           !names_has(&view->dcs.failsafe, view->self) && !takeover_is_requested(view);
 }
 
 /* Returns a reason not to acquire the leader key that waiting alone cannot remove, or NULL. */
@@ -283,7 +282,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
     if (unmanaged_last_leader_runs(view) && !takeover_is_requested(view))
         return last_leader_is_unmanaged;
     if (is_restored_and_not_in_failsafe(view))
-        return "this member was restored without a leader and /failsafe does not list it; start "
+        return "this member may have been restored without a leader, and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
     if (is_on_former_timeline(view) && !takeover_is_forced(view))
         return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";

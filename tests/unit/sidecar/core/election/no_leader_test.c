@@ -70,8 +70,9 @@ START_TEST(does_not_lead_outside_failsafe)
     view_of_leaderless(&view);
     view.policy.clone_without_leader = true;
     view.dcs.failsafe = view_names("b", NULL);
-    DECIDES(&view, "race", ACT_ACQUIRE); /* it has streamed */
-    view.memory.clone_unproven = true;
+    view.pg.followed = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.pg.followed = false; /* as a new sidecar finds it, too */
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
     view.dcs.failsafe = view_names("a", "b");
     DECIDES(&view, "race", ACT_ACQUIRE);
