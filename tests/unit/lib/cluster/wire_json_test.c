@@ -442,6 +442,22 @@ START_TEST(confirmed_limit)
 }
 END_TEST
 
+START_TEST(the_holder_record_has_the_basis_of_the_race)
+{
+    static const char later[] = "{\"lease\":7,\"basis\":\"of a later release\"}";
+    struct lease_holder holder = { .lease_id = 7, .race = { BASIS_LAST_PRIMARY, 200, true } };
+    auto_text struct text json = text_new(LIMIT_FILE);
+    lease_holder_write(&json, &holder);
+    holder.race = (struct race){ BASIS_UNKNOWN };
+    ck_assert_int_eq(lease_holder_from_json(text_str(&json), json.len, 12, &holder, NULL), ERR_OK);
+    ck_assert(holder.race.basis == BASIS_LAST_PRIMARY && holder.race.request == 200 &&
+              holder.race.accepts_loss);
+    ck_assert_int_eq(lease_holder_from_json(later, strlen(later), 12, &holder, NULL), ERR_OK);
+    ck_assert(holder.race.basis == BASIS_UNKNOWN && holder.race.request == 0 &&
+              !holder.race.accepts_loss);
+}
+END_TEST
+
 START_TEST(holder_there_and_back)
 {
     static const char json[] = "{\"lease\":7587880123456789012,\"released\":true,\"name\":\"a\"}";
@@ -598,6 +614,7 @@ static TCase *keys_case(void)
     tcase_add_test(tc, trace_covers_the_holding);
     tcase_add_loop_test(tc, status_there_and_back, 0, 2);
     tcase_add_test(tc, status_odd);
+    tcase_add_test(tc, the_holder_record_has_the_basis_of_the_race);
     tcase_add_test(tc, long_status_is_read_whole);
     tcase_add_loop_test(tc, status_refused, 0, 7);
     return tc;

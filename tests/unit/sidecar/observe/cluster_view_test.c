@@ -282,6 +282,24 @@ START_TEST(a_failsafe_list_with_an_impossible_name_is_incomplete)
 }
 END_TEST
 
+START_TEST(status_names_its_author_and_ends_a_reserved_basis)
+{
+    put("initialize", "42");
+    put("status", "{\"optime\":8}");
+    ck_assert_int_eq(read()->own_status, FACT_UNKNOWN);
+    put("status", "{\"optime\":8,\"pgvigil_primary\":\"b\"}");
+    ck_assert_int_eq(read()->own_status, FACT_FALSE);
+    put("pgvigil/reserved", "{\"member\":\"a\",\"timeline\":2}");
+    ck_assert_int_eq(read()->reserved_basis, BASIS_UNKNOWN);
+    put("pgvigil/reserved", "{\"member\":\"a\",\"timeline\":2,\"basis\":\"sync\"}");
+    ck_assert_int_eq(read()->reserved_basis, BASIS_SYNC);
+    put("status", "{\"optime\":9,\"pgvigil_primary\":\"a\"}");
+    ck_assert_int_eq(read()->own_status, FACT_TRUE);
+    ck_assert_int_eq(read()->own_status, FACT_TRUE); /* without parsing it again */
+    ck_assert_int_eq(read()->reserved_basis, BASIS_UNKNOWN);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster_view");
@@ -303,6 +321,7 @@ int main(void)
     tcase_add_test(tcase, a_reserved_timeline_ends_with_the_system_identifier);
     tcase_add_test(tcase, a_standby_leader_has_the_timeline_that_history_describes);
     tcase_add_test(tcase, a_published_receive_position_is_kept);
+    tcase_add_test(tcase, status_names_its_author_and_ends_a_reserved_basis);
     tcase_add_test(tcase, a_failsafe_list_with_an_impossible_name_is_incomplete);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/sync/follower.h"
 #include "sidecar/core/sync/senders.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
@@ -123,6 +124,33 @@ START_TEST(the_members_report_exposes_the_holder_of_its_slot)
 }
 END_TEST
 
+START_TEST(a_member_whose_key_does_not_stream_cannot_join)
+{
+    begin();
+    view_edit_walsender(&view, "b")->replay = VIEW_LSN;
+    ck_assert(sync_may_join(&view, view_peer(&view, "b")));
+    view_edit_peer(&view, "b")->member.streaming = false;
+    ck_assert(!sync_may_join(&view, view_peer(&view, "b")));
+}
+END_TEST
+
+START_TEST(the_watch_outlasts_a_shift_in_the_list_of_peers)
+{
+    struct follower followers[LIMIT_MEMBERS] = { 0 };
+    begin();
+    add_client(VIEW_LSN, true);
+    followers_fill_view(followers, &view.pg, view.now, &view);
+    const struct mono since = view.now;
+    struct peer *added = view_add_peer(&view, "c");
+    const struct peer c = *added;
+    *added = view.dcs.peers[0];
+    view.dcs.peers[0] = c;
+    view.now = mono_add(view.now, 1000);
+    followers_fill_view(followers, &view.pg, view.now, &view);
+    ck_assert_int_eq(view_peer(&view, "b")->stranger_since.ms, since.ms);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("stranger");
@@ -130,6 +158,8 @@ int main(void)
     tcase_add_loop_test(tests, the_member_leaves_in_every_mode, 0, 3);
     tcase_add_loop_test(tests, the_order_of_the_rows_does_not_matter, 0, 3);
     tcase_add_loop_test(tests, a_client_that_cannot_confirm_removes_nobody, 0, 2);
+    tcase_add_test(tests, a_member_whose_key_does_not_stream_cannot_join);
+    tcase_add_test(tests, the_watch_outlasts_a_shift_in_the_list_of_peers);
     tcase_add_test(tests, names_do_not_matter_without_synchronous_mode);
     tcase_add_loop_test(tests, the_members_report_exposes_the_holder_of_its_slot, 0, HOLDERS);
     suite_add_tcase(suite, tests);
