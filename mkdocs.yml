@@ -111,6 +111,7 @@ nav:
       - internals/design/short-lease.md
       - internals/design/guard.md
       - internals/design/election.md
+      - internals/design/promotion.md
       - internals/design/replication.md
       - internals/design/handover.md
       - internals/design/rejoin.md
