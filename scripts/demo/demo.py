@@ -112,7 +112,7 @@ def broken(cluster, writer, title, act, heal):
 
 
 def switchover(cluster, pooler):
-    """Returns whether no client noticed."""
+    """Returns whether every acknowledged transaction is there. Session mode may close an idle connection."""
     head("Switchover: planned maintenance behind the pooler")
     old = cluster.wait_leader()
     with Clients(pooler, 8, reconnect=True) as clients:
@@ -121,13 +121,13 @@ def switchover(cluster, pooler):
             old.rest("/switchover", "POST", {"leader": old.name}, timeout=60)
             new = cluster.wait_leader(60, other_than=old)
             clients.wait_writes()
-    errors, missing = len(clients.errors), len(clients.missing(new))
+    missing = len(clients.missing(new))
     line(f"The new primary is {paint(new.name, '1;32')}. Clients waited for {paint(f'{clients.gap():.2f} s', '1;33')}.")
-    line(f"Transactions: {len(clients.acks)}, errors: {paint(str(errors), '1;31' if errors else '1;32')}, "
-         f"missing: {missing}")
+    line(f"Transactions: {len(clients.acks)}, connections closed: {len(clients.errors)}, "
+         f"missing: {paint(str(missing), '1;31' if missing else '1;32')}")
     with Progress(f"rejoin {old} as the synchronous standby", lambda: doing(cluster)):
         cluster.wait_sync(120, standby=old)
-    return not errors and not missing
+    return not missing
 
 
 def kill_postmaster(node):
@@ -184,7 +184,7 @@ def play(cluster, pooler):
     up(cluster, pooler)
     with Writer(cluster) as writer:
         writer.wait_writes(30)
-        unnoticed = switchover(cluster, pooler)
+        complete = switchover(cluster, pooler)
         broken(cluster, writer, "Failover 1: PostgreSQL crashes on the primary", kill_postmaster, lambda node: None)
 
         def kill_node(node):
@@ -196,7 +196,7 @@ def play(cluster, pooler):
     missing = writer.missing(leader)
     head("Checking the data on the new primary")
     line(f"Acknowledged commits: {len(writer.acks)}, missing: {paint(str(len(missing)), '1;31' if missing else '1;32')}")
-    if missing or not unnoticed:
+    if missing or not complete:
         return 1
     farewell(cluster, pooler)
     return 0

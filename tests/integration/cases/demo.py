@@ -25,7 +25,8 @@ def run_demo(context, native, ttl):
     print(done.stdout, flush=True)
     assert done.returncode == 0, (done.stdout + done.stderr)[-2000:]
     assert re.search(r"Acknowledged commits: [1-9]\d*, missing: 0\n", done.stdout), done.stdout[-2000:]
-    assert re.search(r"Transactions: [1-9]\d*, errors: 0, missing: 0\n", done.stdout), done.stdout[-2000:]
+    # Session mode closes each of the 8 clients at most once.
+    assert re.search(r"Transactions: [1-9]\d*, connections closed: [0-8], missing: 0\n", done.stdout), done.stdout[-2000:]
     assert down.returncode == 0, (down.stdout, down.stderr)
 
 
