@@ -1,4 +1,6 @@
 """A guard serves one instance."""
+import pathlib
+
 import wire
 from cases import check
 
@@ -18,4 +20,11 @@ def instance_of_another_directory_or_scope_is_refused(world):
     check(guard.sidecar(identity=B + A).status is None, 'accepted while the rightful sidecar restarts')
 
 
-CASES = [instance_of_another_directory_or_scope_is_refused]
+def instance_keeps_a_file_at_the_path_of_its_socket(world):
+    path = pathlib.Path(world.folder, 'notes')
+    path.write_text('mine')
+    guard = world.popen([world.binary, '--socket', str(path), '--lock', f'{world.folder}/lock'])
+    check(guard.wait(10) == 1 and path.read_text() == 'mine', 'the file was replaced')
+
+
+CASES = [instance_of_another_directory_or_scope_is_refused, instance_keeps_a_file_at_the_path_of_its_socket]
