@@ -39,7 +39,7 @@ fi
 archive=$here/source.tar.gz
 if [ ! -e "$archive" ]; then
 	archive=$work/pgbouncer_$version.orig.tar.gz
-	debian_source --download-only || true
+	debian_source --tar-only "$version-" || true
 	[ -f "$archive" ] || fail "apt offers no source of PgBouncer $version; save $url as deploy/pgbouncer/source.tar.gz"
 fi
 is_pinned "$archive" || fail "$archive lacks the SHA-256 checksum $checksum; save $url as deploy/pgbouncer/source.tar.gz"

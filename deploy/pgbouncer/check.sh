@@ -8,7 +8,7 @@ cd "$work"
 # shellcheck source=apt.sh
 . "$here/apt.sh"
 
-debian_source --download-only || {
+debian_source --diff-only 1.24. || {
 	echo "apt offers no source of PgBouncer 1.24, so its security patches cannot be compared; check apt's sources" >&2
 	exit 1
 }

@@ -2,9 +2,12 @@
 import os
 import signal
 import tempfile
+from pathlib import Path
 from unittest import mock
 
-from lab.docker import run
+import pytest
+
+from lab.docker import CommandFailed, run
 from lab.processes import REPOSITORY, ProcessCluster
 from lab.released import NoHistory
 
@@ -37,3 +40,34 @@ def install_from_git(context):
     os.kill(primary.postmaster(), signal.SIGKILL)
     successor = cluster.wait_leader(other_than=primary)
     assert context.settle() is successor
+
+
+# Stands in for apt-get after a security update of Debian's PgBouncer.
+UPDATED_APT = """#!/bin/sh -e
+/usr/bin/apt-get "$@"
+for packaging in pgbouncer_*.debian.tar.xz; do
+    [ -f "$packaging" ] || continue
+    tar -xf "$packaging"
+    echo 'fits no source' >debian/patches/CVE-2026-145683.patch
+    echo CVE-2026-145683.patch >>debian/patches/series
+    tar -cJf "$packaging" debian
+done
+"""
+
+
+@case("pgbouncer-pinned-source")
+def pinned_source(_):
+    """A new patch of Debian's stops only a release, and an archive with another checksum stops the build."""
+    with tempfile.TemporaryDirectory() as folder:
+        run("cp", "-r", str(REPOSITORY / "deploy/pgbouncer"), f"{folder}/recipe")
+        apt = Path(folder, "apt-get")
+        apt.write_text(UPDATED_APT, encoding="ascii")
+        apt.chmod(0o755)
+        updated, build = ("env", f"PATH={folder}:{os.environ['PATH']}"), (f"{folder}/recipe/build.sh", f"{folder}/built")
+        run(*updated, *build, timeout=900)
+        assert "pgvigil patches" in run(f"{folder}/built", "--version")
+        with pytest.raises(CommandFailed, match=r"CVE-2026-145683\.patch"):
+            run(*updated, f"{folder}/recipe/check.sh", timeout=300)
+        Path(folder, "recipe/source.tar.gz").write_text("another archive", encoding="ascii")
+        with pytest.raises(CommandFailed, match="lacks the SHA-256 checksum"):
+            run(*build, timeout=300)
