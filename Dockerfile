@@ -149,21 +149,32 @@ COPY --from=etcd-build /usr/local/bin/ /usr/local/bin/
 RUN ln -s /usr/local/bin/etcd* /usr/bin/
 USER postgres
 
+# Not installed, because the package depends on clang and LLVM.
+FROM base AS headers
+RUN apt-get update \
+    && cd /tmp && apt-get download postgresql-server-dev-17 && dpkg-deb -x ./*.deb /unpacked \
+    && rm -rf /var/lib/apt/lists/* ./*.deb
+
 FROM runtime AS build
 RUN apt-get update \
     && apt-get install -y \
         gcc make musl-tools pkg-config libc6-dev \
         libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
+        python3-pip \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+COPY --from=headers /unpacked/usr/include/postgresql/17 /usr/include/postgresql/17
 WORKDIR /src
 COPY . /src
-RUN make -j"$(nproc)" all && make install-programs DESTDIR=/install PREFIX=/usr/local
+# The versions of PostgreSQL for which the build fails without the commit library.
+ARG COMMIT_REQUIRED=
+RUN scripts/setup/headers.sh --optional && make -j"$(nproc)" all && make install-programs DESTDIR=/install PREFIX=/usr/local
 
 FROM tools AS sidecar
 COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pgvigil-sidecar \
      /install/usr/local/bin/pgvigilctl /install/usr/local/bin/pgvigil-backup \
      /install/usr/local/bin/pgvigil-restore /install/usr/local/bin/pgvigil-pooler \
      /install/usr/local/bin/pgvigil-upgrade /usr/local/bin/
+COPY --from=build /install/usr/local/lib/pgvigil/ /usr/local/lib/pgvigil/
 USER postgres
 EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]
@@ -172,6 +183,7 @@ CMD ["/etc/pgvigil/pgvigil.yml"]
 FROM node-base AS node
 COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/local/lib/pgvigil/
 COPY --from=build /install/usr/local/bin/ /usr/local/bin/
+COPY --from=build /install/usr/local/lib/pgvigil/ /usr/local/lib/pgvigil/
 
 FROM runtime AS controller
 COPY --from=build /install/usr/local/bin/pgvigil-controller /usr/local/bin/

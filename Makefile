@@ -38,9 +38,9 @@ CCACHE  := $(shell command -v ccache)
 PORTABLE := deb manifests
 INNER     = $(PORTABLE) images
 # These compile nothing.
-OUTER    := help clean push release helm docs
+OUTER    := help clean push release helm headers docs
 # The variables that are passed on to the container.
-HANDED_ON := BUILD SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
+HANDED_ON := BUILD COMMIT_REQUIRED SANITIZE COVERAGE WERROR V CC ETCD PGBACKREST DEB_VERSION SOURCE_DATE_EPOCH
 HANDED_ON += PGBOUNCER_REFRESH
 
 # SNAPSHOT=1 accepts an expired package index. The name is common, so it counts only on the command line.
@@ -140,7 +140,7 @@ GUARD_OBJ := $(patsubst %.c,$(BUILD)/musl/%.o,$(call sources,guard))
 
 .PHONY: all guard install
 ## all: build the programs with this machine's compiler (BUILD, CC, V=1, WERROR=1, SANITIZE=address,undefined)
-all: $(PROGRAMS)
+all: $(PROGRAMS) commit-libraries
 guard: $(BUILD)/pgvigil-guard
 
 # ---- compile ----------------------------------------------------------------------
@@ -219,6 +219,11 @@ endif
 
 -include $(patsubst %.o,%.d,$(call objects,$(call sources,lib $(PROGRAM_DIRS))) $(GUARD_OBJ))
 
+include commit/library.mk
+
+# What the images get.
+SHIPPED := $(PROGRAMS) $(COMMIT_LIBRARIES)
+
 # ---- install ----------------------------------------------------------------------
 
 UNITS := $(wildcard deploy/systemd/*.service deploy/systemd/*.timer)
@@ -246,15 +251,16 @@ install: install-programs
 	+@$(MAKE) --no-print-directory install-pgbouncer || echo "pgvigil: installed without PgBouncer. For a pooler, correct" \
 		"the error above and repeat this, or use session mode with another PgBouncer in pgbouncer.bin." >&2
 
-## install-programs: only the programs and the units; PgBouncer's source is downloaded from Debian
+## install-programs: only the programs, the commit libraries and the units; PgBouncer's source is downloaded from Debian
 .PHONY: install-programs install-pgbouncer
 install-pgbouncer: pgbouncer
 	install -D -m 0755 $(PGBOUNCER) $(DESTDIR)$(PREFIX)/lib/pgvigil/pgbouncer
 	install -D -m 0644 deploy/pgbouncer/COPYRIGHT $(DESTDIR)$(PREFIX)/share/doc/pgvigil/copyright.pgbouncer
 
-install-programs: $(PROGRAMS)
-	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/systemd/system
+install-programs: all
+	install -d $(DESTDIR)$(PREFIX)/bin $(DESTDIR)$(PREFIX)/lib/pgvigil $(DESTDIR)$(PREFIX)/lib/systemd/system
 	install -m 0755 $(PROGRAMS) $(wildcard deploy/kubectl/kubectl-pgvigil) $(DESTDIR)$(PREFIX)/bin/
+	$(if $(COMMIT_LIBRARIES),install -m 0644 $(COMMIT_LIBRARIES) $(DESTDIR)$(PREFIX)/lib/pgvigil/)
 	$(if $(wildcard deploy/kubectl),ln -sf kubectl-pgvigil $(DESTDIR)$(PREFIX)/bin/kubectl_complete-pgvigil)
 	for unit in $(UNITS); do \
 		sed 's|/usr/local/bin/|$(PREFIX)/bin/|g' $$unit >$(DESTDIR)$(PREFIX)/lib/systemd/system/$${unit##*/} && \
@@ -285,6 +291,12 @@ help:
 push release:
 	+@BUILD=$(BUILD) VERSION=$(VERSION) scripts/release/release.sh $@
 
+ifneq ($(PGVIGIL_DEV),1)
+deb: headers
+endif
+headers:
+	@scripts/setup/headers.sh --optional
+
 helm:
 	@tests/kube/build helm
 manifests: helm
@@ -298,7 +310,7 @@ include deploy/debian/deb.mk
 images: all
 	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)$(addprefix -,$(ETCD_TAG))
-	@scripts/setup/stage_image.sh sidecar pgvigil/tools$(addprefix :,$(PGBACKREST)) pgvigil/sidecar:$(VERSION) $(PROGRAMS)
+	@scripts/setup/stage_image.sh sidecar pgvigil/tools$(addprefix :,$(PGBACKREST)) pgvigil/sidecar:$(VERSION) $(SHIPPED)
 	$(if $(PGBACKREST),@docker tag pgvigil/sidecar:$(VERSION) pgvigil/sidecar:$(VERSION)-newer-pgbackrest)
 	@scripts/setup/stage_image.sh controller pgvigil/runtime pgvigil/controller:$(VERSION) $(PROGRAMS)
 

@@ -54,6 +54,7 @@ programs="programs||$build all"
 without_clusters=(
 	"chart|background|tests/chart/run"
 	"$harness"
+	"commit-library||tests/commit/run"
 	"unit-sanitized||make $jobs unit $sanitized"
 )
 long=(

@@ -26,6 +26,7 @@ RUN apt-get update \
         check mold git file util-linux busybox-static etcd-server etcd-client \
         python3-pytest python3-pytest-xdist python3-pytest-timeout \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+COPY --from=headers /unpacked/usr/include/postgresql/17 /usr/include/postgresql/17
 # The tree is mounted and belongs to whoever checked it out.
 RUN git config --system --add safe.directory '*'
 ENV PGVIGIL_DEV=1
@@ -50,6 +51,7 @@ RUN apt-get update \
         libcurl4-openssl-dev libssl-dev libjansson-dev libpq-dev libwebsockets-dev libuv1-dev libyaml-dev \
         python3 python3-psycopg2 python3-yaml docker-cli \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+COPY --from=headers /unpacked/usr/include/postgresql/17 /usr/include/postgresql/17
 ENV PGVIGIL_DEV=1
 WORKDIR /src
 

@@ -62,6 +62,7 @@ needs = $(sort $(shell tests/needs $(1) $(foreach word,$(subst ',,$(2)),'$(word)
 ifneq ($(PGVIGIL_NATIVE),1)
 integration: $(call needs,integration,$(CASE))
 check-all check-clusters: $(call needs,integration)
+check-long: upgrade-postgres
 check-features check-ci: upgrade-postgres s3-server compose-program
 bench: upgrade-postgres s3-server
 bench-backups: s3-server
@@ -126,7 +127,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib guard sidecar controller ctl backup restore upgrade pooler tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib commit guard sidecar controller ctl backup restore upgrade pooler tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)
@@ -175,7 +176,7 @@ $(if $(filter demo,$(MAKECMDGOALS)),$(info pgvigil: compiling the programs, whic
 DEMO_IMAGE := $(or $(NODE_IMAGE),pgvigil/node:demo)
 demo-image: all
 	@scripts/setup/images.sh demo-base
-	@WITHOUT_PGBOUNCER=1 scripts/setup/stage_image.sh node pgvigil/demo-base $(DEMO_IMAGE) $(PROGRAMS)
+	@WITHOUT_PGBOUNCER=1 scripts/setup/stage_image.sh node pgvigil/demo-base $(DEMO_IMAGE) $(SHIPPED)
 ifeq ($(filter 1,$(PGVIGIL_NATIVE))$(PG)$(ETCD),)
 demo: demo-image
 	@BUILD=$(BUILD) NODE_IMAGE=$(DEMO_IMAGE) scripts/demo/demo.sh
@@ -193,7 +194,7 @@ NODE_BASE := $(if $(PGBACKREST),node-pgbackrest,node-base)
 node-image: all
 	$(if $(and $(PGBACKREST),$(BASE_TAG)),$(error PGBACKREST cannot be combined with PG or ETCD; set one of them))
 	@PG=$(PG) ETCD=$(ETCD) scripts/setup/images.sh $(sort node-base $(NODE_BASE))
-	@scripts/setup/stage_image.sh node pgvigil/$(NODE_BASE)$(addprefix :,$(BASE_TAG)$(PGBACKREST)) $(NODE_IMAGE) $(PROGRAMS)
+	@scripts/setup/stage_image.sh node pgvigil/$(NODE_BASE)$(addprefix :,$(BASE_TAG)$(PGBACKREST)) $(NODE_IMAGE) $(SHIPPED)
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.
 kube-check:

@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "ctl/drill/drill.h"
+#include "postgres/session_settings.h"
 
 #define PREFIX "pgvigil_drill_"
 /* A role's settings could hide the warning about a commit that was not replicated. */
@@ -110,6 +111,7 @@ void drill_table_insert(struct drill *drill, loop_fn *done, void *arg)
     auto_text struct text sql = text_newf(
         LIMIT_FILE,
         SETTINGS
+        "SET LOCAL " HOLD_COMMITS " = off;" /* drill_table_drop() may cancel its wait */
         "INSERT INTO %s VALUES (%d) RETURNING extract(epoch FROM pg_postmaster_start_time())",
         text_str(&drill->table), drill->ledger.rows + 1);
     drill_client_send(&drill->client, text_str(&sql), done, arg);

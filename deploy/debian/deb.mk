@@ -4,7 +4,7 @@
 DEB_VERSION ?= $(VERSION)
 DEB_SOURCE  := $(BUILD)/deb/pgvigil
 
-deb: $(PROGRAMS)
+deb: all
 	@rm -rf $(BUILD)/deb $(BUILD)/pgvigil_*.deb
 	@$(MAKE) --no-print-directory -s install-programs install-pgbouncer PREFIX=/usr DESTDIR=$(DEB_SOURCE)/root
 	@deploy/debian/build $(DEB_SOURCE) '$(DEB_VERSION)'

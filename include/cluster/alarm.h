@@ -59,6 +59,7 @@
     X(SLOT_UNDECLARED, "slot-undeclared")                                                          \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(VOTER_NOT_CONFIGURED, "voter-not-configured")                                                \
+    X(COMMITS_UNPROTECTED, "commits-unprotected")                                                  \
     X(RESTART_PENDING, "restart-pending")                                                          \
     X(PLAINTEXT, "plaintext")                                                                      \
     X(LEFT_BEHIND, "left-behind")

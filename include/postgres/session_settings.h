@@ -8,6 +8,9 @@ enum { SESSION_SETTINGS_MAX = 2048 };
 /* TimescaleDB's loader fails every statement in a database whose version of it is not installed. */
 #define SESSION_NO_LOADER " -c timescaledb.disable_load=on"
 
+/* The parameter of the commit library (S12). A server without that accepts it too. */
+#define HOLD_COMMITS "pgvigil.hold_commits"
+
 /* The kind of connection. Each level also gets the settings of the levels before it. */
 enum session_level {
     SESSION_STREAMING,  /* primary_conninfo, which PostgreSQL limits to 1023 bytes */

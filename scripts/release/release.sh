@@ -19,6 +19,7 @@ out=$BUILD/release
 # The shipped images and PgBouncer are refreshed, but not the images that the package is built in.
 refresh=${REFRESH:-$(date +%s)}
 unset REFRESH
+export COMMIT_REQUIRED="16 17 18"
 # Nothing goes to the public transparency log, which would disclose the names of private images.
 sign_options='--yes --use-signing-config=false --tlog-upload=false'
 
@@ -80,6 +81,7 @@ describe_chart() {
 build_images() {
 	[ "${PGVIGIL_DEV:-}" = 1 ] || scripts/setup/engine.sh
 	scripts/setup/base.sh
+	scripts/setup/headers.sh
 	# An image that was built from packages has no digest, and nothing to pull.
 	if [ "$(docker image inspect -f '{{len .RepoDigests}}' debian:trixie-slim)" != 0 ]; then
 		step release-pull "pulling debian:trixie-slim" docker pull debian:trixie-slim ||

@@ -22,6 +22,7 @@ etcd_build=$!
 [ "$stage" = demo ] || docker image inspect "pgvigil/$stage" >/dev/null 2>&1 || "$repo/scripts/setup/images.sh" check-packages
 if ! needs_only_debian "$stage"; then
 	python=$("$repo/scripts/setup/python.sh" --optional)
+	"$repo/scripts/setup/headers.sh" --optional
 	# shellcheck disable=SC2016 # the container's PATH
 	[ -z "$python" ] || set -- sh -c 'PATH=$0:$PATH exec "$@"' "$python" "$@"
 fi

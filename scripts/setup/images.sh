@@ -71,6 +71,7 @@ prepare_etcd() {
 build() {
 	recipe | docker build -f - --target "$stage" -t "$image" --build-arg "ETCD_FROM=$etcd_from" --build-arg "ETCD=$etcd" \
 		${pg:+--build-arg "PG=$pg"} ${suite:+--build-arg "PGBACKREST=$suite"} \
+		${COMMIT_REQUIRED:+--build-arg "COMMIT_REQUIRED=$COMMIT_REQUIRED"} \
 		${PGVIGIL_SNAPSHOT:+--build-arg "SNAPSHOT=$PGVIGIL_SNAPSHOT"} "$@" .
 }
 
@@ -101,6 +102,7 @@ for stage; do
 	case $stage in
 	build | sidecar | controller | node)
 		prepare_etcd
+		scripts/setup/headers.sh --optional
 		step "image-$stage" "building the image $image" build
 		continue
 		;;

@@ -55,7 +55,6 @@ if [ -n "$missing" ]; then
 	# shellcheck disable=SC2086 # a list of names
 	step packages "installing Debian packages" as_root "$repo/scripts/setup/apt.sh" $missing
 fi
-[ "$target" != deb ] || PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 exec "$@"
 
 export PGVIGIL_CACHE="${PGVIGIL_CACHE:-$HOME/.cache/pgvigil}"
 bin=$PGVIGIL_CACHE/debian-$debian/bin
@@ -70,6 +69,22 @@ unpack() {
 	dpkg-deb -x ./*.deb .
 	mv "$(find . -type f -path "*bin/$2")" "${3:-$bin}/"
 }
+
+# unpack_headers DIRECTORY: installed, their package would bring clang and LLVM.
+unpack_headers() {
+	scratch=$(mktemp -d)
+	trap 'rm -rf "$scratch"' EXIT
+	cd "$scratch"
+	apt-get download -o Acquire::Retries=3 "postgresql-server-dev-$pg" ||
+		{ as_root apt-get update && apt-get download "postgresql-server-dev-$pg"; }
+	dpkg-deb -x ./*.deb .
+	mkdir -p "${1%/*}"
+	mv "usr/include/postgresql/$pg/server" "$1"
+}
+
+[ -d "/usr/include/postgresql/$pg/server" ] || [ -d "$repo/build-headers/$pg" ] ||
+	step headers "unpacking the headers of PostgreSQL $pg" unpack_headers "$repo/build-headers/$pg"
+[ "$target" != deb ] || PGVIGIL_DEV=1 PGVIGIL_NATIVE=1 exec "$@"
 
 # As in the containers, the demo and the short check make do with Debian 13's Python and its modules.
 case $target$debian${STAGES:-} in

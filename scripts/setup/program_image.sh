@@ -1,6 +1,6 @@
 #!/bin/sh
 # program_image.sh BASE IMAGE LINE PROGRAM…: puts programs that were just built on top of the image BASE; LINE is
-# what else the recipe says, \n between its lines, and may begin with its own COPY from bin/.
+# what else the recipe says, \n between its lines, and may begin with its own COPY from bin/ or, for libraries, lib/pgvigil/.
 # A layer of a second instead of a build from scratch.
 set -eu
 # shellcheck source=common.sh
@@ -14,8 +14,10 @@ shift 3
 
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT INT TERM
-mkdir "$context/bin"
-cp -p "$@" "$context/bin/"
+mkdir -p "$context/bin" "$context/lib/pgvigil"
+for file; do
+	case $file in *.so) cp -p "$file" "$context/lib/pgvigil/" ;; *) cp -p "$file" "$context/bin/" ;; esac
+done
 case $line in COPY*) ;; *) line="COPY bin/ /usr/local/bin/\n$line" ;; esac
 printf 'FROM %s\n%b\n' "$base" "$line" >"$context/Dockerfile"
 former=$(docker image inspect -f '{{.Id}}' "$image" 2>/dev/null || true)

@@ -5,6 +5,7 @@
 #include "sidecar/postgres/access/damage_check.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/access/peer_logins.h"
+#include "sidecar/postgres/commit_library.h"
 #include "sidecar/postgres/declared/declared.h"
 #include "sidecar/postgres/oid_gap.h"
 #include "sidecar/postgres/postgres.h"
@@ -55,6 +56,7 @@ struct postgres {
     struct datadir_scan *scan;
     struct pg_conf *conf;
     struct postmaster *postmaster;
+    struct commit_library commit_library;
     struct unmanaged *unmanaged;
     struct upstream upstream;
     struct remote_watch *remote;

@@ -428,6 +428,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
     passwords_check_if_due(postgres->passwords, view);
     ssl_check_update(postgres->ssl);
+    commit_library_update_alarm(&postgres->commit_library, &postgres->server, postgres->conf);
     checkup_update(postgres->checkup, view);
     grants_update(&postgres->grants, view);
     warm_setup_update(&postgres->warm_setup, view);

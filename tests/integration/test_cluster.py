@@ -24,7 +24,8 @@ MAIN = ("empty-start-one-late", "postmaster-killed", "switchover", "node-killed-
         "container-stop", "sidecar-restarted", "standby-killed", "postgres-data-lost", "settings-reload-and-restart",
         "other-major-refused", "prepared-after-rewind", "rewind-standby-hint-bits", "rewind-database-copied",
         "held-with-archive", "leftover-files", "restore-undo", "pooler-parameters", "slots-at-replica-level",
-        "slots-copied-while-idle", "rewound-twice", "clients-stuck-failover")
+        "slots-copied-while-idle", "rewound-twice", "clients-stuck-failover", "canceled-commits-partition",
+        "commit-library-beside-own")
 # With ETCD=3.6 also: replacing an etcd member, and the JSON gateway with TLS and authentication.
 MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 # Formation and clone, both ways of a failover, a lost volume, the sidecar's own restart, settings through REST.

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # shellcheck disable=SC2034 # used by those who source this
 # Which files are looked at. Sourced.
-program_dirs="include lib guard sidecar controller ctl backup restore upgrade pooler"
+program_dirs="include lib commit guard sidecar controller ctl backup restore upgrade pooler"
 all_dirs="$program_dirs tests"
 
 # sources DIRS EXTENSION…

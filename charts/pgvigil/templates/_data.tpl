@@ -105,7 +105,7 @@ spec:
   tolerations: {{ toYaml . | nindent 4 }}
   {{- end }}
   initContainers:
-    {{- include "pgvigil.prepareContainer" (dict "Values" .Values "upgrades" (or $from (include "pgvigil.import" .))) | nindent 4 }}
+    {{- include "pgvigil.prepareContainer" (dict "Values" .Values "server" true "upgrades" (or $from (include "pgvigil.import" .))) | nindent 4 }}
     {{- if $from }}
     {{- include "pgvigil.upgradeInit" (dict "root" . "old" $from "new" .Values.postgres.image "data" true) | trim | nindent 4 }}
     {{- end }}

@@ -332,7 +332,7 @@ matchExpressions:
 {{- end }}
 {{- end }}
 
-{{/* The guard for the containers of other images, and the names of the uid that they all run as. */}}
+{{/* The guard and the commit libraries for the containers of other images, and the names of the uid that they all run as. */}}
 {{- define "pgvigil.prepareContainer" -}}
 - name: prepare
   image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
@@ -342,6 +342,9 @@ matchExpressions:
     - -ec
     - |
       cp /usr/local/bin/pgvigil-guard /run/pgvigil/guard
+      {{- if .server }}
+      find /usr/local/lib -name 'pgvigil_commit-*.so' -exec cp {} /run/pgvigil/ ';'
+      {{- end }}
       {{- if .upgrades }}
       cp /usr/local/bin/pgvigil-upgrade /run/pgvigil/
       {{- end }}

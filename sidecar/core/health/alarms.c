@@ -29,6 +29,33 @@ static void raise_halt_alarm(struct alarms *alarms, const struct view *view)
             view->guard.halted ? "is" : "was briefly");
 }
 
+static void raise_sync_alarm(struct alarms *alarms, const struct view *view)
+{
+    const char *release =
+        view->policy.sync_strict
+            ? "A cancel does not release them. To continue with one copy, run \"pgvigilctl edit-config -s synchronous_mode_strict=false\", or set the Helm value synchronousMode to on"
+            : "They are released when it is removed from /sync, which needs etcd";
+    if (view->pg.state != PG_UP)
+        return;
+    const struct peer *stalled = sync_find_stalled_standby(view);
+    if (stalled != NULL && stalled->replay_owed)
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "standby %s is not replaying WAL that remote_apply commits wait for, so it cannot serve as a "
+            "synchronous standby; resume its replay or cancel the query that blocks it",
+            stalled->member.name);
+    else if (stalled != NULL)
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "commits are waiting for standby %s, which is not confirming WAL; check its node, disk and network. %s",
+            stalled->member.name, release);
+    else if (sync_commits_lack_any_standby(view))
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "commits are waiting, because strict mode has no synchronous standby; repair or start one. %s",
+            release);
+}
+
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
@@ -41,7 +68,6 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
             "(%" PRId64 " so far), and a switchover to this member is refused. Restart the "
             "reader, such as journald or the container runtime, or make room for the log file",
             view->guard.log_lines_dropped);
-    const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     /* From an upgrade's pause until its clone, a standby has nothing to stream from. */
     if ((upgrade_holds_primary(view) || upgrade_data_is_superseded(view)) &&
         text_starts_with(alarms->message[ALARM_OPERATION_FAILED], ALARM_NOT_STREAMING))
@@ -58,19 +84,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
     replay_raise_alarm(alarms, view, decision);
     no_primary_raise_alarm(alarms, view, decision);
     stranger_raise_alarm(alarms, view);
-    if (stalled == NULL)
-        return;
-    if (stalled->replay_owed)
-        alarm_raise(
-            alarms, ALARM_SYNC_STALLED,
-            "standby %s is not replaying WAL that remote_apply commits wait for, so it cannot serve as a "
-            "synchronous standby; resume its replay or cancel the query that blocks it",
-            stalled->member.name);
-    else
-        alarm_raise(
-            alarms, ALARM_SYNC_STALLED,
-            "commits are waiting for standby %s, which is not confirming WAL; check its node, disk and network",
-            stalled->member.name);
+    raise_sync_alarm(alarms, view);
 }
 
 bool alarm_is_superseded(const struct alarms *alarms, enum alarm_code code)

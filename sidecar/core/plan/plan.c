@@ -41,7 +41,7 @@ static bool leads_in_recovery(const struct view *view)
  * standbys in /sync (S2). */
 static void add_start_primary(struct plan_builder *plan, const struct names *standbys, int any)
 {
-    add_step_with_quorum(plan, STEP_START_PRIMARY, QUICK_MS, standbys, any)->sync_names =
+    add_step_with_quorum(plan, STEP_START_PRIMARY, LAUNCH_MS, standbys, any)->sync_names =
         sync_names_kind_for(plan->view, standbys);
 }
 
@@ -426,7 +426,7 @@ static void plan_restart(struct plan_builder *plan)
     if (!view_is_primary(plan->view)) {
         add_stop_to_restart_standby(plan);
         add_fetch_histories(plan);
-        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, LAUNCH_MS);
         start->holds = divergence_holds_restart(plan->view);
         start->defers_archive = admission_defers_archive(plan->view);
         return;

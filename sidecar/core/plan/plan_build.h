@@ -9,6 +9,7 @@
 /* Deadlines of steps. QUICK_MS is for a request to etcd, the guard or a healthy local server. */
 enum {
     QUICK_MS = 3000,
+    LAUNCH_MS = 15000, /* a start first loads the preloaded libraries on trial */
     ROLES_MS = 30000,
     STOP_MS = 20000, /* a fast shutdown with its checkpoint; then all processes are killed */
     KILL_MS = 60000,

@@ -35,7 +35,7 @@ void plan_start_standby(struct plan_builder *plan)
     if (admits && !view->pg.down.files_match)
         add_reach_member(plan, admission_source(view));
     if (!demoted) {
-        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        struct step *start = add_step_for_peer(plan, STEP_START_STANDBY, LAUNCH_MS);
         start->admits = admits;
         start->holds = admission_holds(view) && !admits;
         start->defers_archive = admission_defers_archive(view);
@@ -48,7 +48,7 @@ void plan_start_standby(struct plan_builder *plan)
         add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream);
     archive->optional = archive->keeps_slots = true;
     add_delete_sync_keys(plan);
-    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
+    add_step_for_member(plan, STEP_START_STANDBY, LAUNCH_MS, kind->leader_upstream);
 }
 
 /* An archive that does not respond never prevents a start. */
@@ -62,7 +62,7 @@ void add_fetch_histories(struct plan_builder *plan)
 static void add_start_as_standby(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS,
+    add_step_for_member(plan, STEP_START_STANDBY, LAUNCH_MS,
                         view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer)
         ->defers_archive = true;
 }

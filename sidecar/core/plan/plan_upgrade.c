@@ -35,7 +35,7 @@ static void add_start(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
-    add_step(plan, STEP_START_PRIMARY, QUICK_MS)->sync_names =
+    add_step(plan, STEP_START_PRIMARY, LAUNCH_MS)->sync_names =
         sync_names_kind_for(view, &(struct names){ .n = 0 });
     add_step(plan, STEP_AWAIT_PRIMARY, view->policy.ttl_ms);
 }

@@ -517,6 +517,17 @@ const struct peer *sync_find_stalled_standby(const struct view *view)
     return NULL;
 }
 
+bool sync_commits_lack_any_standby(const struct view *view)
+{
+    int64_t long_ms = view->policy.ttl_ms / 2;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (!is_silent_for(view, &view->dcs.peers[i], long_ms))
+            return false;
+    return view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER && view->policy.sync_strict &&
+           view->dcs.sync.standbys.n == 0 &&
+           (view->dcs.n_peers > 0 || view->pg.primary.stalled_ms > long_ms);
+}
+
 /* A standby that shuts down also sets nosync, but is still connected then, so it does not count. */
 bool sync_standby_needs_clone(const struct view *view)
 {

@@ -105,5 +105,8 @@ bool sync_commits_need_wakeup(const struct view *view);
  */
 const struct peer *sync_find_stalled_standby(const struct view *view);
 
+/* In strict mode: have commits waited for long, while /sync is empty and no standby catches up? */
+bool sync_commits_lack_any_standby(const struct view *view);
+
 /* Does a standby in /sync need a clone or a rewind? It gets neither until it has been removed (S2). */
 bool sync_standby_needs_clone(const struct view *view);

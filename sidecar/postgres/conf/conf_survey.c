@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "postgres/data_sync.h"
+#include "postgres/session_settings.h"
 #include "sidecar/postgres/conf/conf_log.h"
 #include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "json/json.h"
@@ -15,6 +16,11 @@
 #define DISABLED "# pgvigil disabled this line ("
 #define TEMPORARY " # set by pgvigil until PostgreSQL has started\n"
 #define SYNCFS_DEFAULT DATA_SYNC_PARAMETER " = 'syncfs' # pgvigil's default\n"
+/* Without a value in the files, PostgreSQL would not notice that the user's was removed, because the
+ * command line has one. */
+#define LIBRARIES_DEFAULT "shared_preload_libraries = ''\n"
+/* Nobody removes a standby from the user's own synchronous_standby_names. */
+#define ASYNCHRONOUS_DEFAULT HOLD_COMMITS " = 'off'\n"
 #define SYNC_NAMES "synchronous_standby_names"
 
 char *conf_setting_key(const char *name, const char *value)
@@ -254,6 +260,8 @@ static char *render_final_conf(struct conf_survey *survey, const struct conf_fil
     if (include != NULL) {
         text_add_bytes(&conf, generated, (size_t)(include - generated) + 1);
         generated = include + 1;
+        text_add(&conf, LIBRARIES_DEFAULT);
+        text_add(&conf, files->evidence.synchronous ? "" : ASYNCHRONOUS_DEFAULT);
     }
     if (include != NULL && survey->syncfs_by_default)
         text_add(&conf, SYNCFS_DEFAULT);

@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/session_settings.h"
 #include "settings/parameters.h"
 #include "sidecar/core/sync/senders.h"
 #include "json/json.h"
@@ -67,7 +68,9 @@ const char *const probe_server_info_sql =
     " (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,"
     " (SELECT system_identifier FROM pg_control_system()),"
     " current_setting('archive_mode'),"
-    " (SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer')";
+    " (SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'),"
+    /* current_setting() would also show the placeholder of a server without the library. */
+    " EXISTS (SELECT FROM pg_show_all_settings() WHERE name = '" HOLD_COMMITS "')";
 
 /* Reads the parameters that are pending a restart. PostgreSQL never sets pending_restart for those
  * on the command line, so they are always returned, and the caller compares them. */
@@ -194,6 +197,7 @@ void probe_read_server_info(const PGresult *result, struct probe_state *ret)
     facts->postmaster_start_us = to_number(PQgetvalue(result, 0, 1));
     ret->system_id = strtoull(PQgetvalue(result, 0, 2), NULL, 10);
     facts->checkpointer = (int)to_number(PQgetvalue(result, 0, 4));
+    facts->has_commit_library = strcmp(PQgetvalue(result, 0, 5), "t") == 0;
     const char *mode = PQgetvalue(result, 0, 3);
     facts->archive_mode = strcmp(mode, "on") == 0       ? ARCHIVE_ON
                           : strcmp(mode, "always") == 0 ? ARCHIVE_ALWAYS

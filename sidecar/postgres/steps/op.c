@@ -242,7 +242,6 @@ static void run_tool(struct pg_op *op, struct tool_spec spec, op_line_fn *line, 
     assert(op->tool == NULL);
     op->tool_line = line;
     op->tool_done = after;
-    spec.deadline = op->deadline;
     spec.line = on_tool_line;
     spec.done = on_tool_done;
     spec.arg = op;
@@ -252,16 +251,22 @@ static void run_tool(struct pg_op *op, struct tool_spec spec, op_line_fn *line, 
 void op_run_tool(struct pg_op *op, const char *program, const char *const *args,
                  const char *const *env, op_line_fn *line, op_tool_fn *after)
 {
-    run_tool(op, (struct tool_spec){ .program = program, .args = args, .env = env }, line, after);
+    run_tool(op, (struct tool_spec){ program, args, env, .deadline = op->deadline }, line, after);
 }
 
 void op_run_command(struct pg_op *op, const char *program, const char *const *args,
                     const char *const *env, op_line_fn *line, op_tool_fn *after)
 {
-    const struct tool_spec spec = {
-        .program = program, .args = args, .env = env, .inherits = true
-    };
+    const struct tool_spec spec = { program, args, env, .inherits = true,
+                                    .deadline = op->deadline };
     run_tool(op, spec, line, after);
+}
+
+void op_run_command_until(struct pg_op *op, struct mono deadline, const char *program,
+                          const char *const *args, op_tool_fn *after)
+{
+    const struct tool_spec spec = { program, args, .inherits = true, .deadline = deadline };
+    run_tool(op, spec, NULL, after);
 }
 
 void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo)

@@ -120,6 +120,9 @@ void op_run_tool(struct pg_op *op, const char *program, const char *const *args,
  * user commands and initdb. */
 void op_run_command(struct pg_op *op, const char *program, const char *const *args,
                     const char *const *env, op_line_fn *line, op_tool_fn *after);
+/* The same with an earlier deadline, after which the operation can go on. */
+void op_run_command_until(struct pg_op *op, struct mono deadline, const char *program,
+                          const char *const *args, op_tool_fn *after);
 
 /* Builds the connection string for member step.name, whose address replaces that in `target`. It
  * has the last known hostaddr, unless target.hostaddr is "". */

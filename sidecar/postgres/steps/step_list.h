@@ -1,6 +1,7 @@
 #pragma once
 /* The entry point of each step's operation. */
 #include "http/http.h"
+#include "sidecar/postgres/commit_library.h"
 #include "sidecar/postgres/declared/declared.h"
 #include "sidecar/postgres/postmaster.h"
 #include "sidecar/postgres/probe/upstream.h"
@@ -9,7 +10,7 @@
 #include "sidecar/postgres/storage/archiver.h"
 #include "sidecar/postgres/unmanaged.h"
 
-op_fn pg_start_primary, pg_promote, pg_list_timelines, pg_read_archive;
+op_fn pg_promote, pg_list_timelines, pg_read_archive;
 op_fn pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover, pg_rewind,
     pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
@@ -17,7 +18,8 @@ op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_quer
     pg_wake_waiting_commits;
 op_fn pg_check_disk_space, pg_move_data_aside, pg_mark_last_segment_ready;
 
-void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots);
+void pg_start_primary(struct pg_op *op, struct commit_library *library);
+void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots, struct commit_library *library);
 void pg_archive_wal(struct pg_op *op, struct archiver *archiver);
 void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster);
 void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);

@@ -6,11 +6,16 @@
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/steps/step_conf.h"
 #include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_preload.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/step_twophase.h"
 #include "sidecar/postgres/version.h"
 
 enum { POLL_MS = 10, RETRY_MS = 50 };
+
+struct start {
+    struct commit_library *library;
+};
 
 static void send_start(struct pg_op *op);
 
@@ -32,6 +37,7 @@ static void send_start(struct pg_op *op)
     bool primary = op->step.kind == STEP_START_PRIMARY;
     auto_arguments struct arguments argv = { .n = 0 };
     pg_make_postmaster_argv(op, primary, &argv);
+    pg_add_commit_library(op, &argv);
     /* No client may connect to the server, or promote it, before its recovery ends. */
     if (op_state(op, struct write_request)->signal == CONF_SIGNAL_RECOVERY) {
         arguments_add(&argv, "--hot_standby=off");
@@ -54,7 +60,7 @@ static void send_start(struct pg_op *op)
 static void after_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (op_handle_write_result(op, code, err))
-        send_start(op);
+        pg_try_commit_library(op, op_state(op, struct start)->library, send_start);
 }
 
 /* Every start passes here, with the files as they are now. A hold is the default (W3). */
@@ -130,8 +136,9 @@ static void wait_for_scan(struct pg_op *op)
     pg_ensure_version_known(op, check_version_and_write);
 }
 
-static bool prepare_start_or_fail(struct pg_op *op)
+static bool prepare_start_or_fail(struct pg_op *op, struct commit_library *library)
 {
+    op_state(op, struct start)->library = library;
     conf_save_previous_role(op->conf);
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
         /* keeps a scan from replacing the new role with the one on disk */
@@ -144,10 +151,10 @@ static bool prepare_start_or_fail(struct pg_op *op)
 
 /* Starts a standby, with an empty synchronous_standby_names (S2). If there is no member to follow,
  * the previous upstream is kept, so that the standby can get its WAL if that member returns. */
-void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
+void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots, struct commit_library *library)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (!prepare_start_or_fail(op))
+    if (!prepare_start_or_fail(op, library))
         return;
     role.standby = true;
     role.sync_names = SYNC_NAMES_EMPTY;
@@ -169,9 +176,9 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
 }
 
 /* Starts a primary, with synchronous_standby_names on disk that covers the /sync key (S2). */
-void pg_start_primary(struct pg_op *op)
+void pg_start_primary(struct pg_op *op, struct commit_library *library)
 {
-    if (!prepare_start_or_fail(op))
+    if (!prepare_start_or_fail(op, library))
         return;
     struct conf_role role = { .sync_names = op->step.sync_names,
                               .sync_names_list = op->step.names,

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "postgres/session_settings.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/remote/remote.h"
@@ -66,7 +67,7 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
     steps->postgres = postgres;
     steps->admin = pg_server_session_with_options(&postgres->server, options);
     options.application_name = "pgvigil_probe";
-    options.settings = "-c synchronous_commit=on";
+    options.settings = "-c synchronous_commit=on -c " HOLD_COMMITS "=off"; /* it is terminated */
     options.audited = false;
     steps->commit = pg_server_session_with_options(&postgres->server, options);
     steps->keepalive = loop_timer(postgres->server.loop, keep_connected, steps);
@@ -135,7 +136,12 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
 
 static void start_standby(struct pg_op *op)
 {
-    pg_start_standby(op, op->steps->postgres->slot_upkeep);
+    pg_start_standby(op, op->steps->postgres->slot_upkeep, &op->steps->postgres->commit_library);
+}
+
+static void start_primary(struct pg_op *op)
+{
+    pg_start_primary(op, &op->steps->postgres->commit_library);
 }
 
 static void archive_wal(struct pg_op *op)
@@ -213,7 +219,7 @@ static const struct {
     bool writes;
 } step_handlers[STEP_MAX] = {
     [STEP_START_STANDBY] = { .begin = start_standby, .writes = true },
-    [STEP_START_PRIMARY] = { .begin = pg_start_primary, .writes = true },
+    [STEP_START_PRIMARY] = { .begin = start_primary, .writes = true },
     [STEP_STOP_FAST] = { .begin = stop_fast },
     [STEP_KILL_TREE] = { .begin = kill_tree },
     [STEP_STOP_UNMANAGED] = { .begin = stop_unmanaged },

@@ -187,6 +187,8 @@ class ProcessCluster(Cluster):
             if source is None:
                 raise CommandFailed(f"could not find {name}; start this through make, which builds it")
             shutil.copyfile(source, programs / name).chmod(0o755)
+        for library in build.glob("pgvigil_commit-*.so"):
+            shutil.copyfile(library, programs / library.name).chmod(0o644)
         for node in self.nodes:
             node.create()
 

@@ -201,6 +201,13 @@ class Wire:
             replies.append(self.receive())
         return replies
 
+    def cancel(self) -> None:
+        """Asks the server to cancel this session's statement, as a driver does after its timeout."""
+        key = next(reply.body for reply in self.welcome if reply.kind == "K")
+        with socket.create_connection((self.login.host, self.login.port), self.timeout) as other:
+            other.sendall(message("", struct.pack("!i", 80877102), key))
+            other.recv(1)
+
     def value(self, sql: str) -> str | None:
         """The first value of the result, if it has one. An error raises Refused."""
         rows = rows_of(self.ask(query(sql)))

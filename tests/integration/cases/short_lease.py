@@ -88,13 +88,14 @@ class Session:
 
     def __init__(self, node, statement, cancels=False):
         self.connection = psycopg2.connect(host=f"/proc/{pid_of(node.container)}/root/tmp", user="postgres",
-                                           password=PASSWORDS["postgres"], dbname="postgres")
+                                           password=PASSWORDS["postgres"], dbname="postgres",
+                                           options="-c pgvigil.hold_commits=off")
         self.connection.autocommit = True
         self.last = 0.0
         self.ended = threading.Event()
         threading.Thread(target=self._run, args=(statement,), daemon=True).start()
         if cancels:
-            # A commit whose wait for the standby is canceled is reported as done.
+            # Without the hold, a commit whose wait for the standby is canceled is reported as done.
             loop = f"while kill -INT {self.connection.get_backend_pid()}; do sleep 0.1; done"
             node.exec("sh", "-c", f"({loop}) >/dev/null 2>&1 &")
         wait_for(statement, lambda: self.last, 10)
