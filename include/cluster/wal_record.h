@@ -10,6 +10,7 @@ enum wal_record_kind {
     WAL_OTHER,
     WAL_COMMIT,
     WAL_ABORT,
+    WAL_PREPARE,
     WAL_COMMIT_PREPARED,
     WAL_ABORT_PREPARED,
     WAL_CHECKPOINT,
@@ -25,7 +26,8 @@ enum wal_record_kind {
 struct wal_record {
     enum wal_record_kind kind;
     lsn_t lsn;
-    uint32_t xid; /* for the end of a prepared transaction, that one's */
+    uint32_t size; /* without the page headers that it spans */
+    uint32_t xid;  /* for the end of a prepared transaction, that one's */
     char ended_at[sizeof("2026-01-31 14:30:00.000000")]; /* in pg_waldump's time zone */
     lsn_t redo;
     uint64_t next_xid;       /* of a checkpoint, with its epoch */

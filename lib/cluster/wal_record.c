@@ -91,6 +91,7 @@ static const char *read_details(const char *at, struct wal_record *record)
         return read_row(at, record);
     case WAL_MESSAGE:
     case WAL_OTHER:
+    case WAL_PREPARE:
     case WAL_COPY_DATABASE:
     case WAL_DROP_DATABASE:
         break;
@@ -108,7 +109,7 @@ static const struct {
     { "Transaction ", "ABORT ", WAL_ABORT },
     { "Transaction ", "COMMIT_PREPARED ", WAL_COMMIT_PREPARED },
     { "Transaction ", "ABORT_PREPARED ", WAL_ABORT_PREPARED },
-    { "Transaction ", "PREPARE ", WAL_OTHER },
+    { "Transaction ", "PREPARE ", WAL_PREPARE },
     { "Transaction ", "ASSIGNMENT ", WAL_OTHER },
     { "Transaction ", "INVALIDATION ", WAL_OTHER },
     { "Database ", "CREATE_FILE_COPY ", WAL_COPY_DATABASE },
@@ -129,7 +130,8 @@ static const struct {
 static const char *read_header(const char *at, struct wal_record *record)
 {
     lsn_t previous;
-    at = skip(find(at, " len (rec/tot):"), " 0123456789/");
+    at = skip(find(at, " len (rec/tot):"), " 0123456789");
+    at = read_number(expect(at, "/"), &record->size);
     at = read_number(expect(at, ", tx:"), &record->xid);
     at = read_lsn(expect(at, ", lsn: "), &record->lsn);
     return expect(read_lsn(expect(at, ", prev "), &previous), ", desc: ");

@@ -15,6 +15,7 @@
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/replay_watch.h"
 #include "sidecar/postgres/restore_watch.h"
+#include "sidecar/postgres/shown_watch.h"
 #include "sidecar/postgres/stall_watch.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/storage/wal_pin.h"
@@ -63,6 +64,7 @@ struct postgres {
     struct receiver_watch receiver;
     struct restore_watch *restore;
     struct wal_end_watch *wal_end;
+    struct shown_watch shown;
     struct stall_watch *stall;
     struct wal_pins pins;
     struct slots *slots;

@@ -100,7 +100,7 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->survey =
         (struct upgrade_survey){ server, conf, postgres->archiver, postgres->ssl, postgres->slots };
     postgres->sweep.upkeep.server = server;
-    postgres->file_access.server = server;
+    postgres->file_access.server = postgres->shown.server = server;
     postgres->transfer = (struct transfer_watch){ { server }, &postgres->activity };
     upgrade_warnings_init(&postgres->warnings, server);
     upgrade_analyze_init(&postgres->analyze, server, &postgres->warnings);
@@ -139,6 +139,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     damage_check_free(postgres->damage);
     stall_watch_free(postgres->stall);
     login_check_free(postgres->login);
+    shown_watch_done(&postgres->shown);
     wal_end_watch_free(postgres->wal_end);
     upkeep_done(&postgres->receiver.upkeep);
     remote_watch_free(postgres->remote);
@@ -190,6 +191,8 @@ static void update_followers(struct postgres *postgres, const struct probe_state
     if (postgres->followers_updated_at.ms == probe->viewed_at.ms)
         return;
     postgres->followers_updated_at = probe->viewed_at;
+    if (shown_watch_probed(&postgres->shown)) /* no probe need have seen a short recovery */
+        memset(postgres->followers, 0, sizeof(postgres->followers));
     followers_update(postgres->followers, &probe->view, probe->viewed_at);
 }
 
@@ -426,6 +429,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     view->pg.slots_differ = slots_differ(postgres, view);
     const struct probe_state *probe = probe_state(postgres->server.probe);
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
+    shown_watch_update(&postgres->shown, postgres->followers, postgres_segment_size(postgres),
+                       view);
     passwords_check_if_due(postgres->passwords, view);
     ssl_check_update(postgres->ssl);
     commit_library_update_alarm(&postgres->commit_library, &postgres->server, postgres->conf);

@@ -403,6 +403,21 @@ static void check_stall(struct sim *sim)
     }
 }
 
+/* S13: what a restart has shown reaches the standbys of /sync, or they leave it. */
+static void check_shown(struct sim *sim)
+{
+    int i = leading_primary(sim);
+    bool able = i != NODE_NONE && is_supervised(sim, i) && sim->node[i].alive &&
+                sim->node[i].view.dcs.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
+                sim->loss_permille == 0 && sync_covers(sim, sim->pg[i].branch);
+    int lacking = able ? lacking_in_sync(sim, sim->pg[i].branch, sim->pg[i].shown) : NODE_NONE;
+    if (lacking == NODE_NONE)
+        sim->exposed_us = sim->now_us;
+    else if (sim->now_us - sim->exposed_us > SECONDS(20))
+        check_broken(sim, "S13", "%s shows %llu since its start, which %s in /sync lacks",
+                     node_name(i), (unsigned long long)sim->pg[i].shown, node_name(lacking));
+}
+
 /* With a replay backlog, the sidecar cannot tell this from a remote_apply commit; check_stall applies. */
 static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 {
@@ -456,6 +471,7 @@ static void check_healed(struct sim *sim)
 void check_tick(struct sim *sim)
 {
     check_stall(sim);
+    check_shown(sim);
     check_woken(sim);
     if (sim->healed_us != 0 && !sim->paused.began)
         check_healed(sim);

@@ -4,6 +4,7 @@
 #include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/core/sync/senders.h"
+#include "sidecar/core/sync/shown.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/sim.h"
@@ -290,6 +291,16 @@ static void probe_nodes(struct sim *sim, int i)
     }
 }
 
+/* The search of the WAL takes no time. */
+static void fill_shown(const struct pg *pg, struct node *node)
+{
+    for (size_t peer = 0; peer < node->view.dcs.n_peers; peer++)
+        for (int i = 0; i < DATA_MAX; i++)
+            if (text_equal(node->followers[peer].name, node_name(i)))
+                node->followers[peer].slot = pg->slot[i];
+    shown_fill_view(pg->shown, node->followers, node->seen_at, &node->view);
+}
+
 void observe_pg(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
@@ -321,6 +332,7 @@ void observe_pg(struct sim *sim, int i)
     if (node->seen_us == sim->now_us)
         followers_update(node->followers, view, node->seen_at);
     followers_fill_view(node->followers, view, node->seen_at, &node->view);
+    fill_shown(pg, node);
     probe_nodes(sim, i);
     view->primary.checkpointed = pg->checkpointed;
     bool skips_archive = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;

@@ -164,6 +164,7 @@ lsn_t pg_commit(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
     pg_write_record(sim, node);
+    pg->last_commit = pg->flush;
     pg_event(sim, node, rng_range(&sim->rng, 50, 400), on_committed, (int64_t)pg->flush);
     return pg->flush;
 }
@@ -233,6 +234,8 @@ static void on_promoted(struct sim *sim, const struct event *event)
     pg->was_primary = true;
     pg->held = false;
     pg->checkpointed = false;
+    pg->last_commit = pg->shown = LSN_NONE;
+    memset(pg->slot, 0, sizeof(pg->slot));
     memset(pg->sender, 0, sizeof(pg->sender));
     sim->counters.promotions++;
     say_line(sim, node, "postgres: promoted, timeline %u at %llu",
@@ -306,6 +309,7 @@ static void on_recovered(struct sim *sim, const struct event *event)
         return;
     }
     pg->start_failures = 0;
+    pg->shown = pg->last_commit = pg->last_commit < pg->flush ? pg->last_commit : pg->flush;
     pg->flush += RECORD; /* end of recovery */
     accept_writes(sim, node);
     pg_move(sim, node, PG_UP);

@@ -65,7 +65,9 @@ struct pg {
     uint64_t system_id; /* of dir, or of the fresh one */
     int branch;
     lsn_t flush;
-    lsn_t control; /* position that the control file tells */
+    lsn_t control;        /* position that the control file tells */
+    lsn_t last_commit;    /* as a primary of this timeline */
+    lsn_t slot[DATA_MAX]; /* each standby's position at the last clean stop */
     bool clean_stop, was_primary;
     bool held;          /* standby.signal keeps it on its timeline */
     bool held_primary;  /* the hold began after a crash as the primary, as that file also records */
@@ -117,6 +119,7 @@ struct pg {
     struct sender sender[DATA_MAX];
     lsn_t waiter[WAITERS_MAX];
     int n_waiters;
+    lsn_t shown;      /* the last commit that it had at its start, which readers see */
     lsn_t released;   /* commits up to here need not wait */
     int64_t moved_us; /* when waiters were last let go */
     bool probe_waits;

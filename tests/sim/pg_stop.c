@@ -167,6 +167,8 @@ static void on_shutdown_checkpoint(struct sim *sim, const struct event *event)
         stopped(sim, event->host);
         return;
     }
+    for (int i = 0; i < sim->n; i++)
+        pg->slot[i] = pg->sender[i].connected ? pg->sender[i].flush : pg->slot[i];
     pg->flush += RECORD;
     pg->shut_down = true;
     node_wake(sim, event->host);

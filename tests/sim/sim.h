@@ -107,6 +107,7 @@ struct sim {
     int64_t healed_us;
     bool healed_primary, healed_copies; /* seen since then */
     int64_t stalled_us[DATA_MAX];
+    int64_t exposed_us;    /* since when /sync lacks a commit that a restart has shown */
     int64_t overlooked_us; /* since when commits wait for an answer that was given */
     bool loss_forgiven;
     int64_t forgiven_mod; /* of `confirmed`, which a person gave up */

@@ -9,6 +9,7 @@
 #include "sidecar/core/remote/promotion.h"
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/quorum.h"
+#include "sidecar/core/sync/shown.h"
 #include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/sync/sync.h"
 
@@ -245,9 +246,10 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_SYNC_REMOVE,
                             "synchronous_standby_names does not include all standbys in /sync");
     /* Remove no standby if this primary may be the one that is stalled: it needs a successor
-     * (H1). But a stranger's confirmations would make that successor lose commits (S11). */
+     * (H1). But a stranger's confirmations (S11) or a restart (S13) would make that lose commits. */
     bool deceived = stranger_is_synchronous(view);
-    if (stall_is_suspected(view) && !deceived)
+    const struct names spared = shown_spared_standbys(view);
+    if (stall_is_suspected(view) && !deceived && spared.n == sync->standbys.n)
         return false;
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_voters_to_keep(view, why)
@@ -258,6 +260,11 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
      */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_standby_to_add(view) &&
                   !sync_standby_needs_clone(view) && !deceived;
+    if (blocks && spared.n < sync->standbys.n) {
+        decision->names = spared;
+        decision->any = quorum_size_for_standbys(view, &spared);
+        return set_decision(decision, ACT_SYNC_REMOVE, "%s", why);
+    }
     int any = blocks ? quorum_size_in_sync_key(view) : quorum_size_for_standbys(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;

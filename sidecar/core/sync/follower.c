@@ -7,7 +7,8 @@
 
 void follower_init(struct follower *follower, const char *member, struct mono now)
 {
-    *follower = (struct follower){ .walsender_gone = MONO_NEVER, .progress_at = now };
+    *follower =
+        (struct follower){ .walsender_gone = MONO_NEVER, .progress_at = now, .advanced_at = now };
     text_copy(follower->name, sizeof(follower->name), member);
 }
 
@@ -41,6 +42,9 @@ void follower_update(struct follower *follower, const struct pg_view *primary, s
         follower->walsender_gone = MONO_NEVER;
     else if (mono_is_never(follower->walsender_gone))
         follower->walsender_gone = at;
+    if (sender != NULL && (!follower->has_connected || sender->flush > follower->flushed))
+        follower->advanced_at = at;
+    follower->has_connected |= sender != NULL;
     if (primary->primary.waiters == 0)
         follower->progress_at = at;
     /* A new WAL sender shows no flush position until its standby's first reply. */

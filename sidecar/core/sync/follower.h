@@ -13,6 +13,9 @@ struct follower {
     /* The highest flush LSN seen; LSN_NONE: none yet. A standby that reconnects can report a lower
      * one at first. */
     lsn_t flushed;
+    lsn_t slot; /* its slot's restart_lsn, which outlasts a restart; set by the owner */
+    struct mono advanced_at; /* when it first connected or `flushed` last rose */
+    bool has_connected;
     lsn_t replayed;        /* the highest replay LSN seen */
     lsn_t replay_goal;     /* the LSN of the last commit that waited for this standby's replay */
     lsn_t stream_began_at; /* its replay LSN when its stream was first seen; LSN_NONE: no stream */

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/sync/senders.h"
+#include "sidecar/core/sync/shown.h"
 #include "sidecar/core/sync/stranger.h"
 
 static const struct peer *best_replacement(const struct view *view, const struct names *present);
@@ -98,6 +99,8 @@ const char *sync_standby_fault(const struct view *view, const char *name)
         return "is no longer a member";
     if (stranger_confirms_for(view, name))
         return "shares its name with another replication client, which could confirm commits";
+    if (shown_is_withheld_from(view, peer))
+        return "may lack commits that the primary's restart has made visible, and is not receiving them";
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
     if (!cascade_streams_from_leader(view, name))

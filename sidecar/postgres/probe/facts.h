@@ -83,6 +83,7 @@ struct pg_facts {
     int server_version;          /* 170004; 0: not known */
     int64_t postmaster_start_us; /* microseconds since 1970 UTC; 0: not known */
     int checkpointer;            /* its PID when the probe connected; 0: not known */
+    lsn_t checkpoint, redo;      /* the last checkpoint at that time */
     bool has_commit_library;
     bool in_recovery;
     lsn_t location; /* primary: the flush position, which may be in the middle of a record */

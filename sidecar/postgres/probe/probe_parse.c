@@ -70,7 +70,8 @@ const char *const probe_server_info_sql =
     " current_setting('archive_mode'),"
     " (SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer'),"
     /* current_setting() would also show the placeholder of a server without the library. */
-    " EXISTS (SELECT FROM pg_show_all_settings() WHERE name = '" HOLD_COMMITS "')";
+    " EXISTS (SELECT FROM pg_show_all_settings() WHERE name = '" HOLD_COMMITS "'),"
+    " checkpoint_lsn, redo_lsn FROM pg_control_checkpoint()";
 
 /* Reads the parameters that are pending a restart. PostgreSQL never sets pending_restart for those
  * on the command line, so they are always returned, and the caller compares them. */
@@ -198,6 +199,8 @@ void probe_read_server_info(const PGresult *result, struct probe_state *ret)
     ret->system_id = strtoull(PQgetvalue(result, 0, 2), NULL, 10);
     facts->checkpointer = (int)to_number(PQgetvalue(result, 0, 4));
     facts->has_commit_library = strcmp(PQgetvalue(result, 0, 5), "t") == 0;
+    facts->checkpoint = to_lsn(PQgetvalue(result, 0, 6));
+    facts->redo = to_lsn(PQgetvalue(result, 0, 7));
     const char *mode = PQgetvalue(result, 0, 3);
     facts->archive_mode = strcmp(mode, "on") == 0       ? ARCHIVE_ON
                           : strcmp(mode, "always") == 0 ? ARCHIVE_ALWAYS

@@ -1,48 +1,18 @@
 """What a client was told is stored, or has read on the primary, survives a failover (S12)."""
 import contextlib
 
-from lab import impatient
+import psycopg2
+
 from lab.cluster import DATA, PASSWORDS, PG, wait_for
-from lab.impatient import Impatient
-from lab.pooler import create_app
 from lab.wire import Login, Wire, kinds, query
-from scenarios.members import restart, roles, wait_alarm, wait_no_alarms
-from scenarios.pooler import login_at
+from scenarios.commit_wait import STRICT, WAITING, applications, assert_kept, up
+from scenarios.members import restart, wait_alarm, wait_no_alarms
 from scenarios.settings import patch
 
 from . import case
 
 LIBRARY = f"/usr/local/lib/pgvigil/pgvigil_commit-{PG}.so"
 LOADED = "select from pg_settings where name = 'pgvigil.hold_commits'"
-STRICT = {"synchronous_mode_strict": True}
-WAITING = "select pid from pg_stat_activity where wait_event = 'SyncRep' and query ^@ 'insert into public.orders'"
-
-
-def up(context, **options):
-    cluster = context.up(**options)
-    context.load(lanes=1, pause=0.05)
-    primary, standby = roles(cluster)
-    create_app(primary)
-    primary.sql(impatient.SCHEMA)
-    return cluster, primary, standby
-
-
-@contextlib.contextmanager
-def applications(*nodes):
-    with Impatient(pause=0.02) as clients:
-        for node in nodes:
-            clients.add_reader(login_at(node))
-            for _ in range(4):
-                clients.add_writer(login_at(node))
-        wait_for("the applications", lambda: len(clients.seen()) > 20, 30)
-        yield clients
-
-
-def assert_kept(clients, node):
-    rows = {row for row, in node.sql("select id from orders")}
-    lost = [seen for seen in clients.seen() if seen.row not in rows]
-    assert not lost, f"{len(lost)} rows are lost: {lost[:5]}"
-    return f"{len(rows)} rows, {clients.retries} retries"
 
 
 @case("canceled-commits-partition", short=True)
@@ -51,8 +21,9 @@ def partition(context):
     cluster, old, new = up(context)
     with applications(old, new) as clients:
         old.cut([new, cluster.witness])
-        wait_for("a canceled commit", lambda: clients.retries or old.sql(f"{WAITING} and now() - query_start > '1 s'"), 10)
-        with contextlib.suppress(Exception):  # the primary may be halted already
+        wait_for("a canceled commit",
+                 lambda: clients.retries or old.sql(f"{WAITING} and now() - query_start > '1 s'"), 10)
+        with contextlib.suppress(psycopg2.Error):  # the primary may be halted already
             old.sql(f"select pg_terminate_backend(pid) from ({WAITING} limit 2) waiting")
         assert cluster.wait_leader(other_than=old) is new
         old.heal()
@@ -78,7 +49,7 @@ def strict(context):
         wait_for("new commits", lambda: len(clients.seen()) > before + 20, 30)
         standby.heal()
         context.settle()
-    return assert_kept(clients, cluster.node(standby.name))
+    return assert_kept(clients, standby)
 
 
 @case("commit-library-unusable")

@@ -38,7 +38,7 @@ START_TEST(the_output_of_each_version_is_understood)
     struct wal_record record = next_record(&lines, WAL_COMMIT);
     ck_assert(record.xid == xid && text_starts_with(record.ended_at, versions[_i].hour));
     ck_assert_uint_eq(next_record(&lines, WAL_ABORT).xid, xid + 1);
-    ck_assert_uint_gt(next_record(&lines, WAL_OTHER).lsn, record.lsn);
+    ck_assert_uint_gt(next_record(&lines, WAL_PREPARE).lsn, record.lsn);
     ck_assert_uint_eq(next_record(&lines, WAL_COMMIT_PREPARED).xid, xid + 2);
     ck_assert_uint_eq(next_record(&lines, WAL_ABORT_PREPARED).xid, xid + 3);
     record = next_record(&lines, WAL_CHECKPOINT);
@@ -97,7 +97,7 @@ START_TEST(a_name_is_not_taken_for_a_record)
         LINE("Transaction", "tx: 7", "PREPARE gid , desc: COMMIT_PREPARED 5: " TIME),
          *lines = text;
     next_record(&lines, WAL_OTHER);
-    ck_assert_uint_eq(next_record(&lines, WAL_OTHER).xid, 7);
+    ck_assert_uint_eq(next_record(&lines, WAL_PREPARE).xid, 7);
 }
 END_TEST
 
@@ -118,7 +118,7 @@ START_TEST(a_name_can_have_line_breaks)
     auto_text struct text text = text_newf(LIMIT_FILE, "%s", broken_names[_i]);
     char *lines = text.data;
     struct wal_record record;
-    next_record(&lines, WAL_OTHER);
+    next_record(&lines, strstr(lines, "RESTORE_POINT") != NULL ? WAL_OTHER : WAL_PREPARE);
     while (lines != NULL)
         next_record(&lines, WAL_MESSAGE);
     ck_assert(wal_record_parse(&state, LINE("Transaction", "tx: 8", "COMMIT " TIME), &record));

@@ -1,0 +1,26 @@
+#pragma once
+/* A start or a crash recovery shows the commits that were still waiting for a standby. This finds
+ * the members of /sync that may lack one of those (S13). */
+#include "cluster/wal_record.h"
+#include "sidecar/core/sync/follower.h"
+
+/* A search of the WAL, which begins zeroed. The positions are the ends of records. */
+struct shown_search {
+    lsn_t last_commit;
+    lsn_t shown; /* the last commit before a start; LSN_NONE: there is none */
+};
+
+/* Returns the position up to which /sync is known to have the WAL, where the search begins.
+ * UINT64_MAX if there is nobody to judge. `followers` are those of followers_fill_view. */
+lsn_t shown_search_start(const struct follower followers[LIMIT_MEMBERS], const struct view *view);
+/* Takes the records of the resource managers XLOG and Transaction, in order. */
+void shown_search_add(struct shown_search *search, const struct wal_record *record);
+
+/* Sets each peer's lacks_shown_since. `at` is as in followers_fill_view. */
+void shown_fill_view(lsn_t shown, const struct follower followers[LIMIT_MEMBERS], struct mono at,
+                     struct view *view);
+
+/* Must this peer leave /sync, because it may lack such a commit and is not receiving it? */
+bool shown_is_withheld_from(const struct view *view, const struct peer *peer);
+/* Returns the standbys of /sync of which that is not true. */
+struct names shown_spared_standbys(const struct view *view);
