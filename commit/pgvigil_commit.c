@@ -171,6 +171,7 @@ static bool ends_prepared_transaction(Node *statement)
             castNode(TransactionStmt, statement)->kind == TRANS_STMT_ROLLBACK_PREPARED);
 }
 
+/* NOLINTNEXTLINE(readability-function-size): the parameters are PostgreSQL's */
 static void on_utility(PlannedStmt *plan, const char *text, bool read_only,
                        ProcessUtilityContext context, ParamListInfo parameters,
                        QueryEnvironment *environment, DestReceiver *to, QueryCompletion *completion)

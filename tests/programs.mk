@@ -25,7 +25,8 @@ libs: $(call library,pgvigil sidecar guard fake)
 objects: $(ALL_OBJ)
 unit-programs: $(TESTS)
 # clang-tidy on every source that has changed, or whose headers have.
-tidy: $(patsubst %.c,$(BUILD)/tidy/%.ok,$(ALL_SRC))
+tidy: $(patsubst %.c,$(BUILD)/tidy/%.ok,$(ALL_SRC) $(call sources,commit))
+$(BUILD)/tidy/commit/%.ok: COMPILE_FLAGS = $(COMMIT_FLAGS) -isystem $(call headers,$(firstword $(call majors,$(PG_HEADERS))))
 
 $(BUILD)/obj/tests/%.o: OBJECT_CFLAGS = $(CHECK_CFLAGS)
 # A unit test compiles in half the time without optimization. Lint keeps it, for the warnings that need it.

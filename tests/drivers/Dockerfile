@@ -13,4 +13,4 @@ RUN apt-get update && cd /tmp && apt-get download prometheus && dpkg-deb -x prom
 WORKDIR /drivers
 ENV CLASSPATH=.:HikariCP.jar:/usr/share/java/postgresql.jar:/usr/share/java/slf4j-api.jar:/usr/share/java/slf4j-nop.jar
 COPY . .
-RUN javac Hikari.java Reads.java
+RUN javac Hikari.java Reads.java Timeouts.java

@@ -31,6 +31,7 @@ class Configuration:
     shared_buffers_mb: int  # a standby's hint bits reach the disk only on pages that are still dirty
     maximum_lag_mb: int  # most forks discard more than the default of maximum_lag_on_failover
     site_source: str  # of the standby cluster: host, archive or both; none without one
+    pooler_mode: str
 
     def __str__(self) -> str:
         return " ".join(f"{name}={value}" for name, value in dataclasses.asdict(self).items())
@@ -107,6 +108,7 @@ def draw_configuration(seed: int) -> Configuration:
         shared_buffers_mb=dice.choice([2, 32, 32]),
         site_source=SITE_SOURCES[int(dice.random() * len(SITE_SOURCES))],
         maximum_lag_mb=dice.choice([1, 64, 64]),
+        pooler_mode=dice.choice(["session", "transaction"]),
     )
     if members > 3 or last == "delayed" or tls or upgrade:
         return dataclasses.replace(drawn, site_source="none")

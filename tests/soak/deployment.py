@@ -48,6 +48,8 @@ class Site:
         self.second_site = [Node(self.cluster, f"s{n}", 40 + n, False) for n in (1, 2) if configuration.standby_cluster]
         self.copies = self.data + self.second_site
         self.pooler = Pooler(self.cluster) if configuration.pooler else None
+        if self.pooler:
+            self.pooler.mode = configuration.pooler_mode
         self.spare = Node(self.cluster, "spare", 30, False)
         self.delayed = self.data[-1] if configuration.delay_s else None
         self.cascading = self.data[-1] if configuration.cascade else None

@@ -2,11 +2,14 @@
 import dataclasses
 import itertools
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
+
+from lab.impatient import Sighting
 
 MAXIMUM_LAG_BYTES = 1024 * 1024  # the default of maximum_lag_on_failover
 SEGMENT_BYTES = 16 << 20
+RESTART_S = 5  # S13 excepts what a restart shows until the standby is removed, which takes about a second
 THAW_S = 0.5  # I1 excepts a node that was frozen as a whole, until its guard is scheduled
 
 
@@ -111,6 +114,26 @@ def forbidden_loss(lost: Sequence[Ack], acks: Sequence[Ack], *, asynchronous_sin
     return None
 
 
+def forbidden_forgetting(lost: Sequence[Sighting], lives: Mapping[str, tuple[float, float]], *,
+                         asynchronous_since: float | None, restart_s: float | None) -> str | None:
+    """Whatever an application was told is stored, or has read, is there at the end.
+    asynchronous_since: as above. restart_s: for how long a restarted server may show rows that are then lost with it;
+    None if there is no bound."""
+    def is_excepted(seen: Sighting) -> bool:
+        if asynchronous_since is not None and seen.at >= asynchronous_since:
+            return True
+        if not seen.inherited:
+            return False
+        first, last = lives[seen.life]
+        return restart_s is None or last - first < restart_s
+
+    forbidden = [seen for seen in lost if not is_excepted(seen)]
+    if not forbidden:
+        return None
+    return (f"{len({seen.row for seen in forbidden})} rows that an application knew are lost; the first was "
+            f"{forbidden[0].how} on the server of {forbidden[0].life} (row {forbidden[0].row})")
+
+
 def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *, primary: str, may_rewind: bool,
                       rewound: bool, rejected: bool = False) -> str | None:
     """Why this member may have needed a new clone in this round; None if it cannot have.
@@ -166,11 +189,14 @@ def forbidden_replacement(node: str, round_: Round, *, reclone: str, kept: bool)
     return None if kept else "and auto_reclone did not keep the old one"
 
 
+def may_lose_etcd(round_: Round) -> bool:
+    return (round_.had(("partition", "partial partition", "packet loss", "DNS lost"))
+            or sum(event.disrupts for event in round_.events) > 1)
+
+
 def publishes_position(round_: Round, *, failsafe: bool) -> bool:
     """In pause and in failsafe mode, a leader keeps writing while it cannot reach etcd."""
-    may_lose_etcd = (round_.had(("partition", "partial partition", "packet loss", "DNS lost"))
-                     or sum(event.disrupts for event in round_.events) > 1)
-    return not (round_.had(("pause", "pg_ctl in pause")) or (failsafe and may_lose_etcd))
+    return not (round_.had(("pause", "pg_ctl in pause")) or (failsafe and may_lose_etcd(round_)))
 
 
 def may_lose_commits(round_: Round) -> bool:

@@ -44,6 +44,7 @@ class Trial:
         self.repair_due: set[str] = set()  # delayed standbys past a fork, which first replay their backlog
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
+        self.forgotten: set[int] = set()  # rows of the applications that were allowed to be lost
         self.tally = returns.Tally()
         self.steps_taken = self.steps_skipped = 0
 
@@ -61,6 +62,8 @@ class Trial:
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
         return (f"{len(rounds)} rounds, {self.steps_taken} steps, timeline {self.workload.acks[-1].timeline}, "
                 f"{len(self.workload.acks)} rows ({len(self.given_up)} lost asynchronously), "
+                f"{len({seen.row for seen in self.workload.applications.seen()})} rows of applications "
+                f"({len(self.forgotten)} excepted), {self.workload.applications.retries} retries, "
                 f"{self.site.remedies} remedies, compare found {self.compare.equal} equal tables, "
                 f"doctor found no problems in {all_clear} of {len(self.doctor.samples)} samples")
 
@@ -73,6 +76,7 @@ class Trial:
     def _close(self, keep: bool) -> None:
         self.aborted.set()
         self.workload.ending.set()
+        self.workload.applications.ending.set()
         for thread in (*self.consumers, self.doctor, self.compare):
             if thread:
                 thread.ending.set()
@@ -159,6 +163,7 @@ class Trial:
         self.site.log(f"whole{' in the pause' * self.site.paused} after {time.monotonic() - healing.began:.0f} s; "
                       f"{primary} is the primary, timeline {marker.timeline}")
         self._check_rows(healing.acks, healing.rows, healing.ended_timelines)
+        self._check_applications(primary)
         return primary, marker
 
     def _count_returns(self, former: Node, primary: Node, postmasters: dict[Node, int | None], replaced: list[Node],
@@ -261,6 +266,20 @@ class Trial:
         if lost:
             self.site.log(f"an asynchronous failover lost {len(lost)} rows")
         self.given_up |= absent
+
+    def _check_applications(self, primary: Node) -> None:
+        round_, applications = self.site.round, self.workload.applications
+        seen = applications.seen()
+        rows, = wait_for("the orders", lambda: [query(primary, "select id from orders", timeout=60)], 120, 1)
+        known = {row for row, in rows} | self.forgotten
+        lost = [each for each in seen if each.row not in known]
+        since = self.copied_until if history.may_lose_commits(round_) else None
+        if round_.undone:
+            since = min(round_.undone[0], since or round_.undone[0])
+        if text := history.forbidden_forgetting(lost, applications.lives, asynchronous_since=since,
+                                                restart_s=None if history.may_lose_etcd(round_) else history.RESTART_S):
+            raise Finding(1, text)
+        self.forgotten |= {each.row for each in lost}
 
     def _unlogged_state(self) -> tuple[str, int | None]:
         """The primary's timeline, and the oldest row of the unlogged table."""

@@ -10,8 +10,10 @@ from collections.abc import Callable
 
 import psycopg2
 
+from lab import impatient
 from lab.cluster import Node, Timeout, wait_for
 from lab.pooler import APP, APP_PASSWORD
+from lab.wire import Login
 
 from . import statements, transfers
 from .deployment import Site
@@ -38,6 +40,7 @@ SCHEMA = f"""
     create table bulk(id int primary key, version int, filler text storage plain);
     create index on bulk(version);
     insert into bulk select n, 0, repeat('x', 7000) from generate_series(1, {BULK_ROWS}) n;
+    {impatient.SCHEMA};
     {statements.SCHEMA};
     {transfers.SCHEMA}"""
 INSERT = ("insert into {} values (%s) returning pg_walfile_name(pg_current_wal_insert_lsn()),"
@@ -74,6 +77,7 @@ class Workload:
         self.succeeded: set[str] = set()  # kinds of clients
         self.written_to: set[str] = set()  # members and the pooler, by the writers of the ledger
         self.errors: dict[str, str] = {}  # the last one of each kind
+        self.applications = impatient.Impatient(lambda: self._runs(Load.LEDGER), pause=0.2)
 
     def start(self) -> None:
         for node in self.site.data:
@@ -90,6 +94,11 @@ class Workload:
             self._spawn(self._block_replay, self._to_primary, Load.HEAVY)
         if self.site.pooler:
             self._spawn(self._write, self.through_pooler)
+        for server in (*self.site.data, *([self.site.pooler] if self.site.pooler else [])):
+            login = Login(server.ip, server.pg_port, APP, APP_PASSWORD)
+            self.applications.add_writer(login)
+            self.applications.add_reader(login)
+        self._spawn(self._end_hanging_sessions, functools.partial(self._to_primary, LOCAL))
 
     def check(self) -> None:
         if self.corruption:
@@ -97,7 +106,8 @@ class Workload:
 
     def check_ran(self) -> None:
         """The clients ignore errors, so a mistake in one of them would go unnoticed."""
-        assert all(thread.is_alive() for thread in self.threads), "a client has crashed"
+        assert all(thread.is_alive() for thread in self.threads + self.applications.threads), "a client has crashed"
+        assert {"stored", "read"} <= {seen.how for seen in self.applications.seen()}, "an application never succeeded"
         assert not self.mistakes, self.mistakes[0]
         if not self.succeeded >= self.errors.keys():
             self.load = Load.ALL
@@ -111,6 +121,7 @@ class Workload:
 
     def stop(self) -> None:
         self.ending.set()
+        self.applications.ending.set()
         deadline = time.monotonic() + 70
         for thread in self.threads:
             thread.join(max(0, deadline - time.monotonic()))
@@ -186,6 +197,10 @@ class Workload:
             while not self.ending.wait(0.05) and self._runs(Load.LEDGER):
                 self.local_acks.append(self.insert(session, "unreplicated"))
                 self.primary = session.node
+
+    def _end_hanging_sessions(self, session: Session, _: random.Random) -> None:
+        session.query(impatient.END_HANGING_SESSIONS)
+        self.ending.wait(1)
 
     def _write_bulk(self, session: Session, dice: random.Random) -> None:
         """Dirties pages all the time, so that checkpoints are spread. Now and then a batch job adds a burst."""

@@ -52,6 +52,7 @@ class Impatient:
         self.ending = threading.Event()
         self.ids = itertools.count(1)
         self.sightings: dict[tuple[int, str], Sighting] = {}
+        self.lives: dict[str, tuple[float, float]] = {}  # when each answered a reader first and last
         self.retries = 0
         self.threads: list[threading.Thread] = []
 
@@ -87,6 +88,7 @@ class Impatient:
         """The guarantee excepts what is read after a stop has begun. The server then does not answer again."""
         rows = ask(wire, f"select id, life, (select public.life()) from public.orders {clause}")
         (life,), = ask(wire, "select public.life()")
+        self.lives[str(life)] = self.lives.get(str(life), (time.monotonic(),))[0], time.monotonic()
         for row, written_in, read_in in rows:
             if read_in == life:
                 self._note(int(str(row)), how, life, written_in)

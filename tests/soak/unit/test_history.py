@@ -1,6 +1,7 @@
 """Each judgement of the soak test fails on a history that breaks its rule, and passes on one that just keeps it."""
 import pytest
 
+from lab.impatient import Sighting
 from soak import history
 from soak.history import Ack, Event, Round, Sample
 
@@ -149,3 +150,13 @@ def test_discarded_wal_is_at_or_past_the_fork_or_on_an_abandoned_timeline():
     assert discarded("000000020000000000000003")
     assert not discarded("000000010000000000000002") and not discarded("000000030000000100000004")
     assert not discarded("000000040000000100000005") and not discarded("000000010000000000000003", since=3)
+
+
+@pytest.mark.parametrize(("inherited", "answered_s", "asynchronous_since", "restart_s", "excepted"), [
+    (False, 1, None, 5, False), (False, 1, None, None, False), (False, 1, 11, 5, False), (False, 1, 9, 5, True),
+    (True, 1, None, 5, True), (True, 6, None, 5, False), (True, 6, None, None, True)])
+def test_what_an_application_saw_may_be_lost_only_within_the_limits(inherited, answered_s, asynchronous_since,
+                                                                    restart_s, excepted):
+    lost = [Sighting(1, "read", 10, "life", inherited)]
+    assert excepted == (not history.forbidden_forgetting(lost, {"life": (10, 10 + answered_s)},
+                                                         asynchronous_since=asynchronous_since, restart_s=restart_s))
