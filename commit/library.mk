@@ -12,7 +12,8 @@ PG_INSTALLED := $(foreach program,$(PG_CONFIG),$(shell $(program) --version --in
 PG_HEADERS := $(foreach pair,$(PG_INSTALLED),$(if $(wildcard $(lastword $(subst :, ,$(pair)))/postgres.h),$(pair)))
 PG_HEADERS += $(foreach folder,$(FETCHED_HEADERS),$(notdir $(folder)):$(folder))
 
-majors  = $(filter 1% 2%,$(filter-out 10 11 12 13 14,$(sort $(foreach pair,$(1),$(firstword $(subst :, ,$(pair)))))))
+# The library uses PostgreSQL's internals, so an unknown version is left out.
+majors  = $(filter 15 16 17 18 19,$(sort $(foreach pair,$(1),$(firstword $(subst :, ,$(pair))))))
 headers = $(patsubst $(1):%,%,$(firstword $(filter $(1):%,$(PG_HEADERS))))
 
 COMMIT_LIBRARIES := $(patsubst %,$(BUILD)/pgvigil_commit-%.so,$(call majors,$(PG_HEADERS)))

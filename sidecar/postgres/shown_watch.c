@@ -38,10 +38,12 @@ static void on_searched(void *arg, const struct tool_result *result)
     struct shown_watch *watch = arg;
     struct err err = { .code = ERR_OK };
     shown_search_add(&watch->search, &watch->checkpoint);
-    watch->searched = result->code != ERR_UNREACHABLE; /* else the guard was lost */
-    if (tool_check_result(result, WALDUMP_PROGRAM, &err) == ERR_OK && !watch->unreadable) {
+    bool read = tool_check_result(result, WALDUMP_PROGRAM, &err) == ERR_OK && !watch->unreadable;
+    /* It is repeated if the guard was lost, and without the previous segment, which may be gone. */
+    watch->searched = read || (result->code != ERR_UNREACHABLE && !watch->reads_back);
+    if (read) {
         watch->shown = watch->search.shown;
-    } else {
+    } else if (watch->searched) {
         log_warn("cannot read whether the synchronous standbys have the commits from before "
                  "this server's start, so they must reach its last checkpoint: %s",
                  watch->unreadable ? "unexpected output of " WALDUMP_PROGRAM : err.text);
@@ -66,9 +68,10 @@ static void search_if_needed(struct shown_watch *watch, lsn_t start, uint64_t se
     lsn_t end = before_page_header(facts->checkpoint, segment_size);
     if (start >= end)
         return;
-    /* At a page boundary, a standby can have only the beginning of a record. */
-    if (start % WAL_PAGE == 0 && start % segment_size != 0)
-        start -= WAL_PAGE;
+    /* A position at a page boundary can lie inside a record, or in the padding after a switch. */
+    watch->reads_back = start % segment_size == 0 && !watch->reads_back;
+    if (start % WAL_PAGE == 0)
+        start -= watch->reads_back ? segment_size : start % segment_size;
     char wal[LIMIT_PATH];
     struct waldump_buffer buffer;
     const struct waldump_query query = { path_join(wal, watch->server->paths.data, "pg_wal"),
@@ -98,11 +101,13 @@ void shown_watch_update(struct shown_watch *watch, struct follower followers[LIM
 {
     const struct probe_state *probe = probe_state(watch->server->probe);
     bool primary = view->pg.state == PG_UP && !view->pg.in_recovery;
-    if (!primary)
-        shown_watch_done(watch); /* the guard runs one program at a time */
+    if (!primary || tool_call_delays_others(watch->tool)) {
+        shown_watch_done(watch);
+        watch->reads_back = false;
+    }
     for (size_t i = 0; primary && i < view->dcs.n_peers; i++)
         followers[i].slot = slot_position(&probe->facts, followers[i].name);
-    if (primary && !watch->searched && watch->tool == NULL && segment_size != 0 &&
+    if (primary && !watch->searched && !tools_busy(watch->server->tools) && segment_size != 0 &&
         view->guard.connected && tools_version(watch->server->tools) != 0)
         search_if_needed(watch, shown_search_start(followers, view), segment_size, view);
     shown_fill_view(watch->shown, followers, probe->viewed_at, view);

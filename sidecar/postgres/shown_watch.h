@@ -15,6 +15,7 @@ struct shown_watch {
     struct shown_search search;
     struct waldump_lines lines;
     bool unreadable;
+    bool reads_back; /* the search begins a segment early */
 };
 
 /* Call with each probe result. Returns true after a start or a crash recovery. */

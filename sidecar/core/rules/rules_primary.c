@@ -232,6 +232,17 @@ static bool sync_names_match_sync_key(const struct view *view, int any)
                sync_names_commit_rule(&sync->standbys, any).needed;
 }
 
+/* S13 also applies where the other reasons for a removal do not. */
+static bool remove_lacking_standbys(const struct view *view, struct decision *decision)
+{
+    const struct names spared = shown_spared_standbys(view);
+    if (spared.n == view->dcs.sync.standbys.n)
+        return false;
+    decision->names = spared;
+    decision->any = quorum_size_for_standbys(view, &spared);
+    return set_decision(decision, ACT_SYNC_REMOVE, "a synchronous standby " SHOWN_WITHHELD);
+}
+
 /* A standby is removed from /sync first, and from synchronous_standby_names second (S2). The same
  * plan makes the parameter match /sync after an interrupted change. It also empties /sync at once
  * if the parameter has a value that pgvigil did not set. */
@@ -248,9 +259,8 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
     /* Remove no standby if this primary may be the one that is stalled: it needs a successor
      * (H1). But a stranger's confirmations (S11) or a restart (S13) would make that lose commits. */
     bool deceived = stranger_is_synchronous(view);
-    const struct names spared = shown_spared_standbys(view);
-    if (stall_is_suspected(view) && !deceived && spared.n == sync->standbys.n)
-        return false;
+    if (stall_is_suspected(view) && !deceived)
+        return remove_lacking_standbys(view, decision);
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_voters_to_keep(view, why)
                                                  : sync_standbys_to_keep(view, why);
@@ -260,11 +270,8 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
      */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_standby_to_add(view) &&
                   !sync_standby_needs_clone(view) && !deceived;
-    if (blocks && spared.n < sync->standbys.n) {
-        decision->names = spared;
-        decision->any = quorum_size_for_standbys(view, &spared);
-        return set_decision(decision, ACT_SYNC_REMOVE, "%s", why);
-    }
+    if (blocks && remove_lacking_standbys(view, decision))
+        return true;
     int any = blocks ? quorum_size_in_sync_key(view) : quorum_size_for_standbys(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;

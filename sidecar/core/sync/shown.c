@@ -28,9 +28,11 @@ static bool is_in_sync(const struct view *view, size_t peer)
 lsn_t shown_search_start(const struct follower followers[LIMIT_MEMBERS], const struct view *view)
 {
     lsn_t lowest = UINT64_MAX;
-    for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (is_in_sync(view, i) && known_flush(&followers[i]) < lowest)
-            lowest = known_flush(&followers[i]);
+    for (size_t i = 0; i < view->dcs.sync.standbys.n; i++) {
+        const struct peer *peer = view_peer(view, view->dcs.sync.standbys.name[i]);
+        lsn_t flush = peer != NULL ? known_flush(&followers[peer - view->dcs.peers]) : LSN_NONE;
+        lowest = flush < lowest ? flush : lowest;
+    }
     return later(lowest, confirmed_by_the_set(view));
 }
 
@@ -60,6 +62,7 @@ void shown_fill_view(lsn_t shown, const struct follower followers[LIMIT_MEMBERS]
 {
     bool exposed = view->pg.state == PG_UP && !view->pg.in_recovery && shown != LSN_NONE &&
                    !enough_have(shown, followers, view);
+    view->pg.primary.shows_unconfirmed = exposed;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         view->dcs.peers[i].lacks_shown_since =
             exposed && is_in_sync(view, i) && known_flush(&followers[i]) < shown
@@ -69,7 +72,9 @@ void shown_fill_view(lsn_t shown, const struct follower followers[LIMIT_MEMBERS]
 
 bool shown_is_withheld_from(const struct view *view, const struct peer *peer)
 {
-    return peer != NULL && peer->lacks_shown_since.ms != 0 &&
+    if (peer == NULL) /* its key has expired, so it has been missing for long */
+        return view->pg.primary.shows_unconfirmed;
+    return peer->lacks_shown_since.ms != 0 &&
            mono_diff(view->now, peer->lacks_shown_since) > SYNC_RETURN_MS;
 }
 

@@ -16,11 +16,14 @@ lsn_t shown_search_start(const struct follower followers[LIMIT_MEMBERS], const s
 /* Takes the records of the resource managers XLOG and Transaction, in order. */
 void shown_search_add(struct shown_search *search, const struct wal_record *record);
 
-/* Sets each peer's lacks_shown_since. `at` is as in followers_fill_view. */
+/* Sets shows_unconfirmed and each peer's lacks_shown_since. `at` is as in followers_fill_view. */
 void shown_fill_view(lsn_t shown, const struct follower followers[LIMIT_MEMBERS], struct mono at,
                      struct view *view);
 
-/* Must this peer leave /sync, because it may lack such a commit and is not receiving it? */
+#define SHOWN_WITHHELD                                                                             \
+    "may lack commits that the primary's restart has made visible, and is not receiving them"
+
+/* Must this member of /sync leave it for that reason? `peer` is NULL if it has no key at all. */
 bool shown_is_withheld_from(const struct view *view, const struct peer *peer);
 /* Returns the standbys of /sync of which that is not true. */
 struct names shown_spared_standbys(const struct view *view);

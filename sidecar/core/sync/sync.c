@@ -100,7 +100,7 @@ const char *sync_standby_fault(const struct view *view, const char *name)
     if (stranger_confirms_for(view, name))
         return "shares its name with another replication client, which could confirm commits";
     if (shown_is_withheld_from(view, peer))
-        return "may lack commits that the primary's restart has made visible, and is not receiving them";
+        return SHOWN_WITHHELD;
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
     if (!cascade_streams_from_leader(view, name))

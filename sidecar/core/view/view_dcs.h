@@ -42,8 +42,8 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(bool, replays_stream)                                                                    \
     /* On the primary: since when another client has its name (S11); 0: none has. */               \
     FIELD(struct mono, stranger_since)                                                             \
-    /* On the primary: its last progress, if it may lack what a restart has shown (S13). */ \
-    FIELD(struct mono, lacks_shown_since) /* 0: it does not */ \
+    /* On the primary: its last progress, if it may lack what a restart has shown (S13). */        \
+    FIELD(struct mono, lacks_shown_since) /* 0: it does not */                                     \
     /* --- the leader race --- */                                                                  \
     FIELD(bool, asked)    /* its REST API was queried for this leader race */                      \
     FIELD(bool, answered) /* it responded, so the fields below are current */                      \

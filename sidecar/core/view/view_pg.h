@@ -186,6 +186,8 @@ struct pg_standby_view {
     FIELD(int64_t, stalled_ms)                                                                     \
     /* Upper bound of the oldest waiting commit's LSN; LSN_NONE: none was seen waiting twice. */   \
     FIELD(lsn_t, waiting_for)                                                                      \
+    /* too few members of /sync are known to have a commit that a restart has shown (S13) */       \
+    FIELD(bool, shows_unconfirmed)                                                                 \
     FIELD(bool, checkpointed) /* a checkpoint was done since the promotion */                      \
     /* PG_STOPPING: where the primary's finished shutdown checkpoint begins, once nothing is */    \
     /* left to archive; else LSN_NONE */                                                           \

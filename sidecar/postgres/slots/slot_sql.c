@@ -8,6 +8,20 @@ const char *const slot_sql_stop_sync =
     " WHERE wait_event ILIKE 'libpqwalreceiver%' AND pg_is_in_recovery()"
     " AND (backend_type = 'slotsync worker' OR application_name = 'pgvigil_sweep')";
 
+bool slot_may_reserve_wal(const char *slot, const struct pg_facts *facts)
+{
+    struct names standbys = { .n = 0 };
+    int any;
+    char name[LIMIT_NAME];
+    (void)sync_names_parse(facts->sync_names, &standbys, &any);
+    for (size_t i = 0; i < standbys.n; i++) {
+        member_slot_name(standbys.name[i], name);
+        if (text_equal(name, slot))
+            return false;
+    }
+    return true;
+}
+
 static void add_create_slot_sql(struct text *sql, const struct slot_spec *slot,
                                 const struct pg_facts *facts)
 {
@@ -16,7 +30,8 @@ static void add_create_slot_sql(struct text *sql, const struct slot_spec *slot,
         text_addf(sql, "SELECT pg_create_logical_replication_slot('%s', %s%s)", slot->name, plugin,
                   facts->server_version >= 170000 ? ", failover => true" : "");
     else
-        text_addf(sql, "SELECT pg_create_physical_replication_slot('%s', true)", slot->name);
+        text_addf(sql, "SELECT pg_create_physical_replication_slot('%s', %s)", slot->name,
+                  slot_may_reserve_wal(slot->name, facts) ? "true" : "false");
     text_addf(sql, " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '%s')",
               slot->name);
 }

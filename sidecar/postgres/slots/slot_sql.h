@@ -19,3 +19,6 @@ extern const char *const slot_sql_stop_sync;
  * second drops the spare, and restores the slot from it first unless that has been replaced. */
 void slot_sql_replace_by_spare(struct text *sql, const char *name);
 void slot_sql_settle_spare(struct text *sql, const char *name);
+
+/* False for the slot of a synchronous standby, whose position must be one that it has confirmed (S13). */
+bool slot_may_reserve_wal(const char *slot, const struct pg_facts *facts);

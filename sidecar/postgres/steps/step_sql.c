@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/plan/checkpoint.h"
+#include "sidecar/postgres/slots/slot_sql.h"
 #include "sidecar/postgres/steps/step_list.h"
 
 enum { PROBE_POLL_MS = 10 };
@@ -164,13 +165,13 @@ static void after_slots_changed(struct pg_op *op, const struct session_answer *a
     op_finish_query(op, answer);
 }
 
-static void add_create_slot_sql(struct text *sql, const char *slot)
+static void add_create_slot_sql(struct text *sql, const char *slot, const struct pg_facts *facts)
 {
     auto_free char *name = session_quote_literal(slot);
     text_addf(sql,
-              "SELECT pg_create_physical_replication_slot(%s, true) WHERE NOT EXISTS"
+              "SELECT pg_create_physical_replication_slot(%s, %s) WHERE NOT EXISTS"
               " (SELECT FROM pg_replication_slots WHERE slot_name = %s);",
-              name, name);
+              name, slot_may_reserve_wal(slot, facts) ? "true" : "false", name);
 }
 
 static void add_drop_slot_sql(struct text *sql, const char *slot)
@@ -192,7 +193,7 @@ static void after_slot_list_saved(void *arg, enum err_code code, const struct er
         return;
     text_add(&sql, "SELECT 1;");
     for (size_t i = 0; i < change->plan.n_create; i++)
-        add_create_slot_sql(&sql, change->plan.create[i]);
+        add_create_slot_sql(&sql, change->plan.create[i], &probe_state(op->server->probe)->facts);
     for (size_t i = 0; i < change->plan.n_drop; i++)
         add_drop_slot_sql(&sql, change->plan.drop[i]);
     op_query(op, text_str(&sql), SESSION_ANY, after_slots_changed);

@@ -18,8 +18,8 @@ def shows_waiting_commits(context, interrupt):
         standby.cut_wal(primary)
         wait_for("held commits", lambda: primary.sql(f"{WAITING} and now() - query_start > '1 s'"), 30)
         interrupt(primary)
-        wait_for("a reader of those commits", lambda: any(seen.inherited and not standby.sql(
-            "select from orders where id = %s", seen.row) for seen in clients.seen()[-5:]), 60, 0.3)
+        copied = {row for row, in standby.sql("select id from orders")}
+        wait_for("a reader of those commits", lambda: {seen.row for seen in clients.seen()} - copied, 60, 0.3)
         wait_for("the standby's removal", lambda: not cluster.sync_standbys(), 20, 0.2)
         wait_alarm(primary, "sync-stalled", "strict mode has no synchronous standby")
         primary.kill()
@@ -44,6 +44,20 @@ def crashed(context):
     return shows_waiting_commits(context, crash)
 
 
+@case("restart-shows-commits-after-new-slot")
+def new_slot(context):
+    """A slot that was created again past the waiting commits does not pass for the standby's confirmation."""
+    def replace_slot_and_restart(primary):
+        (slot, created), = primary.sql("select slot_name, restart_lsn from pg_replication_slots")
+        primary.sql("checkpoint")
+        primary.sql("select pg_terminate_backend(pid, 5000) from pg_stat_replication")
+        primary.sql("select pg_drop_replication_slot(%s)", slot)
+        wait_for("the new slot", lambda: primary.sql(
+            "select from pg_replication_slots where restart_lsn is distinct from %s", created), 30)
+        restart(primary)
+    return shows_waiting_commits(context, replace_slot_and_restart)
+
+
 @case("restart-spares-standby")
 def spared(context):
     """A standby that had every commit stays in /sync however late it returns, also beside a new sidecar."""
@@ -55,8 +69,8 @@ def spared(context):
 
     standby.cut_new_connections(primary, primary.pg_port)
     restart(primary)
-    wait_for("commits after the restart", lambda: primary.sql("select from pg_stat_activity where wait_event = 'SyncRep'"),
-             30)
+    wait_for("commits after the restart",
+             lambda: primary.sql("select from pg_stat_activity where wait_event = 'SyncRep'"), 30)
     wait_renewals(primary, 2)
     primary.sql("checkpoint")
     restart_sidecar(primary)
@@ -73,7 +87,7 @@ def spared(context):
 
 @case("restart-shows-commits-to-new-sidecar")
 def new_sidecar(context):
-    """The server recovers from a crash and takes a checkpoint while its sidecar is stopped. The next one reads the WAL."""
+    """A crash recovery and a checkpoint pass while the sidecar is stopped. The next sidecar reads the WAL."""
     cluster, primary, standby = up(context, ttl=30, dcs={**STRICT, "short_lease": 0})
     with applications(primary) as clients:
         standby.cut_wal(primary)

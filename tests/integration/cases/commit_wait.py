@@ -34,7 +34,7 @@ def partition(context):
 @case("canceled-commits-strict")
 def strict(context):
     """A strict outage serves reads and uses up no connections, and the alarm's command releases the commits."""
-    cluster, primary, standby = up(context, ttl=5, dcs=STRICT)
+    _, primary, standby = up(context, ttl=5, dcs=STRICT)
     with applications(primary) as clients:
         standby.cut_wal(primary)
         wait_alarm(primary, "sync-stalled", "edit-config -s synchronous_mode_strict=false")

@@ -59,6 +59,17 @@ START_TEST(a_missing_standby_leaves_even_in_strict_mode)
 }
 END_TEST
 
+START_TEST(a_standby_without_any_key_leaves)
+{
+    restart_in_strict_mode();
+    view.dcs.n_peers = 0;
+    ck_assert_uint_eq(left_in_sync(), 0);
+    ck_assert_uint_lt(shown_search_start(followers, &view), SHOWN);
+    shown_fill_view(LSN_NONE, followers, view.now, &view);
+    ck_assert_uint_eq(left_in_sync(), 1);
+}
+END_TEST
+
 START_TEST(a_standby_stays_while_it_advances)
 {
     restart_in_strict_mode();
@@ -144,6 +155,7 @@ int main(void)
     Suite *suite = suite_create("shown");
     TCase *tests = tcase_create("restarts");
     tcase_add_test(tests, a_missing_standby_leaves_even_in_strict_mode);
+    tcase_add_test(tests, a_standby_without_any_key_leaves);
     tcase_add_test(tests, a_standby_stays_while_it_advances);
     tcase_add_loop_test(tests, a_standby_that_has_the_commit_may_stay_away, 0, SOURCES);
     tcase_add_loop_test(tests, only_the_standby_that_lacks_it_leaves, 0, 2);
