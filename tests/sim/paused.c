@@ -149,10 +149,10 @@ static void ask_for_primary(struct sim *sim)
         round->requested = SITUATION_PAUSED_RESTART;
         return;
     }
+    bool script_failed = sim->node[last].view.memory.pre_promote_failed_at.ms != 0;
     bool promotes = kv->leader.exists && pg_tree_alive(&sim->pg[kv->leader.owner]);
-    if (!promotes &&
-        (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
-         !round->restarts || round->failed_over || round->requested == SITUATION_PAUSED_RESTART))
+    if (!promotes && (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
+                      !round->restarts || round->failed_over || script_failed))
         fail_over(sim, candidate);
 }
 
