@@ -97,6 +97,9 @@ static bool start_members(struct sim *sim, node_set which)
         if (!(which >> i & 1) || pg_tree_alive(&sim->pg[i]) || !sim->node[i].alive ||
             sim->node[i].machine.decision.refuses_restart)
             continue;
+        if (sim->node[i].view.requests.restart &&
+            sim->node[i].machine.decision.action == ACT_REWIND)
+            continue; /* the last request waits for the leader to become a primary */
         if (sim->node[i].view.lease.owns_key && sim->node[i].view.memory.owes_start)
             continue; /* nobody watches over a promotion's own restart */
         say_line(sim, i, "administrator: restart");

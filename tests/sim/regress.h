@@ -62,6 +62,9 @@ static const struct {
     { 13974, NULL, "a frozen primary resumed just after a restore without a leader" },
     { 58192, NULL, "a closed standby was the only candidate after a restore of etcd (V1)" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
+    { 3950, NULL, "each stop of a last primary ended the bypass of a restore_command that hung" },
+    { 839, "archive-outages",
+      "a switchover skipped the archive although its stream had broken (V5)" },
 };
 
 enum { REGRESSIONS = sizeof(regressions) / sizeof(regressions[0]) };

@@ -49,7 +49,9 @@ static void end_bypass_if_due(struct archive_use *use, struct view *view, bool s
     bool fatal = use->exits >= FATAL_EXITS;
     if (fatal && may_still_replay(view))
         use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
-    bool needed = !fatal && (view->pg.standby.wal_missing || archive_need_exists(view));
+    /* The control file does not show where the WAL ends, and so whether any is lost. */
+    bool lacks_commits = view_standby_is_running(view) && archive_need_exists(view);
+    bool needed = !fatal && (view->pg.standby.wal_missing || lacks_commits);
     /* A promotion that may skip a fatal command must not meet it again. */
     bool due = !mono_before(view->now, use->bypass_ends_at) &&
                !(fatal && use->phase == TAKEOVER_PROMOTING);
