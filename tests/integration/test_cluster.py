@@ -56,7 +56,7 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew")
 # These files use drivers that refuse fewer than 4096 iterations of SCRAM.
-STRICT_DRIVERS = {"pooler_advisories", "pooler_drivers", "pooler_logins", "pooler_parameters"}
+STRICT_DRIVERS = {"commit_drivers", "pooler_advisories", "pooler_drivers", "pooler_logins", "pooler_parameters"}
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).
 FULL_RATE = ("crash", "failover", "failsafe", "losses", "network", "order", "power_loss", "quorum", "schedule",
              "short_lease", "sidecar", "slow_helpers", "stall", "standby", "three", "watchdog")

@@ -13,7 +13,7 @@ from lab.proc import SIDECAR
 from lab.tls import FILES, POOLER_TLS, put_files
 from scenarios.archive import hold_shared_volume, write_segments
 from scenarios.certificates import Authority, assert_secure, use_tls_in_test, wait_ready
-from scenarios.members import install_programs, roles
+from scenarios.members import install_programs, restart, roles, wait_alarm
 from scenarios.restore import Program, rows_of
 from scenarios.roles import FILE, PASSWORD_FILE, extensions, groups, logs_in, query, use_file, write
 from scenarios.slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, wait_slot, wait_synchronized
@@ -66,8 +66,9 @@ class Installation:
 
     def __init__(self, context, release):
         self.context, self.release = context, release
+        plain_rest = {"require_https": False} if release == released.V1_2_0 else {}  # as in the earlier ones
         self.cluster = cluster = context.make(
-            image=released.node_image(IMAGE, release), shared=True, dcs=LOGICAL, edit=edit
+            image=released.node_image(IMAGE, release), shared=True, dcs={**LOGICAL, **plain_rest}, edit=edit
         )
         self.pooler = new_pooler(cluster)
         self.pooler.create()
@@ -294,7 +295,13 @@ def primary_first(context):
 @case("upgrade-from-1.2.0-sidecars-only")
 def sidecars_only(context):
     """Only the sidecars restart. They adopt the release's guards, and one of those serves the promoted member."""
-    change = one_by_one(("witness", "standby", "primary"), Installation.replace_sidecar)
+    def change(installation, nodes):
+        pooled = one_by_one(("witness", "standby", "primary"), Installation.replace_sidecar)(installation, nodes)
+        for node in (nodes["standby"], nodes["primary"]):
+            wait_alarm(node, "commits-unprotected", f'Run "pgvigilctl restart {node.name}"')
+            restart(node)
+            installation.wait_steady()
+        return pooled
     return upgrade(context, released.V1_2_0, change)
 
 
