@@ -63,7 +63,8 @@ def pinned_source(_):
         apt = Path(folder, "apt-get")
         apt.write_text(UPDATED_APT, encoding="ascii")
         apt.chmod(0o755)
-        updated, build = ("env", f"PATH={folder}:{os.environ['PATH']}"), (f"{folder}/recipe/build.sh", f"{folder}/built")
+        updated = ("env", f"PATH={folder}:{os.environ['PATH']}")
+        build = (f"{folder}/recipe/build.sh", f"{folder}/built")
         run(*updated, *build, timeout=900)
         assert "pgvigil patches" in run(f"{folder}/built", "--version")
         with pytest.raises(CommandFailed, match=r"CVE-2026-145683\.patch"):
