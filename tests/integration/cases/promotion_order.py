@@ -34,7 +34,8 @@ def is_primary(node):
 @case("restore-command-fatal-new-sidecar")
 def new_sidecar(context):
     """A standby that refuses to lead without the archive still does so after a restart of its sidecar."""
-    primary, standby = up(context, ttl=5, shared=True, dcs={**ASYNC, "postgresql": ARCHIVE})
+    dcs = {**ASYNC, "postgresql": ARCHIVE, "maximum_lag_on_failover": 1 << 30}
+    primary, standby = up(context, ttl=5, shared=True, dcs=dcs)
     context.writer.stop()
     primary.sql("create table last (n int)")
     standby.cut_wal(primary)
