@@ -210,7 +210,8 @@ bool evidence_has_leftovers(const struct sim *sim, int node)
 static bool has_diverged(const struct sim *sim, int node)
 {
     const struct pg *pg = &sim->pg[node];
-    return !wal_contains(sim, sim->evidence[node].leader_branch, WAL_END, pg->branch, pg->flush);
+    return pg->own_record ||
+           !wal_contains(sim, sim->evidence[node].leader_branch, WAL_END, pg->branch, pg->flush);
 }
 
 /* What applies to every action that gives up WAL in order to follow the leader on `kept`. */

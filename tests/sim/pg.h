@@ -73,6 +73,7 @@ struct pg {
     bool held_primary;  /* the hold began after a crash as the primary, as that file also records */
     lsn_t min_recovery; /* not consistent before */
     bool torn;          /* pg_rewind was cut short */
+    bool own_record;    /* crash recovery has written a record that its branch does not have */
     bool lost;          /* the volume was lost or set back by a fault since it was last whole */
     struct sync_names sync_names_disk;
     struct upgrade_disk upgrade;

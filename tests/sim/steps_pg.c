@@ -176,7 +176,7 @@ static void whole(struct pg *pg, int branch, lsn_t flush)
     pg->flush = pg->control = flush;
     pg->min_recovery = flush;
     pg->torn = false;
-    pg->lost = false;
+    pg->lost = pg->own_record = false;
     pg->start_failures = 0;
     pg->held = false;
     pg->refused_us = 0;
@@ -304,7 +304,7 @@ static enum outcome rewind_to(struct sim *sim, int i, const struct step *step)
     pg->branch = from->branch;
     pg->flush = pg->control = common;
     pg->min_recovery = from->flush;
-    pg->was_primary = pg->held = false;
+    pg->was_primary = pg->held = pg->own_record = false;
     pg->clean_stop = true;
     pg->refused_us = 0;
     check_sync(sim);
@@ -353,7 +353,7 @@ static enum outcome recover(struct sim *sim, int i, const struct step *step)
     evidence_for_recovery(sim, i);
     pg->control = pg->flush;
     pg->flush += RECORD;
-    pg->clean_stop = pg->was_primary = pg->held = true;
+    pg->clean_stop = pg->was_primary = pg->held = pg->own_record = true;
     sim->node[i].end_sought_of_us = 0;
     return DONE;
 }
