@@ -77,7 +77,7 @@ class Workload:
         self.succeeded: set[str] = set()  # kinds of clients
         self.written_to: set[str] = set()  # members and the pooler, by the writers of the ledger
         self.errors: dict[str, str] = {}  # the last one of each kind
-        self.applications = impatient.Impatient(lambda: self._runs(Load.LEDGER), pause=0.2)
+        self.applications = impatient.Impatient(lambda: self._runs(Load.LEDGER), 0.2, site.configuration.tls)
 
     def start(self) -> None:
         for node in self.site.data:
@@ -118,6 +118,7 @@ class Workload:
         # The writers also succeed by finding a standby.
         assert self.local_acks and self.written_to & {node.name for node in self.site.data}, "a writer never committed"
         assert not self.site.pooler or self.site.pooler.name in self.written_to, "no commit went through the pooler"
+        assert not self.site.pooler or self.site.pooler.ip in self.applications.served_by, "no application used it"
 
     def stop(self) -> None:
         self.ending.set()

@@ -47,8 +47,9 @@ def ask(wire: Wire, sql: str) -> list[list[str | None]]:
 
 
 class Impatient:
-    def __init__(self, runs: Callable[[], bool] = lambda: True, pause: float = 0.1) -> None:
-        self.runs, self.pause = runs, pause
+    def __init__(self, runs: Callable[[], bool] = lambda: True, pause: float = 0.1, tls: bool = False) -> None:
+        self.runs, self.pause, self.tls = runs, pause, tls
+        self.served_by: set[str] = set()  # hosts
         self.ending = threading.Event()
         self.ids = itertools.count(1)
         self.sightings: dict[tuple[int, str], Sighting] = {}
@@ -102,12 +103,13 @@ class Impatient:
             while not self.ending.wait(0.3):
                 if not self.runs():
                     continue
-                with contextlib.suppress(OSError, Refused), Wire(login, timeout=GIVE_UP_S) as wire:
+                with contextlib.suppress(OSError, Refused), Wire(login, self.tls, GIVE_UP_S) as wire:
                     wire.log_in()
                     while not self.ending.wait(self.pause) and self.runs():
                         if ask(wire, "select pg_is_in_recovery()") == [["f"]]:
                             with contextlib.suppress(Refused):
                                 step(wire)
+                                self.served_by.add(login.host)
                         else:
                             self.ending.wait(0.3)
         self.threads.append(threading.Thread(target=run, daemon=True))

@@ -14,7 +14,7 @@ DRIVERS = {"JDBC": ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "Time
 
 @case("drivers-timeouts-partition")
 def partition(context):
-    """The clients still reach a primary that is cut off. Each row that a driver reports as stored is on its successor."""
+    """The clients still reach a primary that is cut off. Each row that they take for stored is kept."""
     def stored():
         return {name: lines_of("A", docker("logs", container)) for name, container in containers.items()}
 
