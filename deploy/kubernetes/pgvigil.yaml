@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "b56d2c51a426a251"
+    pgvigil/revision: "fd5eabf9002037a4"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -487,7 +487,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"b56d2c51a426a251\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"fd5eabf9002037a4\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -877,7 +877,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout b56d2c51a426a251 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout fd5eabf9002037a4 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
@@ -939,7 +939,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "b56d2c51a426a251"
+    pgvigil/revision: "fd5eabf9002037a4"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1126,7 +1126,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "b56d2c51a426a251"
+    pgvigil/revision: "fd5eabf9002037a4"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1189,6 +1189,7 @@ spec:
             - -ec
             - |
               cp /usr/local/bin/pgvigil-guard /run/pgvigil/guard
+              find /usr/local/lib -name 'pgvigil_commit-*.so' -exec cp {} /run/pgvigil/ ';'
               printf 'root:x:0:0:root:/root:/bin/sh\npostgres:x:%s:%s:PostgreSQL:/var/lib/postgresql:/bin/sh\n' "$(id -u)" "$(id -g)" >/run/pgvigil/passwd
               printf 'root:x:0:\npostgres:x:%s:\n' "$(id -g)" >/run/pgvigil/group
           securityContext: 
