@@ -507,6 +507,8 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     ret_files->ident = own_ident ? render_auth_file(&input->settings->pg_ident, NULL, false) : NULL;
     ret_files->group_access = allows_group_access(config->bootstrap.initdb) ||
                               allows_group_access(config->bootstrap.initdb_extra);
+    ret_files->follows =
+        input->role->standby && input->role->upstream[0] != '\0' && !input->role->without_slot;
     ret_files->pgpass = NULL;
     conf_render_pgpass(&config->postgresql, input->settings->standby.active, ret_files);
     ret_files->dynamic_config = render_dynamic_config(input->settings);

@@ -46,6 +46,7 @@ struct conf_files {
     char *pgpass;
     char *dynamic_config; /* copy of the /config key, to restore it if etcd loses it */
     bool group_access;    /* initdb is configured with allow-group-access */
+    bool follows;         /* a standby with an upstream, other than a successor that catches up */
     struct conf_evidence evidence;
 };
 /* Appends a "name = 'value'" line in postgresql.conf syntax. */

@@ -123,7 +123,7 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     const char *directory = write->paths->conf_dir;
     bool standby = write->signal == CONF_SIGNAL_STANDBY || write->signal == CONF_SIGNAL_HELD;
     enum err_code code = preserve_base_file(write->paths, err);
-    if (code == ERR_OK && standby)
+    if (code == ERR_OK && write->files->follows)
         code = held_subscriptions_release(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);

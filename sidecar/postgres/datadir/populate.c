@@ -9,6 +9,7 @@
 #include "cluster/restored.h"
 #include "postgres/data_sync.h"
 #include "settings/data_dir.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/staging.h"
@@ -196,6 +197,8 @@ static enum err_code persist_new_data(const struct pg_paths *paths, struct err *
 enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = persist_new_data(paths, err);
+    if (code == ERR_OK) /* the hold was for the data that this clone replaces */
+        code = held_subscriptions_release(paths, err);
     if (code != ERR_OK)
         return code;
     if (has_marker(paths))

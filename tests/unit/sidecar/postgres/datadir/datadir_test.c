@@ -12,6 +12,7 @@
 
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/scan.h"
 #include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/datadir/standby_signal.h"
@@ -408,6 +409,37 @@ static bool conf_differs(const struct pg_paths *where, const struct conf_files *
     return differs;
 }
 
+static bool starts_without_workers(const struct conf_files *files, enum conf_signal signal)
+{
+    char path[LIMIT_PATH];
+    struct text text = text_new(LIMIT_FILE);
+    const struct conf_write write = {
+        .paths = &place, .files = files, .signal = signal, .starting = true
+    };
+    ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
+    ck_assert_int_eq(file_read(path_join(path, place.data, "postgresql.auto.conf"), &text, NULL),
+                     ERR_OK);
+    bool held = strstr(text_str(&text), "max_logical_replication_workers") != NULL;
+    text_done(&text);
+    return held;
+}
+
+/* An interrupted bootstrap starts as a standby, and is then promoted. */
+START_TEST(subscriptions_are_held_until_the_member_follows)
+{
+    char conf[] = CONF_FILE_HEADER "\n";
+    struct conf_files files = { .conf = conf };
+    make_cluster(place.data);
+    put(place.data, "postgresql.conf", "");
+    put(place.data, "postgresql.auto.conf", "");
+    ck_assert_int_eq(held_subscriptions_begin(&place, NULL), ERR_OK);
+    ck_assert(starts_without_workers(&files, CONF_SIGNAL_HELD));
+    ck_assert(starts_without_workers(&files, CONF_SIGNAL_STANDBY));
+    files.follows = true;
+    ck_assert(!starts_without_workers(&files, CONF_SIGNAL_STANDBY));
+}
+END_TEST
+
 /* The original is kept and included; what would win over us is taken out; 0700 before a start. */
 START_TEST(test_conf_write)
 {
@@ -597,6 +629,7 @@ int main(void)
     tcase_add_test(tcase, test_remove_data);
     tcase_add_test(tcase, test_history);
     tcase_add_test(tcase, test_conf_write);
+    tcase_add_test(tcase, subscriptions_are_held_until_the_member_follows);
     tcase_add_test(tcase, test_leftovers);
     tcase_add_test(tcase, socket_locks_are_found_without_a_pid_file);
     tcase_add_test(tcase, test_files);
