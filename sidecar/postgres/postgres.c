@@ -426,6 +426,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     slots_update_members(postgres->slots, view, postgres->server.settings->member_slots_ttl_s);
     slots_manage_active_member_slots(postgres->slots, &probe_state(postgres->server.probe)->facts);
     slot_upkeep_run(postgres->slot_upkeep, view);
+    view->pg.subscriptions_held =
+        datadir_scan_state(postgres->scan)->result.dir.holds_subscriptions;
     view->pg.slots_differ = slots_differ(postgres, view);
     const struct probe_state *probe = probe_state(postgres->server.probe);
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);

@@ -34,6 +34,7 @@ static const char *const excused[] = {
     "pg.stopped_as_asked",
     "pg.wal_reset",
     "pg.restoring",
+    "pg.subscriptions_held",
     "pg.ends_early",
     "pg.later_history.targeted",
     "pg.on_later_history",

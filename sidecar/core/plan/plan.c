@@ -174,23 +174,6 @@ static void plan_bootstrap(struct plan_builder *plan)
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
-static void plan_finish_bootstrap(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    if (view->pg.pending_reload ||
-        view->requests.reload) { /* a setting may be what refuses a step */
-        add_optional_step(plan, STEP_WRITE_CONF, QUICK_MS);
-        add_optional_step(plan, STEP_RELOAD, QUICK_MS);
-    }
-    add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
-    if (view->dcs.initialize == 0)
-        add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
-    if (view->dcs.config_exists)
-        return;
-    add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
-    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
-}
-
 /* Starts the server as primary. /sync is written even if it does not change. Otherwise a delayed
  * write that adds a standby could arrive after the server has started with a
  * synchronous_standby_names that does not cover it (S2). If /sync names another leader, this write
@@ -209,6 +192,28 @@ static void plan_start_primary(struct plan_builder *plan)
     if (view->policy.sync_on || sync_mode_is_active(sync))
         add_step_with_quorum(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
     add_start_primary(plan, &standbys, any);
+}
+
+static void plan_finish_bootstrap(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (view->pg.pending_reload ||
+        view->requests.reload) { /* a setting may be what refuses a step */
+        add_optional_step(plan, STEP_WRITE_CONF, QUICK_MS);
+        add_optional_step(plan, STEP_RELOAD, QUICK_MS);
+    }
+    add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
+    if (view->dcs.initialize == 0)
+        add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
+    if (view->pg.subscriptions_held) { /* the next plan does the rest */
+        add_stop_and_kill(plan, STOP_MS);
+        plan_start_primary(plan);
+        return;
+    }
+    if (view->dcs.config_exists)
+        return;
+    add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
+    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
 static void plan_acquire_key(struct plan_builder *plan)

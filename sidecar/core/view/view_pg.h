@@ -247,6 +247,8 @@ struct pg_primary_view {
     FIELD(bool, has_archived)   /* etcd records that this cluster has archived WAL */              \
     FIELD(bool, pending_reload) /* the configuration files must be rewritten and reloaded */       \
     FIELD(bool, slots_differ)   /* leader: member slots are missing or left over */                \
+    /* this server started without workers for subscriptions, after a bootstrap by command */      \
+    FIELD(bool, subscriptions_held)                                                                \
     FIELD(struct pg_down_view, down, VIEW_FLAT)                                                    \
     FIELD(struct pg_standby_view, standby, VIEW_FLAT)                                              \
     FIELD(struct pg_primary_view, primary, VIEW_FLAT)

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "settings/data_dir.h"
+#include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/populate.h"
@@ -134,6 +135,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
     if (dir.dir == DATA_DIR_VALID) {
         dir.system_id = upgrade_read_system_id(paths->data);
         dir.signal = standby_signal_read(paths->data);
+        dir.holds_subscriptions = held_subscriptions_exist(paths);
         dir.restoring =
             file_exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
         dir.backup_label = file_exists_in(paths->data, "backup_label");

@@ -17,7 +17,8 @@ struct datadir {
     bool staged; /* with DATA_DIR_STAGED: the new cluster is still in the staging directory */
     uint64_t system_id; /* unverified, for data whose pg_controldata is not installed */
     enum standby_signal signal;
-    bool restoring; /* created by bootstrap.<method>, and its recovery has not finished */
+    bool holds_subscriptions; /* see held_subscriptions.h */
+    bool restoring;           /* created by bootstrap.<method>, and its recovery has not finished */
     /* The copy was never started, so pg_control describes the server that it was taken from. */
     bool backup_label;
     bool rewinding; /* pg_rewind was interrupted, so only a clone can repair the data */

@@ -157,6 +157,11 @@ START_TEST(finish_bootstrap)
     view_of_leader(&view);
     view.dcs.config_exists = false;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, post_bootstrap, write config");
+    view.pg.subscriptions_held = true;
+    PLANS(
+        &view, ACT_FINISH_BOOTSTRAP,
+        "create roles, fast stop?, kill, guard deadline, write /sync {b}, start primary=names {b}");
+    view.pg.subscriptions_held = false;
     view.dcs.config_exists = true;
     view.dcs.initialize = 0;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, write initialize");
