@@ -1,7 +1,8 @@
 #pragma once
 /* The password file. One that the user names may be the user's own, so it keeps every other line, and
- * pgvigil's come first, between two comments. Without a password, no file is written. The
- * functions that take `lines` block, and must run in the thread pool. */
+ * pgvigil's come after those that name a host, between two comments. Such a line may be stale and
+ * name a member, so pgvigil's logins use <file>.pgvigil, which has only its lines. Without a password,
+ * no file is written. The functions that take `lines` block, and must run in the thread pool. */
 #include "sidecar/postgres/datadir/paths.h"
 
 /* The file that has the password of `login`. NULL leaves it to libpq, which reads ~/.pgpass. */

@@ -54,6 +54,13 @@ static enum err_code copy_configured_paths(const struct config *config, struct p
         code = copy_absolute_path(config->state_dir, "pgvigil.state_dir", paths->state_dir, err);
     if (code == ERR_OK)
         code = copy_absolute_path(pg->pgpass, "postgresql.pgpass", paths->pgpass, err);
+    char usual[LIMIT_PATH];
+    paths->own_pgpass[0] = '\0';
+    if (code != ERR_OK || text_equal(paths->pgpass, path_join(usual, paths->state_dir, "pgpass")))
+        return code;
+    struct text own = text_newf(2 * LIMIT_PATH, "%s.pgvigil", paths->pgpass);
+    code = copy_absolute_path(text_str(&own), "postgresql.pgpass", paths->own_pgpass, err);
+    text_done(&own);
     return code;
 }
 

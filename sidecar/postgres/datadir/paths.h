@@ -24,6 +24,7 @@ struct pg_paths {
     char conf_dir[LIMIT_PATH]; /* postgresql.conf, pg_hba.conf, pg_ident.conf */
     char state_dir[LIMIT_PATH];
     char pgpass[LIMIT_PATH];
+    char own_pgpass[LIMIT_PATH]; /* see pgpass.h; "" with the default file */
     /* The staging directory: <data>.new, or <data>/pgvigil.new if PGDATA cannot be renamed. */
     char staging[LIMIT_PATH];
     char staging_data[LIMIT_PATH];   /* <data>.new/data */

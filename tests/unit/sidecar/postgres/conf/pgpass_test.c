@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "tests/unit/support/suite.h"
 
-#define USERS "# mine\nother:5432:*:me:secret"
+#define USERS "# mine\nother:5432:*:me:secret\n"
 #define OURS "*:*:*:postgres:one\n"
 #define ROTATED "*:*:*:postgres:two\n"
 
@@ -23,6 +23,7 @@ static void set_up(void)
     (void)text_copy(paths.state_dir, sizeof(paths.state_dir), "/tmp/pgvigil-pgpass-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(paths.state_dir));
     path_join(paths.pgpass, paths.state_dir, ".pgpass");
+    path_join(paths.own_pgpass, paths.state_dir, ".pgpass.pgvigil");
 }
 
 static void tear_down(void)
@@ -67,10 +68,30 @@ START_TEST(the_users_lines_and_link_outlast_each_password)
     write_lines(ROTATED);
     auto_text struct text both = content_of(target);
     const char *ours = strstr(text_str(&both), ROTATED);
-    ck_assert(ours != NULL && strstr(ours, USERS) != NULL && strstr(text_str(&both), OURS) == NULL);
+    ck_assert(ours != NULL && text_starts_with(text_str(&both), USERS) &&
+              strstr(text_str(&both), OURS) == NULL);
     write_lines("");
     auto_text struct text users = content_of(target);
     ck_assert_str_eq(text_str(&users), USERS);
+}
+END_TEST
+
+START_TEST(a_line_for_a_host_serves_the_user_but_not_pgvigil)
+{
+    const char *users = "*:*:*:me:x\nlocalhost:5432:*:postgres:stale";
+    const struct config_login login = { .shares_password = true };
+    ck_assert_int_eq(file_replace(paths.pgpass, users, strlen(users), 0600, &err), ERR_OK);
+    write_lines(OURS);
+    auto_text struct text both = content_of(paths.pgpass);
+    ck_assert(text_starts_with(text_str(&both), users));
+    ck_assert_ptr_nonnull(strstr(text_str(&both), "stale\n#"));
+    auto_text struct text own = content_of(pgpass_file_for(&paths, &login));
+    ck_assert_str_eq(text_str(&own), OURS);
+    ck_assert_int_eq(unlink(paths.own_pgpass), 0);
+    ck_assert(pgpass_differs(&paths, OURS) && !pgpass_check(&paths, OURS));
+    write_lines(OURS);
+    write_lines("");
+    ck_assert(file_is_absent(paths.own_pgpass));
 }
 END_TEST
 
@@ -90,7 +111,7 @@ START_TEST(a_login_without_a_password_keeps_the_users_file)
     setenv("PGPASSFILE", "/own", 1);
     ck_assert_str_eq(pgpass_file_for(&paths, &login), "/own");
     login.shares_password = true;
-    ck_assert_str_eq(pgpass_file_for(&paths, &login), paths.pgpass);
+    ck_assert_str_eq(pgpass_file_for(&paths, &login), paths.own_pgpass);
 }
 END_TEST
 
@@ -101,6 +122,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, without_a_password_no_file_is_written_or_changed);
     tcase_add_test(tcase, the_users_lines_and_link_outlast_each_password);
+    tcase_add_test(tcase, a_line_for_a_host_serves_the_user_but_not_pgvigil);
     tcase_add_test(tcase, only_a_regular_file_is_replaced);
     tcase_add_test(tcase, a_login_without_a_password_keeps_the_users_file);
     suite_add_tcase(suite, tcase);
