@@ -44,6 +44,16 @@ def test_an_omission_is_refused_until_it_is_confirmed(release, values, confirmat
     assert upgrade(release, installed, {}) is None
 
 
+def test_a_new_slot_does_not_replace_the_installed_ones(release):
+    installed = render(release, {"settings": {"slots": {"cdc": SLOT, "other": SLOT}}})
+    add = ("--set", "settings.slots.new.type=physical")
+    keep = {"settings": {"slots": {"other": SLOT}}}
+    assert "add --set settings.slots.cdc=null --set settings.slots.other=null" in upgrade(release, installed, {}, *add)
+    assert upgrade(release, installed, keep, *add, "--set", "settings.slots.cdc=null") is None
+    assert upgrade(release, installed, keep) is None
+    assert "--set settings.slots.cdc=null,settings.slots.other=null" in upgrade(release, installed, {})
+
+
 STANDBY = {"enabled": False, "host": "far", "auth": {"secret": "far", "username": "far"}, "tls": {"sslmode": "prefer"}}
 STATED = {"synchronousMode": "on", "backup": {"enabled": False}, "postgresql": {"hba": []}, "settings": {"slots": {}},
           "networkPolicy": {"clients": []}}

@@ -11,6 +11,7 @@
 {{- $settings := .Values.settings | default dict }}
 {{- $changes := list }}
 {{- $confirm := list }}
+{{- $note := "" }}
 
 {{- if and (kindIs "invalid" (.Values.backup).enabled) (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-backup" $name)) }}
 {{- $changes = append $changes "backup.enabled, which would end the backups" }}
@@ -31,6 +32,17 @@
 {{- if and (kindIs "invalid" $settings.slots) (values ($old.slots | default dict) | toJson | regexMatch "[{]|true") }}
 {{- $changes = append $changes (printf "settings.slots, which would drop the slots %s" (keys $old.slots | sortAlpha | join ", ")) }}
 {{- $confirm = append $confirm "--set-json 'settings.slots={}'" }}
+{{- $note = printf "With --reuse-values, only --set settings.slots.%s=null drops the slots. " (keys $old.slots | sortAlpha | join "=null,settings.slots.") }}
+{{- else if and (kindIs "map" $settings.slots) (kindIs "map" $old.slots) }}
+{{- $adds := false }}
+{{- range $slot, $_ := $settings.slots }}{{ if not (hasKey $old.slots $slot) }}{{ $adds = true }}{{ end }}{{ end }}
+{{- range $slot, $value := $old.slots }}
+{{- if and $adds (toJson $value | regexMatch "[{]|true") (not (hasKey $settings.slots $slot)) }}
+{{- $changes = append $changes (printf "settings.slots.%s, which would drop that slot" $slot) }}
+{{- $confirm = append $confirm (printf "--set settings.slots.%s=null" $slot) }}
+{{- $note = "If Helm discards the null, as with --reuse-values, remove and add slots in separate upgrades. " }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- if and (kindIs "invalid" .Values.postgresql.hba) (not ($settings.postgresql).pg_hba) }}
@@ -54,7 +66,7 @@
 {{- end }}
 
 {{- if $changes }}
-{{- fail (printf "these values leave out %s. Add --reuse-values or your values file to keep what is installed. To make the change, add %s" (join "; and " $changes) (join " " $confirm)) }}
+{{- fail (printf "these values leave out %s. Add --reuse-values or your values file to keep what is installed. %sTo make the change, add %s" (join "; and " $changes) $note (join " " $confirm)) }}
 {{- end }}
 {{- end }}
 {{- end }}
