@@ -177,10 +177,11 @@ def under_patroni(context):
     cluster.etcd = lambda *argv, **_: theirs_etcd(cluster, *argv)
     cluster.make()
     with tempfile.TemporaryDirectory() as folder:
-        for program in ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl"):
-            docker("cp", f"{cluster.etcds.names[0]}:/usr/local/bin/{program}", folder)
+        for parent, name in (("bin", "pgvigil-guard"), ("bin", "pgvigil-sidecar"), ("bin", "pgvigilctl"),
+                             ("lib", "pgvigil")):
+            docker("cp", f"{cluster.etcds.names[0]}:/usr/local/{parent}/{name}", folder)
             for node in cluster.nodes:
-                docker("cp", f"{folder}/{program}", f"{node.container}:/usr/local/bin/")
+                docker("cp", f"{folder}/{name}", f"{node.container}:/usr/local/{parent}/")
     n1.manage("patroni")
     wait_for("the slot on the primary", n1.slot_position, 60, 0.2)
     n1.exec("pgbackrest", "--stanza=demo", "stanza-create")
