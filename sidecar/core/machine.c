@@ -91,6 +91,7 @@ static void update_memory(struct machine *machine)
     unmanaged_update_memory(view);
     pause_update_memory(view);
     candidate_update_memory(view);
+    basis_update_memory(view);
     no_primary_update_memory(view);
     rejoin_update_memory(view);
     admission_update_memory(view);

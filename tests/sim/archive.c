@@ -1,5 +1,6 @@
 #include "tests/sim/archive.h"
 
+#include "sidecar/core/election/basis.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/pg_internal.h"
 
@@ -146,7 +147,8 @@ void archive_before_cycle(struct sim *sim, int i)
     int last = dcs_now(sim)->status.primary;
     if (!intact_primary_is_available(sim, i))
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
-    else if (sim->node[last].view.memory.pre_promote_failed_at.ms != 0 &&
+    else if ((sim->node[last].view.memory.pre_promote_failed_at.ms != 0 ||
+              basis_has_failed_to_lead(&sim->node[last].view)) &&
              dcs_now(sim)->failover.mod < dcs_now(sim)->leader.create)
         operator_failover(sim, NODE_NONE, last); /* it does not offer itself again */
 }

@@ -4,6 +4,7 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/health/stall.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
 
@@ -189,6 +190,26 @@ bool basis_is_overruled(const struct view *view)
     return view_self_leads(view) && view_needs_promotion(view) && names_other &&
            request->mod_revision > view->dcs.leader_create_revision &&
            own_reserved_basis(view) == BASIS_UNKNOWN && !basis_has_all_commits(view);
+}
+
+void basis_update_memory(struct view *view)
+{
+    struct mono promoted_at = view->memory.promoted_at;
+    bool just_promoted =
+        promoted_at.ms != 0 && mono_diff(view->now, promoted_at) < view->policy.ttl_ms;
+    bool crashed = !view->guard.tree_alive &&
+                   (view->pg.start_failures > 0 || view->pg.in_recovery || just_promoted);
+    if (view->lease.owns_key && (crashed || stall_leader_is_stalled(view)))
+        view->memory.failed_to_lead_at = view->now;
+}
+
+/* A stalled server still counts as a primary, so the failure can precede the outage. */
+bool basis_has_failed_to_lead(const struct view *view)
+{
+    struct mono failed_at = view->memory.failed_to_lead_at;
+    return own_reserved_basis(view) != BASIS_UNKNOWN ||
+           (failed_at.ms != 0 &&
+            mono_diff(view->memory.no_primary_since, failed_at) < view->policy.ttl_ms);
 }
 
 bool basis_of_other_is_open(const struct view *view)

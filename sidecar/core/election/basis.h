@@ -34,3 +34,8 @@ bool basis_is_overruled(const struct view *view);
 bool basis_of_other_is_open(const struct view *view);
 /* Returns a member with all commits to which this one, which may lack some, yields; or NULL. */
 const struct peer *basis_yields_to(const struct view *view);
+
+/* Once per cycle, before the decision. */
+void basis_update_memory(struct view *view);
+/* Has this member's server failed while it had the key, in this outage? Then nobody yields to it. */
+bool basis_has_failed_to_lead(const struct view *view);

@@ -442,7 +442,8 @@ bool candidate_offers_all_commits(const struct view *view)
     bool needs_votes = vote_is_quorum_voter(view) && !text_equal(dcs->sync.leader, view->self);
     /* Otherwise two members could go on taking turns, one failing and the other yielding. */
     bool has_failed =
-        !mono_before(view->memory.pre_promote_failed_at, view->memory.no_primary_since);
+        !mono_before(view->memory.pre_promote_failed_at, view->memory.no_primary_since) ||
+        basis_has_failed_to_lead(view);
     return basis_of_other_is_open(view) && view_standby_is_running(view) && dcs->reachable &&
            !view_is_told_to_stop(view) && !needs_votes && !has_failed &&
            basis_has_all_commits(view) && !last_leader_is_passed(view) &&

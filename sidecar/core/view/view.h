@@ -309,6 +309,7 @@ struct short_grant {
     TEXT(rewinder, LIMIT_NAME)           /* the former primary, while it may need a rewind (W2) */ \
     FIELD(struct mono, wal_searched_at)  /* the end of the last ACT_READ_WAL; 0: none */           \
     FIELD(struct mono, pre_promote_failed_at) /* 0: never */                                       \
+    FIELD(struct mono, failed_to_lead_at)     /* V5; 0: never */                                   \
     /* when adding a synchronous standby last failed */                                            \
     FIELD(struct mono, sync_add_failed_at)                                                         \
     LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs)                                 \

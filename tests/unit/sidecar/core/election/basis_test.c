@@ -409,6 +409,29 @@ START_TEST(only_a_race_that_lasts_makes_way_for_a_reload)
 }
 END_TEST
 
+/* Its start failed (0), or it crashed before S4 (1), after its promotion (2) or between them (3).
+ * A failure in an earlier outage (4) does not count, nor does the first crash of a primary (5). */
+START_TEST(a_member_that_has_failed_to_lead_offers_nothing)
+{
+    view_of_lost_postmaster(&view);
+    view.pg.start_failures = _i == 0 || _i == 4;
+    view.pg.in_recovery = _i == 1;
+    view.memory.promoted_at.ms = _i == 2 ? view.now.ms : 0;
+    basis_update_memory(&view);
+    const struct mono failed_at = view.memory.failed_to_lead_at;
+    other_waits_for_the_archive();
+    view.memory.failed_to_lead_at = failed_at;
+    if (_i == 3) {
+        view.dcs.reserved_timeline = 2;
+        view.dcs.reserved_basis = BASIS_LAST_PRIMARY;
+        copy_member_name(view.dcs.reserved_by, "a");
+    }
+    if (_i == 4)
+        view.memory.no_primary_since = mono_add(failed_at, VIEW_TTL_MS);
+    ck_assert(published().complete == (_i >= 4));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -433,6 +456,7 @@ int main(void)
     tcase_add_test(tests, an_adoption_keeps_the_basis);
     tcase_add_test(tests, only_a_race_that_lasts_makes_way_for_a_reload);
     tcase_add_test(tests, a_handover_counts_only_for_a_successor_that_has_the_wal);
+    tcase_add_loop_test(tests, a_member_that_has_failed_to_lead_offers_nothing, 0, 6);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
