@@ -502,6 +502,7 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
                               : NULL;
     bool client_tls = client_tls_is_required(config, input->settings);
     ret_files->conf = render_conf(input);
+    ret_files->reads_to_end = input->role->reads_to_end;
     ret_files->hba =
         own_hba ? render_auth_file(&input->settings->pg_hba, secured, client_tls) : NULL;
     ret_files->ident = own_ident ? render_auth_file(&input->settings->pg_ident, NULL, false) : NULL;

@@ -48,6 +48,7 @@ struct conf_files {
     bool group_access;    /* initdb is configured with allow-group-access */
     bool follows;         /* a standby with an upstream, other than a successor that catches up */
     struct conf_evidence evidence;
+    bool reads_to_end; /* as in the role that `conf` was rendered for */
 };
 /* Appends a "name = 'value'" line in postgresql.conf syntax. */
 void conf_add_setting(struct text *conf, const char *name, const char *value);

@@ -197,9 +197,20 @@ static void add_log_overrides(struct conf_survey *survey, const struct conf_evid
     }
 }
 
-static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *paths,
-                            const struct conf_evidence *evidence)
+/* STEP_READ_ARCHIVE must see recovery's wait, and a short interval hides it. The user's line stays,
+ * and applies again once this later one is removed. */
+static void override_retry_interval(struct conf_survey *survey)
 {
+    static const char name[] = "wal_retrieve_retry_interval";
+    const struct conf_entry *ours = conf_scan_find(&survey->ours, name);
+    if (ours != NULL && conf_scan_find(&survey->auto_scan, name) != NULL)
+        add_temporary_line(&survey->auto_conf, name, ours->value);
+}
+
+static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *paths,
+                            const struct conf_files *files)
+{
+    const struct conf_evidence *evidence = &files->evidence;
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX / 2);
     if (file_read(path_join(path, paths->data, "postgresql.auto.conf"), &text, NULL) != ERR_OK)
@@ -225,6 +236,8 @@ static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *p
                    true);
     report_disabled_lines(survey, path);
     add_log_overrides(survey, evidence, true, &survey->auto_conf);
+    if (files->reads_to_end)
+        override_retry_interval(survey);
     if (held_subscriptions_exist(paths))
         add_temporary_line(&survey->auto_conf, "max_logical_replication_workers", "0");
     survey->auto_differs = survey->auto_conf.len != text.len ||
@@ -312,7 +325,7 @@ struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct c
         conf_scan_include(&survey->base, include);
     survey->base_digest = conf_scan_digest(&survey->base);
     check_base_file(survey, &files->evidence);
-    check_auto_conf(survey, paths, &files->evidence);
+    check_auto_conf(survey, paths, files);
     survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->auto_scan);
 
     survey->syncfs_by_default =

@@ -606,6 +606,28 @@ START_TEST(test_wal_end)
 }
 END_TEST
 
+START_TEST(the_retry_interval_is_overridden_only_while_the_archive_is_read)
+{
+    static const char own[] = "wal_retrieve_retry_interval = '1ms'\n";
+    char conf[] = "wal_retrieve_retry_interval = '5min'\n";
+    struct conf_files files = { .conf = conf, .reads_to_end = true };
+    make_cluster(place.data);
+    put(place.data, "postgresql.auto.conf", own);
+    struct conf_survey *survey = conf_survey_new(&place, &files, CONF_RUNNING);
+    ck_assert(survey->auto_differs && text_starts_with(text_str(&survey->auto_conf), own));
+    ck_assert_ptr_nonnull(strstr(text_str(&survey->auto_conf), "'5min'"));
+    put(place.data, "postgresql.auto.conf", text_str(&survey->auto_conf));
+    conf_survey_free(survey);
+    survey = conf_survey_new(&place, &files, CONF_RUNNING);
+    ck_assert(!survey->auto_differs);
+    conf_survey_free(survey);
+    files.reads_to_end = false;
+    survey = conf_survey_new(&place, &files, CONF_RUNNING);
+    ck_assert_str_eq(text_str(&survey->auto_conf), own);
+    conf_survey_free(survey);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("datadir");
@@ -634,6 +656,7 @@ int main(void)
     tcase_add_test(tcase, socket_locks_are_found_without_a_pid_file);
     tcase_add_test(tcase, test_files);
     tcase_add_test(tcase, test_wal_end);
+    tcase_add_test(tcase, the_retry_interval_is_overridden_only_while_the_archive_is_read);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
