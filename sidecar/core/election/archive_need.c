@@ -37,7 +37,7 @@ bool archive_need_is_readable(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     bool may_have_archive = pg->standby.archive || pg->standby.archive_skipped ||
-                            (pg->repository && is_behind(view)) || lacks_latest_timeline(view);
+                            pg->repository || lacks_latest_timeline(view);
     return may_have_archive && !view_standby_is_closed(view) && archive_need_exists(view);
 }
 

@@ -69,7 +69,8 @@ static void end_bypass_if_due(struct archive_use *use, struct view *view, bool s
 }
 
 /* Lets recovery read the backup repository, but only while the upstream lacks the next WAL, or if
- * this member may be promoted without WAL that the last leader has reported (I2). */
+ * this member may be promoted without WAL that the last leader has reported (I2). With the key it
+ * reads to the end, because the repository can have more than was reported (V5). */
 static void update_repository_use(struct archive_use *use, const struct archive_facts *facts,
                                   struct view *view, bool healthy, struct archive_effects *effects)
 {
@@ -84,7 +85,8 @@ static void update_repository_use(struct archive_use *use, const struct archive_
                   view_own_position_in_history(view) < view->dcs.optime;
     bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored;
     /* The standby that a candidate streams from may be behind too. */
-    bool wanted = behind || ((use->access.from_repository || lacks) && !healthy);
+    bool promotes = view->lease.owns_key && archive_need_exists(view);
+    bool wanted = behind || promotes || ((use->access.from_repository || lacks) && !healthy);
     if (!facts->has_repository || wanted == use->access.from_repository)
         return;
     use->access.from_repository = wanted;

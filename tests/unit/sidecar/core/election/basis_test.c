@@ -432,6 +432,23 @@ START_TEST(a_member_that_has_failed_to_lead_offers_nothing)
 }
 END_TEST
 
+START_TEST(a_candidate_reads_the_repository_past_the_published_position)
+{
+    struct archive_use use = archive_use_new();
+    const struct archive_facts facts = { .has_repository = true };
+    races(false);
+    view.pg.standby.archive = false;
+    view.pg.repository = true;
+    ck_assert(!archive_use_update(&use, &facts, &view).fetching);
+    const struct plan plan = planned("race", ACT_ACQUIRE);
+    ck_assert_int_gt(place_of(&plan, STEP_READ_ARCHIVE), 0);
+    view_acquire(&view);
+    use = archive_use_new(); /* a new sidecar */
+    ck_assert(archive_use_update(&use, &facts, &view).fetching);
+    ck_assert_int_eq(verdict_at_s4(&plan), GATE_YIELDS); /* until the reload */
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -457,6 +474,7 @@ int main(void)
     tcase_add_test(tests, only_a_race_that_lasts_makes_way_for_a_reload);
     tcase_add_test(tests, a_handover_counts_only_for_a_successor_that_has_the_wal);
     tcase_add_loop_test(tests, a_member_that_has_failed_to_lead_offers_nothing, 0, 6);
+    tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
