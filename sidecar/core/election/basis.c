@@ -237,6 +237,19 @@ static bool has_more_than(const struct view *view, const struct member *member)
     return later || view_position_in_history(view, pg->timeline.tli, own) > other;
 }
 
+static bool makes_offer(const struct peer *peer)
+{
+    return peer->has_key && peer->member.complete;
+}
+
+bool basis_polls_offer(const struct view *view)
+{
+    bool offered = false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        offered |= makes_offer(&view->dcs.peers[i]);
+    return offered && view_needs_promotion(view) && !view_other_leads(view);
+}
+
 const struct peer *basis_yields_to(const struct view *view)
 {
     if (!view_needs_promotion(view) || view->policy.pause || view_other_leads(view) ||
@@ -244,7 +257,8 @@ const struct peer *basis_yields_to(const struct view *view)
         return NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (peer->has_key && peer->member.complete && !has_more_than(view, &peer->member))
+        bool silent = peer->asked && !peer->answered; /* its key outlives it */
+        if (makes_offer(peer) && !silent && !has_more_than(view, &peer->member))
             return basis_has_all_commits(view) ? NULL : peer;
     }
     return NULL;

@@ -39,3 +39,5 @@ const struct peer *basis_yields_to(const struct view *view);
 void basis_update_memory(struct view *view);
 /* Has this member's server failed while it had the key, in this outage? Then nobody yields to it. */
 bool basis_has_failed_to_lead(const struct view *view);
+/* Must the peers be asked, to see whether one that offers to take over is still alive? */
+bool basis_polls_offer(const struct view *view);

@@ -258,6 +258,7 @@ START_TEST(a_candidate_yields_to_a_member_with_all_commits_until_s4)
     b->receive_lsn = b->xlog_location = view.pg.position;
     ck_assert_int_eq(verdict_at_s4(&plan), GATE_OPEN);
     b->complete = true;
+    view_edit_peer(&view, "b")->asked = false;
     ck_assert_int_eq(verdict_at_s4(&plan), GATE_YIELDS);
     ck_assert_int_eq(step_check_condition(&view, &wait, &nothing), AWAIT_FAILED);
     DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
@@ -275,7 +276,7 @@ START_TEST(a_candidate_with_all_commits_yields_to_nobody)
 {
     races(true);
     view_acquire(&view);
-    view_edit_peer(&view, "b")->member.complete = true;
+    view_edit_peer(&view, "b")->member.complete = view_edit_peer(&view, "b")->answered = true;
     view_edit_peer(&view, "b")->member.receive_lsn = view.pg.position;
     view_ask_failover(&view, "", "b");
     view.dcs.failover.mod_revision = VIEW_RACE_REVISION + 1;
@@ -449,6 +450,21 @@ START_TEST(a_candidate_reads_the_repository_past_the_published_position)
 }
 END_TEST
 
+START_TEST(the_offer_of_a_silent_member_is_ignored)
+{
+    races(false);
+    view_acquire(&view);
+    ck_assert(!basis_polls_offer(&view));
+    struct peer *b = view_edit_peer(&view, "b");
+    b->member.receive_lsn = b->member.xlog_location = view.pg.position;
+    b->member.complete = true;
+    ck_assert(basis_polls_offer(&view));
+    DECIDES(&view, "promote", ACT_PROMOTE);
+    b->answered = b->in_recovery = true;
+    ck_assert_ptr_eq(basis_yields_to(&view), b);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -475,6 +491,7 @@ int main(void)
     tcase_add_test(tests, a_handover_counts_only_for_a_successor_that_has_the_wal);
     tcase_add_loop_test(tests, a_member_that_has_failed_to_lead_offers_nothing, 0, 6);
     tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
+    tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
