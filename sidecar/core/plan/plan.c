@@ -78,18 +78,21 @@ static void plan_promote(struct plan_builder *plan)
             view->lease.owns_key || strcmp(view->dcs.holder.name, view->self) == 0;
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
      * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
-     * where no leader updates it and it would age with each promotion. */
+     * where no leader updates it and it would age with each promotion. In synchronous mode S4 deletes
+     * it, because it must still protect the next race if this promotion is abandoned. */
     bool synchronous = view->policy.sync_on || sync_mode_is_active(&view->dcs.sync);
-    if (!view_has_confirmed_wal(view) || (!synchronous && view->dcs.confirmed_exists))
+    if (!synchronous && (!view_has_confirmed_wal(view) || view->dcs.confirmed_exists))
         add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (sync_first_commits_must_wait(view))
         add_set_sync_names(plan, sync_names_kind_for(view, &no_standbys), &no_standbys)
             ->sessionless = closed;
-    if (synchronous)
-        add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys)->reserves_timeline =
-            true;
-    else
+    if (synchronous) {
+        struct step *s4 = add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
+        s4->reserves_timeline = true;
+        s4->drops_confirmed = !view_has_confirmed_wal(view);
+    } else {
         add_step(plan, STEP_RESERVE_TIMELINE, QUICK_MS);
+    }
     add_step(plan, STEP_PROMOTE, QUICK_MS)->sessionless = closed;
     add_step(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
     add_optional_step(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */

@@ -465,6 +465,25 @@ START_TEST(the_offer_of_a_silent_member_is_ignored)
 }
 END_TEST
 
+/* The candidate has that position (0), or a failover has given it up (1). */
+START_TEST(only_s4_deletes_the_confirmed_position)
+{
+    races(true);
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    view.dcs.confirmed_lsn = view.pg.position + (lsn_t)_i;
+    view_ask_failover(&view, "", "a");
+    const struct plan plan = planned("race", ACT_ACQUIRE);
+    ck_assert_int_eq(place_of(&plan, STEP_DROP_CONFIRMED), -1);
+    view_acquire(&view);
+    const struct txn txn = built(plan.steps[place_of(&plan, STEP_WRITE_SYNC)]);
+    int deletions = 0;
+    for (size_t i = 0; i < txn.n_writes; i++)
+        deletions += txn.writes[i].key == TXN_CONFIRMED && txn.writes[i].deletes;
+    ck_assert_int_eq(deletions, _i);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -492,6 +511,7 @@ int main(void)
     tcase_add_loop_test(tests, a_member_that_has_failed_to_lead_offers_nothing, 0, 6);
     tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
+    tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -60,7 +60,7 @@ START_TEST(a_promotion_ends_with_the_consent_that_it_needs)
     ck_assert_int_eq(verdict(ACT_PROMOTE, STEP_WRITE_SYNC), GATE_OPEN);
     ck_assert_int_eq(step_check_condition(&view, &wait, &nothing), AWAIT_YES);
     view_ask_failover(&view, "", "b");
-    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_DROP_CONFIRMED), needs ? GATE_YIELDS : GATE_OPEN);
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), needs ? GATE_YIELDS : GATE_OPEN);
     ck_assert_int_eq(verdict(ACT_PROMOTE, STEP_WRITE_SYNC), needs ? GATE_YIELDS : GATE_OPEN);
     ck_assert_int_eq(step_check_condition(&view, &wait, &nothing),
                      needs ? AWAIT_FAILED : AWAIT_YES);

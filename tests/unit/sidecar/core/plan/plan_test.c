@@ -58,7 +58,7 @@ START_TEST(take_with_loss)
     view_ask_failover(&view, "", "a");
     view.dcs.confirmed_lsn = VIEW_LSN + 1;
     PLANS(&view, ACT_ACQUIRE,
-          "acquire key, guard deadline, end blocking sessions?, drop confirmed, write /sync {}, "
+          "acquire key, guard deadline, end blocking sessions?, write /sync {}, "
           "pg_promote, await primary, write history?");
 }
 END_TEST
