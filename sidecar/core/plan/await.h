@@ -21,6 +21,8 @@ struct replay_round {
     int64_t previous_ms; /* the duration of the round before */
     lsn_t lowest;        /* the least that was left to replay, first seen at fell_at */
     struct mono fell_at;
+    lsn_t least_backlog; /* the same for all WAL, over all rounds */
+    struct mono backlog_fell_at;
 };
 
 /* State that a running plan passes from one step to the next. */

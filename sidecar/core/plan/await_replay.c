@@ -109,8 +109,9 @@ static lsn_t remainder_of_round(const struct view *view, const char *successor, 
     lsn_t sum = 0;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
+        bool silent = peer->asked && !peer->answered;
         if (successor[0] != '\0' ? text_equal(peer->member.name, successor)
-                                 : view_peer_can_take_over(view, peer))
+                                 : view_peer_can_take_over(view, peer) && !silent)
             sum += remainder_of(view, peer, goal);
     }
     return sum;
@@ -119,7 +120,22 @@ static lsn_t remainder_of_round(const struct view *view, const char *successor, 
 static void begin_round(struct replay_round *round, lsn_t goal, struct mono now)
 {
     int64_t previous_ms = round->began.ms != 0 ? mono_diff(now, round->began) : INT64_MAX;
-    *round = (struct replay_round){ goal, now, previous_ms, .lowest = UINT64_MAX };
+    round->goal = goal;
+    round->began = now;
+    round->previous_ms = previous_ms;
+    round->lowest = UINT64_MAX;
+}
+
+/* A round's remainder also falls while clients write faster than the successor replays. */
+static bool backlog_shrinks(const struct view *view, const char *successor,
+                            struct replay_round *round)
+{
+    lsn_t backlog = remainder_of_round(view, successor, later(view->pg.position, round->goal));
+    if (round->backlog_fell_at.ms == 0 || backlog < round->least_backlog) {
+        round->least_backlog = backlog;
+        round->backlog_fell_at = view->now;
+    }
+    return mono_diff(view->now, round->backlog_fell_at) < REPLAY_PATIENCE_MS;
 }
 
 /* What a round leaves to replay was written during it. So a short one is the last, and one that is no
@@ -133,6 +149,9 @@ static enum replay_wait_stage advance_round(const struct view *view, const char 
         round->lowest = remainder;
         round->fell_at = view->now;
     }
+    /* This handover will happen anyway, and each second of waiting would lengthen its outage. */
+    if (!backlog_shrinks(view, successor, round) && remainder > 0 && !may_refuse(view))
+        return REPLAY_WAIT_GIVEN_UP;
     if (remainder > 0)
         return mono_diff(view->now, round->fell_at) < REPLAY_PATIENCE_MS ? REPLAY_WAIT_RUNNING
                                                                          : REPLAY_WAIT_GIVEN_UP;

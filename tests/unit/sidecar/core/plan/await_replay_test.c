@@ -276,6 +276,26 @@ START_TEST(the_synchronous_standby_with_less_replay_is_chosen)
 }
 END_TEST
 
+START_TEST(a_handover_that_cannot_be_refused_does_not_wait_for_a_growing_backlog)
+{
+    view.dcs.failover.accepts_delay = _i == 0;
+    if (_i == 1)
+        stop_with_grace(110000);
+    ck_assert(begin());
+    ck_assert_int_eq(wait_ms(100, 200, 99000), REPLAY_PATIENCE_MS);
+    ck_assert(goes_on());
+}
+END_TEST
+
+START_TEST(a_stop_does_not_wait_for_a_silent_standby)
+{
+    stop_with_grace(110000);
+    ck_assert(begin());
+    view_edit_peer(&view, "b")->asked = true;
+    ck_assert_int_eq(wait_ms(0, 0, 99000), TICK_MS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/await_replay");
@@ -297,6 +317,8 @@ int main(void)
     tcase_add_loop_test(tests, a_fault_during_the_wait_keeps_the_primary_running, 0, 3);
     tcase_add_loop_test(tests, a_fault_during_the_checkpoint_does_too, 0, 2);
     tcase_add_test(tests, the_synchronous_standby_with_less_replay_is_chosen);
+    tcase_add_loop_test(tests, a_handover_that_cannot_be_refused_does_not_wait_for_a_growing_backlog, 0, 2);
+    tcase_add_test(tests, a_stop_does_not_wait_for_a_silent_standby);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
