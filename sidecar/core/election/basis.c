@@ -15,10 +15,12 @@ static bool is_self(const struct view *view, const char *name)
 
 /* --- the last primary --- */
 
-/* /status lags behind a promotion, and pgvigil/reserved does not. */
+/* /status lags behind a promotion, and pgvigil/reserved does not. But a promotion that reserves
+ * nothing, like Patroni's, leaves an earlier reservation there. */
 static bool other_has_reserved(const struct view *view)
 {
-    return view->dcs.reserved_timeline != 0 && !is_self(view, view->dcs.reserved_by);
+    return view->dcs.reserved_timeline != 0 && !is_self(view, view->dcs.reserved_by) &&
+           view->dcs.reserved_timeline >= view->pg.timeline.tli;
 }
 
 /* The basis of this member's own promotion, from its S4 until a leader writes /status. */

@@ -484,6 +484,18 @@ START_TEST(only_s4_deletes_the_confirmed_position)
 }
 END_TEST
 
+START_TEST(a_reservation_below_the_own_timeline_is_spent)
+{
+    returns(false);
+    view.pg.timeline.tli = 3;
+    view.dcs.reserved_timeline = 2;
+    copy_member_name(view.dcs.reserved_by, "b");
+    ck_assert(basis_is_last_copy(&view));
+    view.dcs.reserved_timeline = 3;
+    ck_assert(!basis_is_last_copy(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -512,6 +524,7 @@ int main(void)
     tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
     tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
+    tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
