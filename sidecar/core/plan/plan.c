@@ -347,7 +347,11 @@ static void plan_release(struct plan_builder *plan)
         add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
     if (!view->guard.gone && !standby_leader_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
-    add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->as_failover = releases_as_failover(view);
+    struct step *release = add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
+    release->as_failover = releases_as_failover(view);
+    /* An asynchronous switchover gives the basis `handover` only with the shutdown record (V5). */
+    release->needs_clean_stop = !release->as_failover && !sync_mode_is_active(&view->dcs.sync) &&
+                                cluster_kind(view)->leader_is_primary;
 }
 
 static void plan_abandon_lease(struct plan_builder *plan)

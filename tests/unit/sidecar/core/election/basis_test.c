@@ -496,6 +496,22 @@ START_TEST(a_reservation_below_the_own_timeline_is_spent)
 }
 END_TEST
 
+START_TEST(a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record)
+{
+    view_of_lost_postmaster(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.down.clean_stop = true;
+    view_ask_failover(&view, "a", "b");
+    struct peer *b = view_edit_peer(&view, "b");
+    b->answered = true;
+    b->timeline = view.pg.timeline;
+    b->position = view.pg.position + (_i ? 120 : 0);
+    const struct plan plan =
+        plan_for_decision(&view, &(struct decision){ .action = ACT_RELEASE, .peer = "b" });
+    ck_assert_str_eq(built(plan.steps[plan.n - 1]).candidate, _i ? "b" : "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -525,6 +541,7 @@ int main(void)
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
     tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
     tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
+    tcase_add_loop_test(tests, a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
