@@ -358,8 +358,8 @@ static void advance_plan(struct machine *machine, struct effects *effects)
     if (awaits_position(machine))
         effects->poll_peers_ms = CYCLE_HANDOVER_MS;
     else if (machine->decision.poll_peers || awaits_replay(run) ||
-             basis_polls_offer(machine->view) ||
-             stall_leader_is_stalled(machine->view) || catch_up_polls_ahead(machine->view))
+             basis_polls_offer(machine->view) || stall_leader_is_stalled(machine->view) ||
+             catch_up_polls_ahead(machine->view))
         effects->poll_peers_ms = machine->view->dcs.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
 }
 

@@ -36,8 +36,8 @@ static bool lacks_latest_timeline(const struct view *view)
 bool archive_need_is_readable(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    bool may_have_archive = pg->standby.archive || pg->standby.archive_skipped ||
-                            pg->repository || lacks_latest_timeline(view);
+    bool may_have_archive = pg->standby.archive || pg->standby.archive_skipped || pg->repository ||
+                            lacks_latest_timeline(view);
     return may_have_archive && !view_standby_is_closed(view) && archive_need_exists(view);
 }
 

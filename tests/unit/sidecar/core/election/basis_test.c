@@ -541,7 +541,8 @@ int main(void)
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
     tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
     tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
-    tcase_add_loop_test(tests, a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record, 0, 2);
+    tcase_add_loop_test(
+        tests, a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

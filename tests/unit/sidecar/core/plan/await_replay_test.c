@@ -317,7 +317,8 @@ int main(void)
     tcase_add_loop_test(tests, a_fault_during_the_wait_keeps_the_primary_running, 0, 3);
     tcase_add_loop_test(tests, a_fault_during_the_checkpoint_does_too, 0, 2);
     tcase_add_test(tests, the_synchronous_standby_with_less_replay_is_chosen);
-    tcase_add_loop_test(tests, a_handover_that_cannot_be_refused_does_not_wait_for_a_growing_backlog, 0, 2);
+    tcase_add_loop_test(
+        tests, a_handover_that_cannot_be_refused_does_not_wait_for_a_growing_backlog, 0, 2);
     tcase_add_test(tests, a_stop_does_not_wait_for_a_silent_standby);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
