@@ -117,6 +117,18 @@ static void answer_stall(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
+/* A standby that has not opened is not examined for a stall, so it raises no alarm on such a timeline.
+ * An operator clones one that goes on starting beside a primary, as the manual's limits advise. */
+static void answer_endless_start(struct sim *sim, int i)
+{
+    const struct pg *pg = &sim->pg[i];
+    const struct view *view = &sim->node[i].view;
+    if (pg->state == PG_STARTING && pg->overflowed && sim->long_transactions == 0 &&
+        sim->now_us - pg->since_us > SECONDS(30) && has_twin(sim, pg->branch) &&
+        view_leader_is_primary(view) && !view->requests.reinit)
+        node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
+}
+
 /* Leftovers are only suspected, so without pg_rewind an operator has to decide. */
 static void answer_doubt(struct sim *sim, int i)
 {
@@ -143,6 +155,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     short_lease_cycle(sim, i);
     tell_decision(sim, i, decision);
     answer_stall(sim, i);
+    answer_endless_start(sim, i);
     answer_doubt(sim, i);
     upgrade_after_cycle(sim, i);
     site_archive_after_cycle(sim, i);
