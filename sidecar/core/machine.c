@@ -43,12 +43,19 @@ enum {
     CLOCK_JUMP_MS = 1000,
 };
 
+void machine_forget(struct view *view, struct mono started_at)
+{
+    view->memory = (struct memory){ .started_at = started_at };
+    view->requests = (struct admin_requests){ .restart = false };
+    view->accept_restored = false;
+}
+
 void machine_init(struct machine *machine, struct view *view, struct mono now,
                   int64_t wall_offset_ms)
 {
     memset(view, 0, sizeof(*view));
     memset(machine, 0, sizeof(*machine));
-    view->memory.started_at = now;
+    machine_forget(view, now);
     machine->view = view;
     machine->journal.now = now;
     machine->decision = (struct decision){ .action = ACT_WAIT, .rule = "starting" };

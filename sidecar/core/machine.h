@@ -121,6 +121,8 @@ struct machine_event {
 /* Passes an event to the code that runs the machine and carries out its effects. */
 typedef void machine_send_fn(void *arg, const struct machine_event *event);
 
+/* Leaves in the view only what a sidecar that started at that time would observe (I4). */
+void machine_forget(struct view *view, struct mono started_at);
 /* Initializes the machine and zeroes the view. */
 void machine_init(struct machine *machine, struct view *view, struct mono now,
                   int64_t wall_offset_ms);

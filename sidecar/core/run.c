@@ -10,16 +10,6 @@ const struct plan *run_current_plan(const struct run *run)
     return run->running ? &run->plan : NULL;
 }
 
-const struct step *run_current_step(const struct run *run)
-{
-    return run->running ? &run->plan.steps[run->at] : NULL;
-}
-
-enum action run_current_action(const struct run *run)
-{
-    return run->running ? run->plan.action : ACT_WAIT;
-}
-
 static void begin_step(struct run *run, const struct view *view, struct effects *effects)
 {
     int64_t deadline_ms = run->plan.steps[run->at].deadline_ms;

@@ -31,9 +31,16 @@ struct run {
 
 /* Return the running plan and its current step, or NULL if no plan is running. */
 const struct plan *run_current_plan(const struct run *run);
-const struct step *run_current_step(const struct run *run);
+static inline const struct step *run_current_step(const struct run *run)
+{
+    return run->running ? &run->plan.steps[run->at] : NULL;
+}
+
 /* Returns the action of the running plan, or ACT_WAIT if there is none. */
-enum action run_current_action(const struct run *run);
+static inline enum action run_current_action(const struct run *run)
+{
+    return run->running ? run->plan.action : ACT_WAIT;
+}
 
 /* Begins run->plan, which has at least one step. Nothing may be running. */
 void run_begin(struct run *run, const struct view *view, struct effects *effects);

@@ -14,9 +14,7 @@ static void ask_twin(struct sim *sim, int i, const struct machine_event *observe
     twin = node->machine;
     twin.view = &view;
     view = node->view;
-    view.memory = (struct memory){ .started_at = view.memory.started_at };
-    view.requests = (struct admin_requests){ .restart = false };
-    view.accept_restored = false;
+    machine_forget(&view, node->view.memory.started_at);
     (void)archive_observe(sim, i, 0, &use, &view);
     (void)machine_step(&twin, observed);
     sim->counters.situation[SITUATION_TWIN_ASKED]++;

@@ -117,13 +117,6 @@ static enum race_basis basis_from_keys(const struct view *view)
     return was_handed_over(view) ? BASIS_HANDOVER : BASIS_ARCHIVE;
 }
 
-bool basis_is_stored(const struct view *view)
-{
-    const struct dcs_view *dcs = &view->dcs;
-    return view_self_leads(view) && is_self(view, dcs->holder.name) &&
-           dcs->holder.mod_revision >= dcs->leader_create_revision;
-}
-
 /* The race is history once its winner has written /status. */
 static bool race_is_current(const struct view *view)
 {
@@ -153,7 +146,7 @@ enum race_basis basis_of_promotion(const struct view *view)
     if (!view_self_leads(view))
         return basis_from_keys(view);
     enum race_basis stored = view->dcs.holder.race.basis;
-    if (basis_is_stored(view) && race_is_current(view) && stored != BASIS_UNKNOWN)
+    if (takeover_race_is_stored(view) && race_is_current(view) && stored != BASIS_UNKNOWN)
         return view_standby_is_running(view) && has_lost_published_wal(view) ? BASIS_ARCHIVE
                                                                              : stored;
     return basis_is_intact_primary(view) ? BASIS_LAST_PRIMARY : BASIS_ARCHIVE;
@@ -175,7 +168,7 @@ bool basis_rests_on_request(const struct view *view)
     bool vouched = race->basis == BASIS_SYNC || race->basis == BASIS_HANDOVER;
     bool was_standby_leader =
         !cluster_kind(view)->leader_is_primary || view->memory.promotion.cleared_for != 0;
-    return basis_is_stored(view) && race_is_current(view) && !was_standby_leader &&
+    return takeover_race_is_stored(view) && race_is_current(view) && !was_standby_leader &&
            race->request != 0 && (!vouched || replay_blocks_promotion(view));
 }
 

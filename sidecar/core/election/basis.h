@@ -11,8 +11,6 @@ bool basis_is_last_copy(const struct view *view);
 /* This member is known to be the last primary, and has the WAL that it published. */
 bool basis_is_intact_primary(const struct view *view);
 
-/* The holder record was written for this member's present leader key. */
-bool basis_is_stored(const struct view *view);
 /* What an acquisition of the leader key stores now. */
 struct race basis_of_race(const struct view *view);
 /* What a release of the key stores: the basis of a promotion that was given up, or nothing. */

@@ -1,7 +1,6 @@
 #include "sidecar/core/election/takeover.h"
 
 #include "base/text.h"
-#include "sidecar/core/election/basis.h"
 #include "sidecar/core/operations/journal.h"
 
 /* --- the request --- */
@@ -28,10 +27,17 @@ bool takeover_is_forced(const struct view *view)
 }
 
 /* A repeated failover to this member confirms the first one. */
+bool takeover_race_is_stored(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    return view_self_leads(view) && text_equal(dcs->holder.name, view->self) &&
+           dcs->holder.mod_revision >= dcs->leader_create_revision;
+}
+
 bool takeover_request_stands(const struct view *view)
 {
     int64_t raced_with = view->dcs.holder.race.request, revision = view->dcs.failover.mod_revision;
-    return basis_is_stored(view) && raced_with != 0 && takeover_is_named(view) &&
+    return takeover_race_is_stored(view) && raced_with != 0 && takeover_is_named(view) &&
            (revision == raced_with || (revision > raced_with && asks_for_failover(view)));
 }
 

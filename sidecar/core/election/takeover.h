@@ -40,6 +40,8 @@ bool takeover_is_requested(const struct view *view);
 /* It asks for a failover, not for a switchover, and is younger than ttl. As in Patroni, that overrides
  * maximum_lag_on_failover. */
 bool takeover_is_forced(const struct view *view);
+/* The holder record was written for this member's present leader key. */
+bool takeover_race_is_stored(const struct view *view);
 /* This member has the key, and the request with which it raced is still in /failover. */
 bool takeover_request_stands(const struct view *view);
 /* An administrator has accepted a loss of commits, the one exception to S1. That takes a forced

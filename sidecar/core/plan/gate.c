@@ -29,42 +29,11 @@ static struct gate closed(const char *why)
 
 /* --- which copy survives (H2) --- */
 
-static bool was_last_primary(const struct view *view)
-{
-    return sync_mode_is_active(&view->dcs.sync) ? strcmp(view->dcs.sync.leader, view->self) == 0
-                                                : basis_is_last_copy(view);
-}
-
-/* The last primary's copy is the cluster's already, and yields only to one with all its commits. */
-struct gate gate_for_leading(const struct view *view)
-{
-    if (view->pg.damage[0] == '\0' || view->pg.damage_shared)
-        return view->pg.checking && !view->pg.followed
-                   ? (struct gate){ GATE_PENDING, "checking this member's databases for damage" }
-                   : open_gate;
-    bool yields = sync_mode_is_active(&view->dcs.sync) && view_ready_successor(view) != NULL &&
-                  vote_enough_voters_running(view);
-    if (takeover_accepts_loss(view) || (was_last_primary(view) && !yields))
-        return open_gate;
-    return closed("this member's data is damaged; start a member with a sound copy or, if all "
-                  "are lost, accept the damage with \"pgvigilctl failover\"");
-}
-
 void gate_fill_member(const struct view *view, struct member *member)
 {
     damage_fill_member(view, member);
     if (!view->lease.owns_key && gate_for_leading(view).verdict == GATE_CLOSED)
         tags_forbid_failover(&member->tags);
-}
-
-struct gate gate_for_survivor(const struct view *view, const char *name)
-{
-    const struct peer *peer = view_peer(view, name);
-    if (peer == NULL || !peer->has_key)
-        return closed("the other member is gone");
-    if (peer->member.damaged)
-        return closed("the other member's data is damaged");
-    return open_gate;
 }
 
 void gate_review(const struct view *view, struct decision *decision)

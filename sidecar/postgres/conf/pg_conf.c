@@ -118,16 +118,6 @@ void conf_set_pgpass_callback(struct pg_conf *conf, conf_pgpass_fn *fill, const 
     conf->pgpass_arg = arg;
 }
 
-bool conf_busy(const struct pg_conf *conf)
-{
-    return conf->compare != NULL || conf->writing;
-}
-
-bool conf_is_current(const struct pg_conf *conf)
-{
-    return conf->role_known && !conf_busy(conf) && !conf->files_differ && !conf->reload_due;
-}
-
 void conf_set_reload_due(struct pg_conf *conf, bool due)
 {
     conf->reload_due = due;

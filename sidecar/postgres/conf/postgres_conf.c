@@ -320,3 +320,13 @@ void conf_set_in_recovery(struct pg_conf *conf, bool in_recovery)
     }
     role_changed(conf);
 }
+
+bool conf_busy(const struct pg_conf *conf)
+{
+    return conf->compare != NULL || conf->writing;
+}
+
+bool conf_is_current(const struct pg_conf *conf)
+{
+    return conf->role_known && !conf_busy(conf) && !conf->files_differ && !conf->reload_due;
+}
