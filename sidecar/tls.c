@@ -88,9 +88,9 @@ static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
         .etcd_accepts = etcd == NULL || etcd->accepts_tls,
         .etcd_secure = etcd != NULL && etcd->secure,
         .loaded = dcs->loaded,
-        .new_cluster = dcs->loaded && dcs->initialize == 0 && !dcs->config_exists,
+        .new_cluster = dcs->loaded && dcs->initialize == 0 && !dcs_has_config(dcs),
         .in_settings =
-            dcs->loaded && dcs->config_exists && json_object_get(parameters, "ssl") != NULL &&
+            dcs->loaded && dcs_has_config(dcs) && json_object_get(parameters, "ssl") != NULL &&
             uses_pgvigil_certificate(sidecar, parameters) && !user_overrides_ssl(sidecar),
     };
     memcpy(view->ca, tls->certificate.ca, sizeof(view->ca));

@@ -116,7 +116,7 @@ static void write_entry_if_newer(struct operation_keys *keys, const struct journ
 
 static bool may_write(const struct view *view)
 {
-    return view->dcs.loaded && view->dcs.reachable && view->dcs.initialize_exists;
+    return view->dcs.loaded && view->dcs.reachable && dcs_has_initialize(&view->dcs);
 }
 
 static void write_next(void *arg)

@@ -194,7 +194,8 @@ static void judge_request(void *arg)
     char why[LIMIT_REASON] = "another request came at the same time; repeat this one";
     if (!restores && !answered && view->dcs.survey_revision == op->survey_revision)
         allow_for_databases(op);
-    request->restore.system_id = answered ? view->upgrade.repository_id : 0;
+    auto_json json_t *plan = answered ? json_loads(view->upgrade.answer, 0, NULL) : NULL;
+    request->restore.system_id = strtoull(json_string_or_empty(plan, "system_id"), NULL, 10);
     enum upgrade_verdict verdict = view->dcs.survey_revision == op->survey_revision
                                        ? upgrade_judge(view, request, why)
                                        : UPGRADE_UNANSWERED;

@@ -183,7 +183,7 @@ static void apply_local_file(struct live_settings *live, const struct config *lo
 static bool dcs_lost_its_data(const struct live_settings *live, const struct dcs_view *dcs)
 {
     return live->revision > 0 && live->settings->config != NULL && dcs->loaded &&
-           dcs->initialize == 0 && !dcs->config_exists;
+           dcs->initialize == 0 && !dcs_has_config(dcs);
 }
 
 /* Applies /config if it has changed, or if its saved copy in the data directory has just become

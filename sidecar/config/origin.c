@@ -104,17 +104,16 @@ static uint32_t facts_that_bar(const char *method)
 }
 
 void origin_update(struct origin *origin, const struct config *config,
-                   const struct cluster *cluster, struct view *view)
+                   const struct cluster *cluster, uint32_t reported, struct view *view)
 {
     const char *method = method_for_bootstrap(config).name;
     bool empty = view->dcs.initialize == 0, standby = view->policy.standby_cluster;
-    uint32_t facts = !empty && view->dcs.config_exists ? ORIGIN_HAD_DATA : 0;
+    uint32_t facts = !empty && dcs_has_config(&view->dcs) ? ORIGIN_HAD_DATA : 0;
     if (standby || !text_equal(method, "initdb"))
         facts |= ORIGIN_SOURCE;
     const char *value = cluster_value(cluster, KEY_EXPECTED);
     uint32_t shared = value != NULL ? (uint32_t)strtoul(value, NULL, 10) : 0;
-    view->origin = origin->found | facts | shared;
-    view->barring_origin = standby ? 0 : facts_that_bar(method);
+    view->origin = standby ? 0 : (origin->found | facts | shared | reported) & facts_that_bar(method);
     if (origin->work != NULL || mono_before(view->now, origin->due) ||
         (!empty && (facts & ~origin->stored) == 0))
         return;

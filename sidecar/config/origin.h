@@ -21,6 +21,7 @@ struct origin *origin_free(struct origin *origin);
 /* Names the Secret in the alarm about a refused initdb, if it is a cause. */
 void origin_explain_refusal(const struct origin *origin, const char *scope, const char *refusal,
                             struct alarms *alarms);
-/* Call once per cycle, when the rest of the view is filled. */
+/* Call once per cycle, when the rest of the view is filled. `reported` has the facts that the
+ * other members of a managed etcd have sent. */
 void origin_update(struct origin *origin, const struct config *config,
-                   const struct cluster *cluster, struct view *view);
+                   const struct cluster *cluster, uint32_t reported, struct view *view);

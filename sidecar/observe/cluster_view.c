@@ -74,7 +74,6 @@ static void read_initialize(const struct etcd_table *table, struct dcs_view *vie
     const struct etcd_entry *entry = etcd_table_find(table, KEY_INITIALIZE);
     if (entry == NULL)
         return;
-    view->initialize_exists = true;
     view->initialize_create_revision = entry->create_revision;
     view->initialize_lease = entry->lease;
     view->initialize = strtoull(entry->value, NULL, 10);
@@ -395,6 +394,5 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_dismissed_members(table, view);
 
     const struct etcd_entry *config = etcd_table_find(table, KEY_CONFIG);
-    view->config_exists = config != NULL;
     view->config_mod_revision = config != NULL ? config->mod_revision : 0;
 }

@@ -214,9 +214,11 @@ static struct probe_fingerprint compute_fingerprint(const struct probe_state *pr
         const struct walsender *sender = &view->walsenders[i];
         fingerprint.senders[i] = (sender->streaming ? 1u : 0) | (sender->only_one ? 2u : 0) |
                                  (sender->holds_slot ? 4u : 0) | (sender->sync ? 8u : 0) |
-                                 (sender->stranger_confirms ? 16u : 0) |
-                                 (unsigned)sender->sync_priority << 8;
+                                 (sender->stranger_confirms ? 16u : 0);
     }
+    for (size_t i = 0; i < probe->facts.n_walsenders; i++)
+        fingerprint.senders[i % LIMIT_MEMBERS] +=
+            (unsigned)probe->facts.walsenders[i].sync_priority << 8;
     return fingerprint;
 }
 

@@ -289,11 +289,9 @@ static void fill_keys(struct sim *sim, int i)
     put_set(&dcs->sync.standbys, kv->sync.exists ? kv->sync.standbys : 0);
     dcs->sync.quorum = kv->sync.exists ? kv->sync.quorum : 0;
     dcs->sync.mod_revision = kv->sync.exists ? kv->sync.mod : 0;
-    dcs->initialize_exists = kv->initialize.exists;
-    dcs->initialize_create_revision = kv->initialize.create;
+    dcs->initialize_create_revision = kv->initialize.exists ? kv->initialize.create : 0;
     dcs->initialize_lease = kv->initialize.lease;
     dcs->initialize = kv->initialize.exists ? kv->initialize.system_id : 0;
-    dcs->config_exists = kv->config.exists;
     dcs->config_mod_revision = kv->config.exists ? kv->config.mod : 0;
     dcs->failover.exists = kv->failover.exists;
     dcs->failover.due = kv->failover.exists;

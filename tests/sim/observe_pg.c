@@ -129,7 +129,6 @@ static void fill_senders(struct sim *sim, int i, struct pg_view *view)
         put_name(row->name, s);
         row->streaming = sender->flush != LSN_NONE;
         row->holds_slot = true;
-        row->sync_priority = repl_priority(sender, s);
         row->sync = chosen >> s & 1;
         row->flush = row->replay = sender->flush;
         /* On some connections the standby has also flushed a part of the next record. */

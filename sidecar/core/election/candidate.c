@@ -250,7 +250,7 @@ static const char *reason_to_delay_acquiring_key(const struct view *view, char t
 {
     if (view->lease.id == 0)
         return "this member has no etcd lease yet";
-    if (view->dcs.initialize == 0 && view->dcs.initialize_exists)
+    if (view->dcs.initialize == 0 && dcs_has_initialize(&view->dcs))
         return "another member is bootstrapping the cluster";
     if (!lease_may_acquire(&view->dcs.holder, view->lease.id))
         return "the previous leader's lease may not have expired yet";

@@ -121,7 +121,7 @@ const char *other_member_with_data(const struct dcs_view *dcs)
 bool etcd_has_former_cluster(const struct view *view)
 {
     return view->dcs.sync.exists ||
-           (view->dcs.config_exists && !cluster_kind(view)->config_comes_first);
+           (dcs_has_config(&view->dcs) && !cluster_kind(view)->config_comes_first);
 }
 
 const char *lost_data_remedy(const struct view *view)

@@ -213,7 +213,7 @@ static void plan_finish_bootstrap(struct plan_builder *plan)
         plan_start_primary(plan);
         return;
     }
-    if (view->dcs.config_exists)
+    if (dcs_has_config(&view->dcs))
         return;
     add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
@@ -247,7 +247,7 @@ static void add_standby_leader_maintenance(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     add_delete_sync_keys(plan);
-    if (!view->dcs.config_exists)
+    if (!dcs_has_config(&view->dcs))
         add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
     if (history_key_is_outdated(view))
         add_step(plan, STEP_WRITE_HISTORY, QUICK_MS);

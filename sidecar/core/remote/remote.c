@@ -140,7 +140,7 @@ bool remote_reinit_is_due(const struct view *view)
 bool initializes_standby_cluster(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool etcd_is_empty = dcs->reachable && !dcs->initialize_exists && !dcs->config_exists;
+    bool etcd_is_empty = dcs->reachable && !dcs_has_initialize(dcs) && !dcs_has_config(dcs);
     bool has_copy = view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
     return view->policy.standby_cluster && etcd_is_empty && has_copy;
 }

@@ -267,7 +267,7 @@ bool rule_initialize_from_local_data(const struct view *view, struct decision *d
             "saved to the state file");
     if (view_distrusts_dcs(view))
         return false; /* etcd may have been replaced or restored (S6) */
-    if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
+    if (dcs_has_initialize(dcs) && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     const char *other = view->requests.claim ? NULL : find_other_former_primary(dcs);
     if (other != NULL)
@@ -328,7 +328,7 @@ static bool bootstrap_is_unfinished(const struct view *view)
 /* An omission is never a request: a new database would take writes, and nothing restores over it. */
 static bool wait_for_source(const struct view *view, struct decision *decision)
 {
-    uint32_t facts = view->origin & view->barring_origin;
+    uint32_t facts = view->origin;
     if (facts == 0 || view->pg.dir == DATA_DIR_STAGED || view->requests.claim)
         return false;
     if (facts == ORIGIN_UNREAD)
@@ -360,19 +360,19 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
     if (!is_down_without_leader_key(view) || dcs->leader_exists || !view->policy.may_bootstrap ||
         view->policy.pause)
         return false;
-    bool chosen = dcs->initialize_exists && dcs->initialize != 0;
+    bool chosen = dcs_has_initialize(dcs) && dcs->initialize != 0;
     if (chosen && bootstrap_is_unfinished(view))
         return set_decision(
             decision, ACT_BOOTSTRAP,
             "resuming an interrupted bootstrap: the new data directory is not in place yet");
     if (chosen || !is_empty_without_leader_key(view))
         return false;
-    if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
+    if (dcs_has_initialize(dcs) && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     bool existed = etcd_has_former_cluster(view);
     if (existed || view->lease.id == 0 || (!dcs->same_cluster && !view->accept_restored))
         return false;
-    if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))
+    if (!dcs_has_initialize(dcs) && wait_for_member_with_data(view, decision))
         return true;
     if (view->upgrade.files.stage == STAGE_KEPT) /* it would be deleted beside the new cluster */
         return set_decision(
@@ -399,7 +399,7 @@ static bool wait_for_removal_from_sync(const struct view *view, struct decision 
 static bool decide_clone_without_leader(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool bootstraps = dcs->initialize_exists ? dcs->initialize == 0 || !dcs->config_exists
+    bool bootstraps = dcs_has_initialize(dcs) ? dcs->initialize == 0 || !dcs_has_config(dcs)
                                              : view->policy.may_bootstrap;
     if (!view->policy.clone_without_leader || !is_empty_without_leader_key(view) ||
         view->policy.pause || bootstraps)
@@ -420,7 +420,7 @@ bool rule_clone(const struct view *view, struct decision *decision)
     if (!view->dcs.leader_exists)
         return decide_clone_without_leader(view, decision);
     if (!is_empty_without_leader_key(view) || !view_leader_is_primary(view) || view->policy.pause ||
-        !view->dcs.config_exists) /* the bootstrap writes /config after creating the roles */
+        !dcs_has_config(&view->dcs)) /* the bootstrap writes /config after creating the roles */
         return false;
     if (wait_for_removal_from_sync(view, decision))
         return true;

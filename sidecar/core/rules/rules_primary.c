@@ -27,12 +27,12 @@ static bool may_hand_over(const struct view *view)
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 {
-    if (!is_leading_primary(view) || (view->dcs.config_exists && view->dcs.initialize != 0))
+    if (!is_leading_primary(view) || (dcs_has_config(&view->dcs) && view->dcs.initialize != 0))
         return false;
     if (rule_restart(view, decision)) /* a preloaded library may be what refuses a step */
         return true;
     return set_decision(decision, ACT_FINISH_BOOTSTRAP, "the /%s key does not exist in etcd yet",
-                        view->dcs.config_exists ? "initialize" : "config");
+                        dcs_has_config(&view->dcs) ? "initialize" : "config");
 }
 
 /*

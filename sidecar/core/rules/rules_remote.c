@@ -147,7 +147,7 @@ static const char *maintenance_reason(const struct view *view)
 {
     if (view->dcs.sync.exists || view->dcs.confirmed_exists)
         return "a standby cluster has no synchronous replication";
-    if (!view->dcs.config_exists)
+    if (!dcs_has_config(&view->dcs))
         return "the /config key does not exist in etcd yet";
     if (view->pg.slots_differ)
         return "replication slots need updating";

@@ -181,7 +181,7 @@ static enum callback_kind next_callback_while_down(struct callback_state *state,
     if (state->unfinished != CALLBACK_NONE)
         return state->unfinished;
     /* A bootstrap writes /config as its last step, after post_bootstrap. */
-    if (is_serving(view, facts) && view->dcs.config_exists)
+    if (is_serving(view, facts) && dcs_has_config(&view->dcs))
         return transition_to_running(state, facts);
     if (!is_demoted(state, view, facts))
         return CALLBACK_NONE;

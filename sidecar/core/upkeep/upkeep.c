@@ -22,7 +22,7 @@ enum task_role archive_task_role(const struct view *view)
 /* The primary sets passwords only after the bootstrap, which creates the roles itself. */
 enum task_role password_task_role(const struct view *view)
 {
-    bool initialized = view->dcs.config_exists && view->dcs.initialize != 0;
+    bool initialized = dcs_has_config(&view->dcs) && view->dcs.initialize != 0;
     return initialized && leads_as_primary(view) ? TASK_ROLE_LEAD : TASK_ROLE_FOLLOW;
 }
 
@@ -36,7 +36,7 @@ enum task_role declared_objects_task_role(const struct view *view)
 enum task_role pooler_user_task_role(const struct view *view)
 {
     bool writable = view->pg.state == PG_UP && !view->pg.in_recovery;
-    return writable && view_self_leads(view) && view->dcs.config_exists ? TASK_ROLE_LEAD
+    return writable && view_self_leads(view) && dcs_has_config(&view->dcs) ? TASK_ROLE_LEAD
                                                                         : TASK_ROLE_NONE;
 }
 

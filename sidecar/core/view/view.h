@@ -328,8 +328,7 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
     TEXT(self, LIMIT_NAME)                                                                         \
     FIELD(struct tags, tags)                                                                       \
     FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
-    FIELD(uint32_t, origin)      /* the ORIGIN_ facts that this member knows */                    \
-    FIELD(uint32_t, barring_origin) /* those that bar the configured bootstrap method */           \
+    FIELD(uint32_t, origin)      /* the ORIGIN_ facts that bar a bootstrap */                      \
     FIELD(struct pg_view, pg)                                                                      \
     FIELD(struct guard_view, guard)                                                                \
     FIELD(struct lease, lease)                                                                     \

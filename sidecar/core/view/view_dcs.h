@@ -95,11 +95,9 @@ struct failover_request {
     FIELD(int64_t, leader_mod_revision)                                                            \
     FIELD(struct lease_holder, holder) /* the last leader and its lease: pgvigil/release (L7) */   \
     FIELD(struct sync_state, sync)                                                                 \
-    FIELD(bool, initialize_exists)                                                                 \
     FIELD(int64_t, initialize_create_revision)                                                     \
     FIELD(int64_t, initialize_lease) /* 0: none */                                                 \
     FIELD(uint64_t, initialize)      /* system identifier; 0 during a bootstrap */                 \
-    FIELD(bool, config_exists)                                                                     \
     FIELD(int64_t, config_mod_revision)                                                            \
     FIELD(struct names, failsafe) /* members in /failsafe; empty if the key is absent (L6) */      \
     FIELD(int64_t, failsafe_mod_revision)                                                          \
@@ -140,3 +138,13 @@ struct failover_request {
 struct dcs_view {
     VIEW_MEMBERS(DCS_VIEW_FIELDS)
 };
+
+static inline bool dcs_has_initialize(const struct dcs_view *dcs)
+{
+    return dcs->initialize_create_revision != 0;
+}
+
+static inline bool dcs_has_config(const struct dcs_view *dcs)
+{
+    return dcs->config_mod_revision != 0;
+}

@@ -76,7 +76,6 @@ enum upstream_check {
     FIELD(bool, only_one)   /* no other WAL sender has this name */                                \
     FIELD(bool, holds_slot) /* its pid is or was the active_pid of the member's slot */            \
     FIELD(bool, sync)       /* sync_state is "sync" (or "quorum") */                               \
-    FIELD(int, sync_priority)                                                                      \
     FIELD(lsn_t, sent)                                                                             \
     FIELD(lsn_t, flush)                                                                            \
     FIELD(lsn_t, replay)                                                                           \

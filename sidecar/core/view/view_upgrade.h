@@ -49,7 +49,6 @@ enum { RESTORE_ANSWER_MAX = 512 };
     TEXT(detail, UPGRADE_DETAIL_MAX)                                                                 \
     /* from pgvigil-restore: a surveyed restore's plan in JSON or its obstacle, then its progress */ \
     TEXT(answer, RESTORE_ANSWER_MAX)                                                                 \
-    FIELD(uint64_t, repository_id)                /* the system identifier in that plan */           \
     FIELD(enum upgrade_finding, restore_obstacle) /* in the directories, checked regularly */        \
     FIELD(bool, own_slots)                                                                           \
     FIELD(bool, subscribes) /* a subscription has a running worker */                                \

@@ -328,7 +328,6 @@ static struct walsender sender_of(const struct pg_facts *facts, const struct slo
         .holds_slot = holds_slot(facts, fact),
         .pid = fact->pid,
         .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
-        .sync_priority = fact->sync_priority,
         .sent = to_lsn(string_at(row, 9)),
         .flush = to_lsn(string_at(row, 7)),
         .replay = to_lsn(string_at(row, 8)),

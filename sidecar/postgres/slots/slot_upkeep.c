@@ -188,7 +188,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .leader_is_standby = settings->standby.active,
         .wal_logical =
             settings->wal_logical || version_decodes_at_replica_level(pg_server_version(server)),
-        .config_known = view->dcs.loaded && view->dcs.config_exists && settings->config != NULL,
+        .config_known = view->dcs.loaded && dcs_has_config(&view->dcs) && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
     if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)

@@ -64,11 +64,11 @@ static void on_target_checked(void *arg, const struct tool_result *result)
     const char *last = strrchr(result->output, '{');
     auto_json json_t *plan = last != NULL ? json_loads(last, 0, NULL) : NULL;
     struct err err = { .text = "pgvigil-restore has printed no plan" };
-    survey->repository_id = strtoull(json_string_or_empty(plan, "system_id"), NULL, 10);
-    if (restore_in_place_result(result, &err) != ERR_OK || survey->repository_id == 0) {
+    uint64_t repository_id = strtoull(json_string_or_empty(plan, "system_id"), NULL, 10);
+    if (restore_in_place_result(result, &err) != ERR_OK || repository_id == 0) {
         refuse_restore(survey, err.text);
     } else {
-        bool behind = needs_all_wal(survey) && survey->repository_id == survey->restore.system_id &&
+        bool behind = needs_all_wal(survey) && repository_id == survey->restore.system_id &&
                       archiver_is_behind(survey->archiver);
         (void)text_copy(survey->answer, sizeof(survey->answer), last);
         answer(survey, behind ? UPGRADE_FOUND_UNARCHIVED : UPGRADE_FOUND_NOTHING);
@@ -322,7 +322,6 @@ static void start_survey(struct upgrade_survey *survey, const struct view *view)
     survey->runs_restore = view->pg.repository && text_equal(view->dcs.survey_member, view->self);
     survey->restore = restore_in_place_from_view(view, &view->dcs.survey_restore);
     survey->checked_in = server->state;
-    survey->repository_id = 0;
     if (survey->restores && ssl_check_error(survey->ssl)[0] == '\0')
         inspect_directories(survey);
     else if (!survey->restores && tools_is_configured(server->tools))
@@ -397,7 +396,6 @@ void upgrade_survey_update(struct upgrade_survey *survey, struct view *view)
         refuse_restore(survey, "PostgreSQL has stopped during the check; repeat the request");
     }
     memcpy(view->upgrade.answer, survey->answer, sizeof(survey->answer));
-    view->upgrade.repository_id = survey->repository_id;
     view->upgrade.survey = survey->answered;
     view->upgrade.finding = survey->finding;
     memcpy(view->upgrade.detail, survey->detail, sizeof(survey->detail));

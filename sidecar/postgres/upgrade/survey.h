@@ -34,7 +34,6 @@ struct upgrade_survey {
     struct session *session;
     enum pg_state checked_in; /* the state of the server when that check began */
     char answer[RESTORE_ANSWER_MAX];
-    uint64_t repository_id;
 
     struct text member_slots; /* just before the stop, separated by commas */
 };

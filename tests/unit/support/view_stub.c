@@ -32,9 +32,8 @@ static void common(struct view *view)
         .dcs = { .reachable = true,
                  .loaded = true,
                  .same_cluster = true,
-                 .initialize_exists = true,
+                 .initialize_create_revision = 2,
                  .initialize = 42,
-                 .config_exists = true,
                  .config_mod_revision = 3,
                  .optime = VIEW_LSN },
         .policy = { .ttl_ms = VIEW_TTL_MS,
@@ -156,7 +155,7 @@ void view_of_nothing(struct view *view)
     common(view);
     down(view);
     view->pg = (struct pg_view){ .dir = DATA_DIR_EMPTY };
-    view->dcs.initialize_exists = view->dcs.config_exists = false;
+    view->dcs.initialize_create_revision = 0;
     view->dcs.initialize = 0;
     view->dcs.config_mod_revision = 0;
     view->dcs.optime = LSN_NONE;

@@ -457,7 +457,7 @@ START_TEST(one_node_initializes)
     STEP_FAILS(&b, STEP_CREATE_INITIALIZE, "", ERR_CONFLICT, "initialize already exists");
     STEP_FAILS(&b, STEP_WRITE_INITIALIZE, "", ERR_CONFLICT, "another member");
     struct view *view = dcs_node_view(&b);
-    ck_assert(view->dcs.initialize_exists);
+    ck_assert(dcs_has_initialize(&view->dcs));
     ck_assert_uint_eq(view->dcs.initialize, 0);
     ck_assert_int_eq(view->dcs.initialize_lease, lease_keeper_lease(a.keeper)->id);
     free(view);

@@ -24,7 +24,7 @@ static void on_changed(void *arg, const struct settings *settings)
 static void set_up(void)
 {
     local = (struct config){ .tree = json_object() };
-    dcs = (struct dcs_view){ .loaded = true, .initialize_exists = true, .initialize = 42 };
+    dcs = (struct dcs_view){ .loaded = true, .initialize_create_revision = 2, .initialize = 42 };
     changes = 0;
     const struct live_settings_spec spec = { .changed = on_changed };
     ck_assert_int_eq(live_settings_new(&spec, &local, &live, NULL), ERR_OK);

@@ -39,6 +39,7 @@ START_TEST(always_decides)
     unsigned seed = 1;
     for (int round = 0; round < 20000; round++) {
         view_of_leader(&view);
+        bool configured = true;
         for (int field = 0; field < 16; field++) {
             seed = seed * 1103515245 + 12345;
             bool on = seed >> 16 & 1;
@@ -49,9 +50,10 @@ START_TEST(always_decides)
                                      &view.dcs.loaded,         &view.dcs.leader_exists,
                                      &view.policy.pause,       &view.policy.sync_on,
                                      &view.pg.in_recovery,     &view.pg.down.was_primary,
-                                     &view.dcs.config_exists,  &view.dcs.failover.exists };
+                                     &configured,  &view.dcs.failover.exists };
             *fields[field] = on;
         }
+        view.dcs.config_mod_revision = configured ? 3 : 0;
         view.pg.state = (enum pg_state)(seed >> 20 & 3);
         view.pg.dir = (enum data_dir)((seed >> 22) % (DATA_DIR_BROKEN + 1));
         struct decision decision = decide(&view);

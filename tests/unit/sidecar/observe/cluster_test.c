@@ -113,7 +113,7 @@ START_TEST(the_watch_survives_a_restart)
     struct view *view = dcs_node_view(&a);
     ck_assert(view->dcs.loaded); /* the last that was seen, with its age */
     ck_assert_int_ge(view->dcs.age_ms, 1000);
-    ck_assert(view->dcs.config_exists);
+    ck_assert(dcs_has_config(&view->dcs));
     free(view);
     etcd_server_start(&servers, 0);
     dcs_node_put(&a, "/service/t/config", "2");
@@ -226,7 +226,7 @@ START_TEST(a_dcs_made_anew_is_noticed)
         dcs_node_put(&a, "/service/t/config", "1");
     put_and_see("sync", "{\"leader\":\"b\",\"quorum\":0}");
     struct view *view = dcs_node_view(&a);
-    ck_assert(view->dcs.sync.exists && view->dcs.config_exists);
+    ck_assert(view->dcs.sync.exists && dcs_has_config(&view->dcs));
     ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, view->dcs.sync.mod_revision);
     ck_assert_int_gt(cluster_identity(a.cluster).sync_revision, 50);
     free(view);
@@ -238,7 +238,7 @@ START_TEST(a_dcs_made_anew_is_noticed)
     etcd_server_start(&servers, 0);
     dcs_node_wait(&a, is_another, 10000);
     view = dcs_node_view(&a);
-    ck_assert(!view->dcs.sync.exists && !view->dcs.config_exists);
+    ck_assert(!view->dcs.sync.exists && !dcs_has_config(&view->dcs));
     free(view);
 }
 END_TEST

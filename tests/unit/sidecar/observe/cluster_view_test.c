@@ -43,8 +43,8 @@ static const struct dcs_view *read(void)
 START_TEST(an_empty_dcs_is_empty)
 {
     const struct dcs_view *view = read();
-    ck_assert(!view->leader_exists && !view->sync.exists && !view->initialize_exists);
-    ck_assert(!view->config_exists && !view->failover.exists && !view->confirmed_exists);
+    ck_assert(!view->leader_exists && !view->sync.exists && !dcs_has_initialize(view));
+    ck_assert(!dcs_has_config(view) && !view->failover.exists && !view->confirmed_exists);
     ck_assert(!view->holder.exists);
     ck_assert_uint_eq(view->n_peers, 0);
 }
@@ -79,7 +79,7 @@ START_TEST(every_key_is_read)
     ck_assert(view->holder.released && view->holder.lease_id == 77);
     ck_assert(names_has(&view->sync.standbys, "c"));
     ck_assert_uint_eq(view->initialize, 7000000000000000001);
-    ck_assert(view->config_exists && view->config_mod_revision > 0);
+    ck_assert(view->config_mod_revision > 0);
     ck_assert_str_eq(view->failover.candidate, "a");
     ck_assert_uint_eq(view->confirmed_lsn, 4711);
     ck_assert_uint_eq(view->optime, 4712);
@@ -106,7 +106,7 @@ START_TEST(an_unreadable_key_closes_the_way)
     ck_assert(!lease_may_acquire(&view->holder, 99));
     ck_assert(view->confirmed_exists);
     ck_assert_uint_eq(view->confirmed_lsn, UINT64_MAX);
-    ck_assert(view->initialize_exists);
+    ck_assert(dcs_has_initialize(view));
     ck_assert_uint_eq(view->initialize, 0);
     ck_assert(view->peers[0].has_key);
     ck_assert_str_eq(view->peers[0].member.name, "b");

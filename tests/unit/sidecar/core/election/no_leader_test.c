@@ -7,7 +7,7 @@ static void view_of_orphan(struct view *view)
 {
     view_of_nothing(view);
     view->policy.clone_without_leader = true;
-    view->dcs.initialize_exists = view->dcs.config_exists = true;
+    view->dcs.initialize_create_revision = view->dcs.config_mod_revision = 3;
     view->dcs.initialize = 42;
 }
 
@@ -41,12 +41,13 @@ START_TEST(waits_for_a_bootstrap)
 {
     struct view view;
     view_of_orphan(&view);
-    view.dcs.config_exists = view.policy.may_bootstrap = false;
+    view.dcs.config_mod_revision = 0;
+    view.policy.may_bootstrap = false;
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.dcs.config_exists = true;
+    view.dcs.config_mod_revision = 3;
     view.dcs.initialize = 0;
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.dcs.initialize_exists = false;
+    view.dcs.initialize_create_revision = 0;
     DECIDES(&view, "clone", ACT_CLONE);
     view.policy.may_bootstrap = true;
     DECIDES(&view, "empty-waits", ACT_WAIT);

@@ -146,9 +146,11 @@ START_TEST(an_empty_member_starts_only_a_new_cluster)
     char why[ACCEPT_REASON_MAX];
     view = (struct view){ .pg.dir = DATA_DIR_EMPTY, .dcs.same_cluster = true };
     ck_assert(!accept_starts_nothing(&view, why));
-    view.dcs.config_exists = view.pg.repository = true;
+    view.dcs.config_mod_revision = 3;
+    view.pg.repository = true;
     ck_assert(accept_starts_nothing(&view, why) && strstr(why, "--accept predecessor") != NULL);
-    view.dcs.config_exists = view.pg.repository = false;
+    view.dcs.config_mod_revision = 0;
+    view.pg.repository = false;
     view.dcs.initialize = 7;
     ck_assert(accept_starts_nothing(&view, why) && strstr(why, "pgvigilctl restore") == NULL);
     view.pg.repository = true;

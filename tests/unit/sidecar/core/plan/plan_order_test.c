@@ -20,7 +20,7 @@ static void vary(struct view *view, int bits)
     view->pg.primary.sync_names = bits & 16 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
     view->pg.primary.checkpointed = !(bits & 32);
     view->pg.slots_differ = bits & 64;
-    view->dcs.config_exists = !(bits & 128);
+    view->dcs.config_mod_revision = !(bits & 128);
     view->dcs.initialize = bits & 256 ? 0 : 42;
     view->policy.pooler_pause_ms = bits & 256 ? 2000 : 0;
     view->policy.pre_promote = view->policy.before_stop = view->pg.repository = bits & 128;

@@ -129,7 +129,7 @@ START_TEST(bootstrap)
           "create initialize, initdb, write initialize, move initdb into place, acquire key, guard "
           "deadline, write /sync {}, start primary=empty, await primary, create roles, "
           "post_bootstrap, write config");
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize = 42;
     view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 42;
@@ -155,14 +155,14 @@ START_TEST(finish_bootstrap)
 {
     struct view view;
     view_of_leader(&view);
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, post_bootstrap, write config");
     view.pg.subscriptions_held = true;
     PLANS(
         &view, ACT_FINISH_BOOTSTRAP,
         "create roles, fast stop?, kill, guard deadline, write /sync {b}, start primary=names {b}");
     view.pg.subscriptions_held = false;
-    view.dcs.config_exists = true;
+    view.dcs.config_mod_revision = 3;
     view.dcs.initialize = 0;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, write initialize");
 }

@@ -213,7 +213,7 @@ START_TEST(upkeep)
     view.dcs.confirmed = view.pg.timeline;
     PLANS(&view, ACT_POST_PROMOTION, "drop confirmed");
     standby_leader(&view);
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     PLANS(&view, ACT_POST_PROMOTION, "write config");
     standby_leader(&view);
     view.pg.slots_differ = true;
@@ -377,7 +377,7 @@ START_TEST(bootstrap_writes_config_before_anybody_can_race)
     set_standby_cluster(&view);
     ck_assert(!initializes_standby_cluster(&view));
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
-    view.dcs.config_exists = true;
+    view.dcs.config_mod_revision = 3;
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
     view.pg.dir = DATA_DIR_VALID;
     view.pg.system_id = 42;
@@ -385,7 +385,7 @@ START_TEST(bootstrap_writes_config_before_anybody_can_race)
     PLANS(&view, ACT_CLAIM, "write config, write initialize");
     view.pg.down.was_primary = true;
     PLANS(&view, ACT_CLAIM, "write config, claim the cluster");
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     ck_assert(initializes_standby_cluster(&view));
     view.pg.state = PG_UP;
     ck_assert(!initializes_standby_cluster(&view));

@@ -262,7 +262,7 @@ START_TEST(clones_after_the_bootstrap)
     struct view view;
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
 END_TEST

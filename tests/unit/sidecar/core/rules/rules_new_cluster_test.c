@@ -18,7 +18,7 @@ START_TEST(bootstraps)
     view.upgrade.files = (struct upgrade_files){ .system_id = 0 };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* It is already ours: begun and cut short. */
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize_lease = VIEW_LEASE;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     view.pg.dir = DATA_DIR_STAGED;
@@ -35,12 +35,11 @@ START_TEST(an_omission_is_no_request_for_a_new_cluster)
     static struct view view;
     static struct alarms alarms;
     view_of_nothing(&view);
-    view.barring_origin = ORIGIN_UNREAD | ORIGIN_HAD_DATA;
     view.origin = ORIGIN_UNREAD;
     ck_assert(!DECIDES(&view, "bootstrap", ACT_WAIT).needs_source);
-    view.origin = ORIGIN_SOURCE;
+    view.origin = 0;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.barring_origin |= ORIGIN_SOURCE;
+    view.origin = ORIGIN_SOURCE;
     ck_assert(DECIDES(&view, "bootstrap", ACT_WAIT).needs_source);
     view.origin = ORIGIN_HAD_DATA;
     const struct decision held = DECIDES(&view, "bootstrap", ACT_WAIT);
@@ -82,7 +81,7 @@ START_TEST(never_bootstraps_beside_data)
     decision = DECIDES(&view, "bootstrap", ACT_WAIT);
     SAYS(decision, "waiting for c");
     /* Begun already: everybody had said so. */
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize_lease = VIEW_LEASE;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
 }
@@ -114,7 +113,7 @@ START_TEST(claims)
     DECIDES(&view, "claim", ACT_WAIT);
     view.dcs.same_cluster = true;
     view.dcs.recording = false;
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "claim", ACT_WAIT);
     SAYS(decision, "another member");
@@ -177,7 +176,7 @@ START_TEST(claims_for_a_person)
     DECIDES(&view, "claim", ACT_CLAIM);
     view_of_leaderless(&view);
     view.dcs.initialize = 0;
-    view.dcs.initialize_exists = false;
+    view.dcs.initialize_create_revision = 0;
     decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
     ck_assert(decision.race_blocked);
@@ -199,7 +198,7 @@ START_TEST(never_bootstraps)
         view.dcs.sync.exists = true;
         break;
     case 2:
-        view.dcs.config_exists = true;
+        view.dcs.config_mod_revision = 3;
         break;
     case 3:
         view.lease.id = 0;
@@ -208,7 +207,7 @@ START_TEST(never_bootstraps)
         view.dcs.same_cluster = false;
         break; /* S6 */
     case 5:
-        view.dcs.initialize_exists = true;
+        view.dcs.initialize_create_revision = 3;
         view.dcs.initialize = 42;
         break;
     default:
@@ -246,7 +245,7 @@ START_TEST(finishes_its_own_initdb)
 {
     struct view view;
     view_of_nothing(&view);
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize = 42;
     view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 42;
@@ -269,11 +268,11 @@ START_TEST(finishes_its_own_restore)
 {
     struct view view;
     view_of_nothing(&view);
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize = 42;
     view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .down.restoring = true };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.dcs.config_exists = true; /* an administrator wrote it first */
+    view.dcs.config_mod_revision = 3; /* an administrator wrote it first */
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* The holding under which it began has not ended yet, or its key is still there. */
     view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
@@ -286,13 +285,13 @@ START_TEST(finishes_its_own_restore)
     view.dcs.holder.lease_gone = true;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* An etcd that was made anew meanwhile. */
-    view.dcs.initialize_exists = false;
+    view.dcs.initialize_create_revision = 0;
     view.dcs.initialize = 0;
     decision = DECIDES(&view, "start-standby", ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
     view.requests.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
-    view.dcs.initialize_exists = true;
+    view.dcs.initialize_create_revision = 3;
     view.dcs.initialize = 42;
     view.pg.down.restoring = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);

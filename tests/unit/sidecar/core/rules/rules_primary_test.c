@@ -32,10 +32,10 @@ START_TEST(finishes_bootstrap)
 {
     struct view view;
     view_of_leader(&view);
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     struct decision decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
     SAYS(decision, "/config");
-    view.dcs.config_exists = true;
+    view.dcs.config_mod_revision = 3;
     view.dcs.initialize = 0;
     decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
     SAYS(decision, "/initialize");

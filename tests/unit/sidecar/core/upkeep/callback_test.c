@@ -67,9 +67,9 @@ static void set_up(void)
 START_TEST(a_bootstrap_ends_first)
 {
     state = (struct callback_state){ .phase = CALLBACK_SHUT_DOWN };
-    view.dcs.config_exists = false;
+    view.dcs.config_mod_revision = 0;
     DUE("");
-    view.dcs.config_exists = true;
+    view.dcs.config_mod_revision = 3;
     DUE("on_start primary");
 }
 END_TEST

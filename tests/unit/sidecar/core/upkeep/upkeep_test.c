@@ -41,7 +41,7 @@ START_TEST(test_roles)
     view.lease.owns_key = members[_i].leader == SELF;
     view.dcs.leader_exists = members[_i].leader != NOBODY;
     memcpy(view.dcs.leader, members[_i].leader == OTHER ? "n2" : "n1", sizeof("n1"));
-    view.dcs.config_exists = !members[_i].no_config;
+    view.dcs.config_mod_revision = !members[_i].no_config;
     view.dcs.initialize = members[_i].uninitialized ? 0 : 7;
     ck_assert_msg(archive_task_role(&view) == members[_i].archive, "%s", members[_i].name);
     ck_assert_msg(password_task_role(&view) == members[_i].passwords, "%s", members[_i].name);
