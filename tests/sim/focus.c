@@ -101,6 +101,12 @@ static const struct focus focuses[] = {
     { .name = "sync-shrinks",
       .faults = { "node stopped in order", "restart, reload or reinit asked for", "disk slow" },
       .wide = true },
+    /* The primary restarts with commits that wait for its last standby, which is cut off. */
+    { .name = "strict-restarts",
+      .strict = true,
+      .faults = { "node partitioned from other Postgres only",
+                  "node partitioned from other Postgres only", "backend crashed",
+                  "restart, reload or reinit asked for" } },
     { .name = "hung-disks", .faults = { "postmaster stopped or disk hung" } },
     { .name = "ttl-changes", .faults = { "ttl changed for a while" } },
     /* Nobody but the guard can end Postgres in time, and it was told of the longer lease. */

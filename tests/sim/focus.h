@@ -19,7 +19,7 @@ enum moment {
 struct focus {
     const char *name;
     const char *faults[FOCUS_FAULTS]; /* by name; most of a run's faults are of these */
-    bool failsafe, sync_off, upgrades, restores;
+    bool failsafe, sync_off, strict, upgrades, restores;
     bool paused;      /* only the paused round (paused.h) */
     bool quorum;      /* the run begins in quorum mode, with at least three data members */
     bool short_lease; /* in every run whose ttl allows one */

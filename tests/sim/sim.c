@@ -225,6 +225,7 @@ static void apply_focus(struct sim *sim)
 {
     sim->failsafe |= sim->focus->failsafe;
     sim->sync_on = sim->sync_on && !sim->focus->sync_off;
+    sim->strict |= sim->sync_on && sim->focus->strict;
     sim->quorum = sim->focus->quorum;
     if (sim->focus->wide)
         sim->n = DATA_MAX;
