@@ -7,6 +7,7 @@
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
+#include "sidecar/core/plan/await.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/rejoin/divergence.h"
@@ -57,12 +58,18 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
            names_has(&view->dcs.sync.standbys, peer->member.name);
 }
 
-/* May the candidate lack commits? In asynchronous mode, only a clean shutdown sends it all WAL. */
+static bool has_stopped_cleanly(const struct view *view)
+{
+    return view->pg.dir == DATA_DIR_VALID && view->pg.down.clean_stop;
+}
+
+/* May the candidate lack commits? In asynchronous mode, only the shutdown record shows that it has
+ * all WAL. */
 static bool switchover_may_lose_commits(const struct view *view)
 {
     return view->dcs.failover.leader[0] != '\0' && !sync_mode_is_active(&view->dcs.sync) &&
            cluster_kind(view)->leader_is_primary &&
-           !(view->pg.dir == DATA_DIR_VALID && view->pg.down.clean_stop);
+           !(has_stopped_cleanly(view) && standby_has_shutdown_record(view, view->dcs.failover.candidate));
 }
 
 static bool withhold_switchover(const struct view *view, struct decision *decision)
@@ -70,6 +77,19 @@ static bool withhold_switchover(const struct view *view, struct decision *decisi
     if (view->guard.connected && (view->guard.tree_alive || view->pg.dir == DATA_DIR_UNKNOWN))
         return set_decision(decision, ACT_WAIT,
                             "checking for a clean shutdown before the switchover");
+    const struct peer *candidate = view_peer(view, view->dcs.failover.candidate);
+    if (has_stopped_cleanly(view) && !candidate->asked) {
+        decision->poll_peers = true;
+        return set_decision(decision, ACT_WAIT,
+                            "asking %s for its WAL position before the switchover",
+                            candidate->member.name);
+    }
+    if (has_stopped_cleanly(view))
+        return set_decision(
+            decision, ACT_CLEAR_FAILOVER,
+            "switchover is not possible: %s has not shown that it has all WAL; run \"pgvigilctl "
+            "restart %s\" first or, to accept a loss, \"pgvigilctl failover\"",
+            candidate->member.name, view->self);
     return set_decision(
         decision, ACT_CLEAR_FAILOVER,
         "switchover is not possible: PostgreSQL is not known to have shut down cleanly, so the "

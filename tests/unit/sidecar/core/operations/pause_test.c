@@ -491,6 +491,28 @@ START_TEST(only_a_primary_must_shut_down_cleanly_before_a_switchover)
 }
 END_TEST
 
+START_TEST(a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_candidate)
+{
+    struct view view;
+    paused(&view, view_of_lost_postmaster);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.down.clean_stop = true;
+    view_ask_failover(&view, "a", "b");
+    struct peer *b = view_edit_peer(&view, "b");
+    b->asked = b->answered = false;
+    struct decision decision = { .action = ACT_RELEASE };
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_WAIT);
+    ck_assert(decision.poll_peers);
+    b->asked = b->answered = true;
+    b->timeline = view.pg.timeline;
+    b->position = view.pg.position;
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_CLEAR_FAILOVER);
+    SAYS(decision, "pgvigilctl restart a");
+    b->position++;
+    ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_RELEASE);
+}
+END_TEST
+
 START_TEST(a_voter_stays_connected_to_an_unmanaged_last_leader)
 {
     struct view view;
@@ -573,6 +595,7 @@ int main(void)
     tcase_add_test(tests, without_sync_any_unmanaged_primary_suspends_fencing);
     tcase_add_test(tests, no_failover_past_an_unmanaged_primary_without_the_guard);
     tcase_add_test(tests, only_a_primary_must_shut_down_cleanly_before_a_switchover);
+    tcase_add_test(tests, a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_candidate);
     tcase_add_test(tests, a_voter_stays_connected_to_an_unmanaged_last_leader);
     tcase_add_test(tests, last_leader_does_not_mark_during_a_failover);
     tcase_add_test(tests, a_crashed_standby_leader_may_switch_over);
