@@ -77,6 +77,9 @@ const char *candidate_objection(const struct view *view)
         return "the failover to this member is no longer requested";
     if (basis_is_overruled(view))
         return "a failover to another member was requested";
+    if (replay_blocks_promotion(view) && !takeover_accepts_loss(view))
+        return "replay on this member is stalled (see its alarm); start another member, or accept "
+               "the loss with \"pgvigilctl failover\"";
     return basis_yields_to(view) != NULL
                ? "a member with all commits has returned, and takes over instead"
                : NULL;
@@ -114,10 +117,6 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
         return reject_with_reason(
             ret_why,
             "restore_command makes the server exit, and the archive may have commits that this member lacks; repair it, or accept the loss with \"pgvigilctl failover\"");
-    if (replay_blocks_promotion(view) && !takeover_accepts_loss(view))
-        return reject_with_reason(
-            ret_why, "replay on this member is stalled (see its alarm); start another member, "
-                     "or accept the loss with \"pgvigilctl failover\"");
     return true;
 }
 

@@ -484,6 +484,19 @@ START_TEST(only_s4_deletes_the_confirmed_position)
 }
 END_TEST
 
+START_TEST(a_candidate_whose_replay_hangs_stops_reading_the_archive)
+{
+    races(false);
+    const struct plan plan = planned("race", ACT_ACQUIRE);
+    view_acquire(&view);
+    ck_assert_ptr_null(candidate_objection(&view));
+    view.memory.replay.stall = REPLAY_STALL_HUNG;
+    const struct step *read = &plan.steps[place_of(&plan, STEP_READ_ARCHIVE)];
+    ck_assert_int_eq(await_step(&view, read, &nothing), AWAIT_FAILED);
+    DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
+}
+END_TEST
+
 START_TEST(a_reservation_below_the_own_timeline_is_spent)
 {
     returns(false);
@@ -540,6 +553,7 @@ int main(void)
     tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
     tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
+    tcase_add_test(tests, a_candidate_whose_replay_hangs_stops_reading_the_archive);
     tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
     tcase_add_loop_test(
         tests, a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record, 0, 2);
