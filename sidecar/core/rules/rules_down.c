@@ -500,7 +500,7 @@ static int64_t takeover_ms(const struct view *view)
 static bool may_replace_candidate(const struct view *view)
 {
     return basis_of_other_is_open(view) && basis_is_last_copy(view) &&
-           !basis_has_failed_to_lead(view) && takeover_ms(view) >= SUCCESSOR_MS;
+           takeover_ms(view) >= SUCCESSOR_MS;
 }
 
 /*

@@ -312,6 +312,7 @@ START_TEST(the_last_primary_starts_only_for_a_candidate_that_may_lack_commits)
     view.pg.state = PG_DOWN;
     view.pg.down.was_primary = true;
     view.pg.down.unmanaged = FACT_FALSE;
+    view.memory.failed_to_lead_at = view.now; /* it makes no offer, but a failover can name it */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     if (_i == 0)
         view.dcs.holder.race.basis = BASIS_SYNC;
