@@ -337,7 +337,7 @@ static enum err_code write_sync(const struct build *b)
                      sync_names_commit_rule(&b->txn->standbys, b->in->step->any).needed;
     for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
         expect_data_id(b, standby);
-    if (b->in->step->drops_confirmed)
+    if (b->in->step->drops_confirmed && !view_has_confirmed_wal(b->view))
         txn_delete(b->txn, TXN_CONFIRMED);
     if (b->in->step->reserves_timeline)
         put_reserved_timeline(b);

@@ -466,7 +466,7 @@ START_TEST(the_offer_of_a_silent_member_is_ignored)
 }
 END_TEST
 
-/* The candidate has that position (0), or a failover has given it up (1). */
+/* The candidate has that position (0), a failover has given it up (1), or the archive has it (2). */
 START_TEST(only_s4_deletes_the_confirmed_position)
 {
     races(true);
@@ -477,11 +477,12 @@ START_TEST(only_s4_deletes_the_confirmed_position)
     const struct plan plan = planned("race", ACT_ACQUIRE);
     ck_assert_int_eq(place_of(&plan, STEP_DROP_CONFIRMED), -1);
     view_acquire(&view);
+    view.pg.position += _i == 2 ? 2 : 0;
     const struct txn txn = built(plan.steps[place_of(&plan, STEP_WRITE_SYNC)]);
     int deletions = 0;
     for (size_t i = 0; i < txn.n_writes; i++)
         deletions += txn.writes[i].key == TXN_CONFIRMED && txn.writes[i].deletes;
-    ck_assert_int_eq(deletions, _i);
+    ck_assert_int_eq(deletions, _i == 1);
 }
 END_TEST
 
@@ -553,7 +554,7 @@ int main(void)
     tcase_add_loop_test(tests, a_member_that_has_failed_to_lead_offers_nothing, 0, 6);
     tcase_add_test(tests, a_candidate_reads_the_repository_past_the_published_position);
     tcase_add_test(tests, the_offer_of_a_silent_member_is_ignored);
-    tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 2);
+    tcase_add_loop_test(tests, only_s4_deletes_the_confirmed_position, 0, 3);
     tcase_add_test(tests, a_candidate_whose_replay_hangs_stops_reading_the_archive);
     tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
     tcase_add_loop_test(
