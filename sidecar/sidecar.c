@@ -109,8 +109,9 @@ static void observe(struct sidecar *sidecar)
     postgres_fill_view(sidecar->postgres, view);
     node_probes_update(sidecar->node_probes, view);
     lease_keeper_set_standby(sidecar->keeper, standby_cluster_needs_no_deadline(view));
-    origin_update(sidecar->origin, sidecar->config, sidecar->cluster,
-                  sidecar->etcd_member != NULL ? etcd_member_status(sidecar->etcd_member)->origin : 0, view);
+    origin_update(
+        sidecar->origin, sidecar->config, sidecar->cluster,
+        sidecar->etcd_member != NULL ? etcd_member_status(sidecar->etcd_member)->origin : 0, view);
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 

@@ -579,7 +579,8 @@ void backups_update(struct backups *backups)
     if (!view->dcs.loaded || view->dcs.initialize == 0)
         return;
     /* An isolated copy must not use the repository, so send pgvigil-backup no role (E7). */
-    if (backups->role == NULL && (backups->server->settings->isolated || !dcs_has_config(&view->dcs)))
+    if (backups->role == NULL &&
+        (backups->server->settings->isolated || !dcs_has_config(&view->dcs)))
         return;
     const struct archive_ledger *ledger =
         archiver_ledger_to_publish(postgres_archiver(backups->pg));

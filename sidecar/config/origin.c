@@ -113,7 +113,8 @@ void origin_update(struct origin *origin, const struct config *config,
         facts |= ORIGIN_SOURCE;
     const char *value = cluster_value(cluster, KEY_EXPECTED);
     uint32_t shared = value != NULL ? (uint32_t)strtoul(value, NULL, 10) : 0;
-    view->origin = standby ? 0 : (origin->found | facts | shared | reported) & facts_that_bar(method);
+    view->origin =
+        standby ? 0 : (origin->found | facts | shared | reported) & facts_that_bar(method);
     if (origin->work != NULL || mono_before(view->now, origin->due) ||
         (!empty && (facts & ~origin->stored) == 0))
         return;

@@ -217,8 +217,8 @@ static struct probe_fingerprint compute_fingerprint(const struct probe_state *pr
                                  (sender->stranger_confirms ? 16u : 0);
     }
     for (size_t i = 0; i < probe->facts.n_walsenders; i++)
-        fingerprint.senders[i % LIMIT_MEMBERS] +=
-            (unsigned)probe->facts.walsenders[i].sync_priority << 8;
+        fingerprint.senders[i % LIMIT_MEMBERS] += (unsigned)probe->facts.walsenders[i].sync_priority
+                                                  << 8;
     return fingerprint;
 }
 

@@ -19,7 +19,8 @@ static bool sees_primary(const struct view *view)
 /* A bootstrap or a restore into a new cluster may take hours, and has its own alarms. */
 static bool cluster_is_new(const struct view *view)
 {
-    return !dcs_has_config(&view->dcs) && (view->pg.dir != DATA_DIR_VALID || view->dcs.leader_exists);
+    return !dcs_has_config(&view->dcs) &&
+           (view->pg.dir != DATA_DIR_VALID || view->dcs.leader_exists);
 }
 
 void no_primary_update_memory(struct view *view)

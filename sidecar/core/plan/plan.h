@@ -162,8 +162,8 @@ struct step {
      * earlier attempt to promote (W1). FOLLOW: prepare STEP_READ_ARCHIVE. READ_ARCHIVE: a later
  * timeline is expected, so replay that is paused or delayed does not end the wait. */
     bool more_wal;
-    bool reserves_timeline;        /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
-    bool drops_confirmed;          /* WRITE_SYNC: and DROP_CONFIRMED, if this member still lacks it */
+    bool reserves_timeline; /* WRITE_SYNC: the same transaction does RESERVE_TIMELINE */
+    bool drops_confirmed;   /* WRITE_SYNC: and DROP_CONFIRMED, if this member still lacks it */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
     bool admits;                   /* START_STANDBY: ends a hold (W3) */

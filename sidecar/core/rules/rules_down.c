@@ -69,7 +69,8 @@ static bool switchover_may_lose_commits(const struct view *view)
 {
     return view->dcs.failover.leader[0] != '\0' && !sync_mode_is_active(&view->dcs.sync) &&
            cluster_kind(view)->leader_is_primary &&
-           !(has_stopped_cleanly(view) && standby_has_shutdown_record(view, view->dcs.failover.candidate));
+           !(has_stopped_cleanly(view) &&
+             standby_has_shutdown_record(view, view->dcs.failover.candidate));
 }
 
 static bool withhold_switchover(const struct view *view, struct decision *decision)
@@ -420,7 +421,7 @@ static bool decide_clone_without_leader(const struct view *view, struct decision
 {
     const struct dcs_view *dcs = &view->dcs;
     bool bootstraps = dcs_has_initialize(dcs) ? dcs->initialize == 0 || !dcs_has_config(dcs)
-                                             : view->policy.may_bootstrap;
+                                              : view->policy.may_bootstrap;
     if (!view->policy.clone_without_leader || !is_empty_without_leader_key(view) ||
         view->policy.pause || bootstraps)
         return false;

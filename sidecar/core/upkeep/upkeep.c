@@ -37,7 +37,7 @@ enum task_role pooler_user_task_role(const struct view *view)
 {
     bool writable = view->pg.state == PG_UP && !view->pg.in_recovery;
     return writable && view_self_leads(view) && dcs_has_config(&view->dcs) ? TASK_ROLE_LEAD
-                                                                        : TASK_ROLE_NONE;
+                                                                           : TASK_ROLE_NONE;
 }
 
 /* A transfer drops the proposals in flight, such as a plan's. It also voids a renewal, so it must

@@ -192,12 +192,9 @@ struct peer *view_edit_peer(struct view *view, const char *name)
 struct walsender *view_add_walsender(struct view *view, const char *name)
 {
     struct walsender *sender = &view->pg.walsenders[view->pg.n_walsenders++];
-    *sender = (struct walsender){ .streaming = true,
-                                  .only_one = true,
-                                  .holds_slot = true,
-                                  .sync = true,
-                                  .sync_priority = 1,
-                                  .flush = VIEW_LSN };
+    *sender = (struct walsender){
+        .streaming = true, .only_one = true, .holds_slot = true, .sync = true, .flush = VIEW_LSN
+    };
     put(sender->name, name);
     if (view_peer(view, name) != NULL)
         view_edit_peer(view, name)->member.streaming = true;

@@ -43,14 +43,14 @@ START_TEST(always_decides)
         for (int field = 0; field < 16; field++) {
             seed = seed * 1103515245 + 12345;
             bool on = seed >> 16 & 1;
-            bool *const fields[] = { &view.no_time_jump,       &view.guard.connected,
-                                     &view.guard.dead,         &view.guard.tree_alive,
-                                     &view.guard.has_deadline, &view.guard.stop_requested,
-                                     &view.lease.owns_key,     &view.dcs.reachable,
-                                     &view.dcs.loaded,         &view.dcs.leader_exists,
-                                     &view.policy.pause,       &view.policy.sync_on,
-                                     &view.pg.in_recovery,     &view.pg.down.was_primary,
-                                     &configured,  &view.dcs.failover.exists };
+            bool *const fields[] = {
+                &view.no_time_jump,       &view.guard.connected,     &view.guard.dead,
+                &view.guard.tree_alive,   &view.guard.has_deadline,  &view.guard.stop_requested,
+                &view.lease.owns_key,     &view.dcs.reachable,       &view.dcs.loaded,
+                &view.dcs.leader_exists,  &view.policy.pause,        &view.policy.sync_on,
+                &view.pg.in_recovery,     &view.pg.down.was_primary, &configured,
+                &view.dcs.failover.exists
+            };
             *fields[field] = on;
         }
         view.dcs.config_mod_revision = configured ? 3 : 0;

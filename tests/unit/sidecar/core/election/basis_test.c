@@ -494,7 +494,7 @@ START_TEST(a_candidate_whose_replay_hangs_stops_reading_the_archive)
     ck_assert_ptr_null(candidate_objection(&view));
     view.memory.replay.stall = REPLAY_STALL_HUNG;
     const struct step *read = &plan.steps[place_of(&plan, STEP_READ_ARCHIVE)];
-    ck_assert_int_eq(await_step(&view, read, &nothing), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, read, &nothing), AWAIT_FAILED);
     DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
 }
 END_TEST

@@ -182,6 +182,14 @@ START_TEST(a_failover_starts_only_its_own_members)
 }
 END_TEST
 
+static void stop_cleanly_beside(struct view *view, const char *standby)
+{
+    struct peer *peer = view_edit_peer(view, standby);
+    view->pg.down.clean_stop = peer->asked = peer->answered = true;
+    peer->timeline = view->pg.timeline;
+    peer->position = view->pg.position + 1;
+}
+
 START_TEST(no_asynchronous_switchover_after_a_crash)
 {
     struct view view;
@@ -200,7 +208,7 @@ START_TEST(no_asynchronous_switchover_after_a_crash)
     unread.guard.connected = false;
     unread.guard.gone = true;
     DECIDES(&unread, "release-without-guard", ACT_CLEAR_FAILOVER);
-    view.pg.down.clean_stop = true;
+    stop_cleanly_beside(&view, "b");
     ck_assert(rule_release_to_successor(&view, &decision) && decision.action == ACT_RELEASE);
     view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "b");
@@ -228,7 +236,7 @@ START_TEST(failover_from_a_stopped_leader)
     view_ask_failover(&view, "a", "c");
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S1 */
     view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.down.clean_stop = true;
+    stop_cleanly_beside(&view, "c");
     PLANS(&view, ACT_RELEASE, "kill, release key:c");
     view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "c");
@@ -595,7 +603,8 @@ int main(void)
     tcase_add_test(tests, without_sync_any_unmanaged_primary_suspends_fencing);
     tcase_add_test(tests, no_failover_past_an_unmanaged_primary_without_the_guard);
     tcase_add_test(tests, only_a_primary_must_shut_down_cleanly_before_a_switchover);
-    tcase_add_test(tests, a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_candidate);
+    tcase_add_test(tests,
+                   a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_candidate);
     tcase_add_test(tests, a_voter_stays_connected_to_an_unmanaged_last_leader);
     tcase_add_test(tests, last_leader_does_not_mark_during_a_failover);
     tcase_add_test(tests, a_crashed_standby_leader_may_switch_over);
