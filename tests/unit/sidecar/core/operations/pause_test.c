@@ -238,7 +238,7 @@ START_TEST(failover_from_a_stopped_leader)
     view.dcs.sync = (struct sync_state){ .exists = false };
     stop_cleanly_beside(&view, "c");
     PLANS(&view, ACT_RELEASE, "kill, release key:c");
-    view.pg.down.clean_stop = false;
+    view.pg.down.clean_stop = view_edit_peer(&view, "c")->answered = false;
     view_ask_failover(&view, "", "c");
     other->tags.nofailover = true;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
