@@ -138,6 +138,8 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 RUN install -d -o postgres -g postgres -m 0755 /etc/pgvigil /run/pgvigil \
     && install -d -o postgres -g postgres -m 0700 /var/lib/pgvigil
+# A container cannot raise the sidecar and etcd above PostgreSQL, so that is lowered.
+ENV PGVIGIL_WORKLOAD_NICE=10
 WORKDIR /var/lib/pgvigil
 EXPOSE 5432 8008 2379 2380
 STOPSIGNAL SIGTERM
@@ -175,6 +177,7 @@ COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pg
      /install/usr/local/bin/pgvigil-restore /install/usr/local/bin/pgvigil-pooler \
      /install/usr/local/bin/pgvigil-upgrade /usr/local/bin/
 COPY --from=build /install/usr/local/lib/pgvigil/ /usr/local/lib/pgvigil/
+ENV PGVIGIL_WORKLOAD_NICE=10
 USER postgres
 EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]

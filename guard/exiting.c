@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "guard/os.h"
 #include "guard/proc.h"
 
 enum {
@@ -15,7 +16,7 @@ enum {
     STAT_FLAGS = 9, /* fields of /proc/<pid>/stat, see proc(5) */
     STAT_THREADS = 20,
     PF_EXITING = 0x4,
-    EXITING_NICE = 10, /* a tenth of the usual weight, so they still end soon on a busy machine */
+    EXITING_LEVELS = 10, /* a tenth of their weight, so they still end soon on a busy machine */
 };
 
 /* Reads the whole file as a string. Returns false if it cannot be read or does not fit. */
@@ -84,8 +85,9 @@ void deprioritize_exiting_children(void)
     char list[LIST_MAX];
     if (!read_children(getpid(), list, sizeof(list)))
         return;
+    int lowered = os_child_nice() + EXITING_LEVELS;
     char *at = list;
     for (long pid = strtol(at, &at, 10); pid > 0; pid = strtol(at, &at, 10))
-        if (getpriority(PRIO_PROCESS, (id_t)pid) < EXITING_NICE)
-            (void)setpriority(PRIO_PROCESS, (id_t)pid, EXITING_NICE);
+        if (getpriority(PRIO_PROCESS, (id_t)pid) < lowered)
+            (void)setpriority(PRIO_PROCESS, (id_t)pid, lowered);
 }

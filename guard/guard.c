@@ -399,7 +399,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
     guard->can_halt = proc_in_own_pid_namespace();
     child_init(&guard->child);
     tool_init(&guard->tool);
-    os_protect_from_starvation();
+    os_protect_from_starvation(options->no_deadline);
     if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_event_fds(guard)) {
         os_log("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;

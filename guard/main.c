@@ -37,7 +37,9 @@ static const char usage[] =
     "  --supervise      run COMMAND (the sidecar) and restart it if it fails\n"
     "  --grace SECONDS  time allowed for shutdown; match TimeoutStopSec or docker stop -t\n"
     "                   (default: PGVIGIL_GRACE or 30; inherited under --supervise)\n"
-    "  --status S       print the status of the guard at socket S\n";
+    "  --status S       print the status of the guard at socket S\n\n"
+    "PostgreSQL and its tools run at the nice value in PGVIGIL_WORKLOAD_NICE (default: 0),\n"
+    "but never ahead of the guard. etcd gets the value that the guard was started with.\n";
 
 struct options {
     struct guard_options guard;

@@ -19,15 +19,19 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/priority.h"
+
 enum { LOG_LINE_BYTES = 640, OOM_TEXT_MAX = 16 };
 
-/* The log destination and the oom_score_adj to restore in children. Set once at startup. */
+/* The log destination, and the oom_score_adj and nice value of children. Set once at startup. */
 static struct {
     const char *program;
     int fd;
     bool fd_is_socket;
     bool fd_may_block;
     char oom_score_adj[OOM_TEXT_MAX];
+    bool sets_child_nice;
+    int child_nice;
 } os = { .program = "guard", .fd = STDERR_FILENO, .fd_may_block = true };
 
 int os_signal_fd(void)
@@ -70,24 +74,31 @@ static void os_disable_oom_kill(void)
         os.oom_score_adj[0] = 0;
 }
 
-void os_restore_oom_score(void)
+void os_unprotect_child(void)
 {
+    if (os.sets_child_nice)
+        (void)setpriority(PRIO_PROCESS, 0, os.child_nice);
     if (os.oom_score_adj[0] != 0)
         (void)os_write_text("/proc/self/oom_score_adj", os.oom_score_adj);
 }
 
-void os_protect_from_starvation(void)
+int os_child_nice(void)
 {
+    return os.child_nice;
+}
+
+void os_protect_from_starvation(bool runs_etcd)
+{
+    int own_nice = getpriority(PRIO_PROCESS, 0);
+    os.child_nice = runs_etcd ? own_nice : priority_workload_nice(own_nice);
+    os.sets_child_nice = true;
     os_disable_oom_kill();
     (void)mlockall(MCL_CURRENT);
     (void)prctl(PR_SET_TIMERSLACK, 1UL);
     /* Use the system call directly, because musl's sched_setscheduler() only returns ENOSYS. */
     struct sched_param param = { .sched_priority = 1 };
-    if (syscall(SYS_sched_setscheduler, 0, SCHED_RR | SCHED_RESET_ON_FORK, &param) == 0)
-        return;
-    param.sched_priority = 0;
-    if (syscall(SYS_sched_setscheduler, 0, SCHED_OTHER | SCHED_RESET_ON_FORK, &param) == 0)
-        (void)setpriority(PRIO_PROCESS, 0, -20);
+    if (syscall(SYS_sched_setscheduler, 0, SCHED_RR | SCHED_RESET_ON_FORK, &param) != 0)
+        (void)setpriority(PRIO_PROCESS, 0, NICE_LEAST);
 }
 
 void os_log_open(const char *program)

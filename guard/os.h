@@ -11,11 +11,13 @@ enum { GUARD_SIGRTMIN_3 = 37 };
 /* Reads CLOCK_BOOTTIME. Never cached, because the guard checks it before every message (L3). */
 struct mono os_now(void);
 
-/* Tries to obtain real-time priority (not inherited by children), locked memory and exemption from
- * the OOM killer. Failures are ignored. Call before starting the first child. */
-void os_protect_from_starvation(void);
-/* Call in a forked child to restore the guard's original oom_score_adj. */
-void os_restore_oom_score(void);
+/* Tries to obtain real-time priority, locked memory and exemption from the OOM killer. Failures are
+ * ignored. Call before starting the first child. */
+void os_protect_from_starvation(bool runs_etcd);
+/* Call in a forked child, to give it the guard's original oom_score_adj, and os_child_nice(). */
+void os_unprotect_child(void);
+/* The guard's original nice value for etcd, and otherwise that of base/priority.h. */
+int os_child_nice(void);
 
 /* Blocks SIGCHLD, SIGHUP and all stop signals, and returns a signalfd for them, or -1 with errno
  * set. PID 1 receives only the signals that it handles (G2). */

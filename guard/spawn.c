@@ -36,7 +36,7 @@ static bool spawn_redirect_stdio(const struct spawn *spawn)
     spawn_reset_signals();
     if (spawn->own_session)
         (void)setsid();
-    os_restore_oom_score();
+    os_unprotect_child();
     bool ok = spawn_redirect_stdio(spawn) && (spawn->cwd == NULL || chdir(spawn->cwd) == 0);
     if (ok && spawn->die_with_parent) {
         ok = prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) == 0;

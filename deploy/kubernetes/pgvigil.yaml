@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "fd5eabf9002037a4"
+    pgvigil/revision: "edb6969432216d8d"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -487,7 +487,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"fd5eabf9002037a4\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"edb6969432216d8d\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -877,7 +877,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout fd5eabf9002037a4 --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout edb6969432216d8d --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
@@ -939,7 +939,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "fd5eabf9002037a4"
+    pgvigil/revision: "edb6969432216d8d"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1126,7 +1126,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "fd5eabf9002037a4"
+    pgvigil/revision: "edb6969432216d8d"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1296,6 +1296,8 @@ spec:
           image: docker.io/postgres:17.12-trixie
           imagePullPolicy: IfNotPresent
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, "120"]
+          env:
+            - {name: PGVIGIL_WORKLOAD_NICE, value: "10"}
           ports:
             - {name: postgres, containerPort: 5432}
           securityContext: 

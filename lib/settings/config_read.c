@@ -272,7 +272,8 @@ enum err_code config_read_environment(json_t *tree, bool unset, struct err *err)
 static bool is_known_variable(int prefix, const char *name)
 {
     struct option_table table = config_options();
-    if (strcmp(name, "CONFIGURATION") == 0 || strcmp(name, "GRACE") == 0) /* read by the guard */
+    if (strcmp(name, "CONFIGURATION") == 0 || strcmp(name, "GRACE") == 0 ||
+        strcmp(name, "WORKLOAD_NICE") == 0) /* the guard reads the last two */
         return true;
     for (size_t i = 0; i < table.n; i++)
         if (table.rows[i].env != NULL && strcmp(table.rows[i].env, name) == 0 &&

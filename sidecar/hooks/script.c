@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/clean.h"
 #include "base/env_filter.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/priority.h"
 #include "loop/process.h"
 #include "settings/command.h"
 
@@ -90,7 +92,13 @@ static enum err_code spawn_command(struct script *script, const struct text_list
                                        .line = log_script_output,
                                        .done = on_exit_of_script,
                                        .arg = script };
-    return process_start(script->scripts->loop, &spec, &script->process, &script->err);
+    enum err_code code =
+        process_start(script->scripts->loop, &spec, &script->process, &script->err);
+    /* posix_spawn cannot set it. The group includes whatever the script has started meanwhile. */
+    if (code == ERR_OK)
+        (void)setpriority(PRIO_PGRP, (id_t)process_id(script->process),
+                          priority_workload_nice(getpriority(PRIO_PROCESS, 0)));
+    return code;
 }
 
 struct script *script_start(struct scripts *scripts, const struct script_spec *spec)

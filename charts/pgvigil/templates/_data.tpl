@@ -175,9 +175,11 @@ spec:
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.postgres.image) }}
       imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.postgres.image) }}
       command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
-      {{- with .Values.postgres.extraEnv }}
-      env: {{ toYaml . | nindent 8 }}
-      {{- end }}
+      env:
+        - {name: PGVIGIL_WORKLOAD_NICE, value: "10"}
+        {{- with .Values.postgres.extraEnv }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       ports:
         - {name: postgres, containerPort: 5432}
       securityContext: {{ include "pgvigil.security" . | nindent 8 }}

@@ -3,6 +3,7 @@ import os
 import signal
 import subprocess
 import time
+from unittest import mock
 
 import wire
 from cases import PYTHON, alive, check, outlived, primary
@@ -24,6 +25,27 @@ def run_streams_output(world):
     check(sidecar.until(lambda: sidecar.exits, 10), 'no exit of the long one')
     check(len(sidecar.output) == 3000004 and sidecar.output.endswith(b'end\n'), 'output was lost')
     check(sidecar.run_tool(['/nowhere/tool'])[0] == wire.SYSTEM, 'no such tool')
+
+
+def nice_values(world):
+    """PostgreSQL and its tools get the workload's nice value, and etcd the one that its guard was started with."""
+    def of_children(name, value, *options):
+        with mock.patch.dict(os.environ, PGVIGIL_WORKLOAD_NICE=value):
+            guard = world.guard(*options, name=name, lock=not options)
+        sidecar, path = guard.sidecar(), os.path.join(world.folder, f'{name}.nice')
+        sidecar.run_tool(['/usr/bin/nice'])
+        check(sidecar.until(lambda: sidecar.exits), 'no exit of the tool')
+        check(sidecar.start(['/bin/sh', '-c', f'/usr/bin/nice >{path}.new; /bin/mv {path}.new {path}'])[0] == OK, 'start')
+        check(sidecar.until(lambda: os.path.exists(path)), 'no result of the child')
+        sidecar.wait_child(CHILD_NONE)
+        guard.end()
+        with open(path) as f:
+            return {int(sidecar.output), int(f.read())}
+    own = os.getpriority(os.PRIO_PROCESS, 0)
+    for name, value, options, expected in (('low', '19', [], 19), ('high', '-20', [], own), ('bad', '9x', [], max(own, 0)),
+                                           ('etcd', '19', ['--no-deadline'], own)):
+        found = of_children(name, value, *options)
+        check(found == {expected}, f'{name}: {found}')
 
 
 def run_is_killed(world):
@@ -343,7 +365,7 @@ def footprint(world):
     return f'{size // 1024} kB, {rss} kB resident'
 
 
-CASES = [run_streams_output, run_is_killed, run_of_a_sidecar_that_does_not_read, run_beside_a_child,
+CASES = [run_streams_output, nice_values, run_is_killed, run_of_a_sidecar_that_does_not_read, run_beside_a_child,
          each_stop_signal, stop_with_a_silent_sidecar, stop_without_a_sidecar,
          stop_kills_before_the_grace_ends, etcd_guard, etcd_that_hangs_in_its_end, stop_by_request, supervise_restarts_at_once,
          supervise_forwards, supervise_stops_guards_of_a_dead_sidecar,

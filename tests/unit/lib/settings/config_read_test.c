@@ -89,6 +89,7 @@ START_TEST(unknown_variables)
     setenv("PGVIGIL_RESTAPI_LISTN", "secret", 1);
     setenv("PGVIGIL_LOG_LEVEL", "info", 1);
     setenv("PGVIGIL_GRACE", "30", 1);
+    setenv("PGVIGIL_WORKLOAD_NICE", "10", 1);
     setenv("PATRONICTL_CONFIG_FILE", "/x", 1);
     ck_assert_int_eq(config_load(NULL, false, false, &config, &warnings, &err), ERR_OK);
     ck_assert_str_eq(text_str(&warnings), "environment: PATRONI_LOG_FORMAT: unknown, ignored\n"
