@@ -3,32 +3,49 @@
 
 #include <arpa/inet.h>
 #include <check.h>
+#include <linux/filter.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
-enum port { FALLS_SILENT, NEVER_ANSWERS, ACCEPTS, REFUSES, NO_ADDRESS, N_PORTS };
+enum port { FALLS_SILENT, NEVER_ANSWERS, ACCEPTS, FILLS_QUEUE, REFUSES, NO_ADDRESS, N_PORTS };
 
 static struct view view;
+static int listener;
 
-/* The kernel drops the connections to a port whose queue is full, as it is after one with a backlog of 0. */
+static void drop_packets(int fd)
+{
+    struct sock_filter none = BPF_STMT(BPF_RET | BPF_K, 0);
+    const struct sock_fprog filter = { 1, &none };
+    ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+}
+
+/* As on a lost node, neither new nor established connections get a reply. */
+static void fall_silent(void)
+{
+    drop_packets(listener);
+    for (int fd; (fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0;)
+        drop_packets(fd);
+}
+
+/* With a backlog of 0, the first connection fills the queue, and the kernel drops the others. */
 static int open_port(enum port kind)
 {
     struct sockaddr_in address = { .sin_family = AF_INET,
                                    .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t size = sizeof(address);
-    int fd = socket(AF_INET, SOCK_STREAM, 0);
-    ck_assert(bind(fd, (struct sockaddr *)&address, size) == 0 &&
-              getsockname(fd, (struct sockaddr *)&address, &size) == 0);
+    listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    ck_assert(bind(listener, (struct sockaddr *)&address, size) == 0 &&
+              getsockname(listener, (struct sockaddr *)&address, &size) == 0);
     if (kind != REFUSES)
-        ck_assert_int_eq(listen(fd, kind == ACCEPTS ? 100 : 0), 0);
+        ck_assert_int_eq(listen(listener, kind == FILLS_QUEUE ? 0 : 100), 0);
     if (kind == NEVER_ANSWERS)
-        ck_assert_int_eq(
-            connect(socket(AF_INET, SOCK_STREAM, 0), (struct sockaddr *)&address, size), 0);
+        fall_silent();
     return ntohs(address.sin_port);
 }
 
@@ -41,19 +58,27 @@ static unsigned after_rounds(struct node_probes *probes, unsigned rounds, int64_
     return view.dcs.peers[0].unanswered_probes;
 }
 
-START_TEST(only_silence_counts)
+static struct peer *probed_standby(enum port kind)
 {
-    struct node_probes *probes = node_probes_new();
     view_of_leader(&view);
     struct peer *peer = view_edit_peer(&view, "b");
     (void)snprintf(peer->member.api_url, sizeof(peer->member.api_url), "http://b:%d/patroni",
-                   open_port((enum port)_i));
+                   open_port(kind));
     ck_assert(text_copy(view_edit_walsender(&view, "b")->address, LIMIT_NAME,
-                        _i == NO_ADDRESS ? "a Unix socket" : "127.0.0.1"));
+                        kind == NO_ADDRESS ? "a Unix socket" : "127.0.0.1"));
     view.policy.short_lease_ms = 2000;
+    return peer;
+}
+
+START_TEST(only_silence_counts)
+{
+    struct node_probes *probes = node_probes_new();
+    struct peer *peer = probed_standby((enum port)_i);
     view.pg.primary.waiters = 1;
     peer->progress_at = mono_add(view.now, -2000);
     ck_assert_uint_eq(after_rounds(probes, 20, 1), 0);
+    if (_i == FALLS_SILENT)
+        fall_silent();
     ck_assert_int_eq(after_rounds(probes, 30, SYNC_PROBE_MS) >= SYNC_PROBES, _i == FALLS_SILENT);
     view.pg.primary.waiters = 0;
     view.dcs.sync.standbys.n = 0;
@@ -65,11 +90,29 @@ START_TEST(only_silence_counts)
 }
 END_TEST
 
+/* The server closes silent connections, and may hang just afterwards. */
+START_TEST(a_kept_connection_is_replaced_before_the_server_closes_it)
+{
+    struct node_probes *probes = node_probes_new();
+    struct peer *peer = probed_standby(ACCEPTS);
+    ck_assert_uint_eq(after_rounds(probes, 9, 1000), 0);
+    ck_assert_int_eq(close(accept4(listener, NULL, NULL, SOCK_CLOEXEC)), 0);
+    drop_packets(listener);
+    view.pg.primary.waiters = 1;
+    peer->progress_at = mono_add(view.now, -2000);
+    ck_assert_uint_lt(after_rounds(probes, 30, SYNC_PROBE_MS), SYNC_PROBES);
+    fall_silent();
+    ck_assert_uint_ge(after_rounds(probes, 30, SYNC_PROBE_MS), SYNC_PROBES);
+    node_probes_free(probes);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("observe/node_probe");
     TCase *tests = tcase_create("probes");
     tcase_add_loop_test(tests, only_silence_counts, 0, N_PORTS);
+    tcase_add_test(tests, a_kept_connection_is_replaced_before_the_server_closes_it);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
