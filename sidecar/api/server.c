@@ -20,7 +20,7 @@
 #include "http/own_address.h"
 #include "server_internal.h"
 
-enum { LISTEN_BACKLOG = LIMIT_API_CONNECTIONS, DESTROY_ITERATIONS = 50, RESOLVE_MS = 200 };
+enum { LISTEN_BACKLOG = 4096, DESTROY_ITERATIONS = 50, RESOLVE_MS = 200 };
 
 static const struct lws_protocols protocols[] = {
     { .name = "http",
@@ -252,6 +252,7 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
         server->spec.cached_state = spec->state;
     server->fd = -1;
     TAILQ_INIT(&server->connections);
+    turns_start(server);
     enum err_code code = start_server(server, err);
     if (code != ERR_OK) {
         api_server_free(server);
@@ -285,6 +286,7 @@ struct api_server *api_server_free(struct api_server *server)
     server_hosts_end(server);
     if (server->fd >= 0)
         close(server->fd);
+    server->turn = source_free(server->turn);
     destroy_context(server);
     while (!LIST_EMPTY(&server->pendings))
         pending_free(LIST_FIRST(&server->pendings));

@@ -46,6 +46,8 @@ void connection_mark_idle(struct connection *connection)
 
 void connection_close(struct connection *connection)
 {
+    if (connection->state == CONNECTION_WAITING)
+        turns_remove(connection);
     lws_set_opaque_user_data(connection->wsi, NULL);
     TAILQ_REMOVE(&connection->server->connections, connection, link);
     connection->server->n_connections--;
@@ -57,6 +59,12 @@ void connection_close(struct connection *connection)
 static bool is_idle(const struct connection *connection)
 {
     return connection->exchange == NULL;
+}
+
+/* The leader uses its connection less often than a busy client, and a new one would queue. */
+static bool is_dispensable(const struct connection *connection)
+{
+    return is_idle(connection) && !connection->extends_lease;
 }
 
 /* True if the request body is incomplete. Such a client may hold the connection unauthenticated. */
@@ -82,13 +90,18 @@ bool connections_make_room(struct api_server *server)
         return true;
     /* Spare the newest idle connections at first: they are about to send a request, such as a
      * probe. */
-    struct connection *victim = find_oldest_matching(server, n / 2, is_idle);
+    struct connection *victim = find_oldest_matching(server, n / 2, is_dispensable);
     if (victim == NULL)
         victim = find_oldest_matching(server, n, awaits_request_body);
     if (victim == NULL)
         victim = find_oldest_matching(server, n, is_idle);
     if (victim == NULL)
         return false;
+    if (victim->state == CONNECTION_WAITING) { /* its request is answered first */
+        server_stream_resume(victim);
+        if (server->n_connections < n || !is_idle(victim))
+            return server->n_connections < n;
+    }
     struct lws *wsi = victim->wsi;
     log_debug("rest: limit of %d connections reached; closing the longest idle connection",
               LIMIT_API_CONNECTIONS);

@@ -31,6 +31,8 @@ struct api_server {
     struct err listen_error;       /* from the last lookup */
     size_t n_connections;
     TAILQ_HEAD(, connection) connections; /* ordered by last response or arrival, oldest first */
+    TAILQ_HEAD(, connection) waiting;     /* those in CONNECTION_WAITING, oldest first */
+    struct source *turn;                  /* answers some of them */
     LIST_HEAD(, api_pending) pendings;    /* control requests that await a reply */
     json_t *hosts;                        /* resolved names for access.h; NULL: none yet */
     struct source *hosts_timer;
@@ -42,6 +44,7 @@ struct api_server {
 
 enum connection_state {
     CONNECTION_RECEIVING,
+    CONNECTION_WAITING,    /* `in` has the head of a request, which waits for its turn */
     CONNECTION_SENDING,    /* a response; the next request follows */
     CONNECTION_CLOSING,    /* sending the last response */
     CONNECTION_REFUSING,   /* the same, while the rest of the request may still arrive */
@@ -52,7 +55,8 @@ enum connection_state {
 struct connection {
     struct api_server *server;
     struct lws *wsi;
-    TAILQ_ENTRY(connection) link;
+    TAILQ_ENTRY(connection) link, in_waiting;
+    bool extends_lease; /* it has carried such a request, which was admitted */
     enum connection_state state;
     struct text in;            /* received and not yet processed */
     struct exchange *exchange; /* NULL: waiting for a request */
@@ -82,8 +86,17 @@ struct exchange {
     bool deferred; /* the reply will be sent from outside the libwebsockets callback */
 };
 
-/* server_stream.c: the only libwebsockets callback. */
-lws_callback_function server_stream_callback;
+/* server_stream.c */
+lws_callback_function server_stream_callback; /* the only one for libwebsockets */
+/* Begins the request of a waiting connection, which may close it. */
+void server_stream_resume(struct connection *connection);
+
+/* server_turns.c */
+void turns_start(struct api_server *server);
+/* A request for the short lease or a failsafe acknowledgement, which never waits for a turn. */
+bool request_extends_lease(const struct request_head *head);
+void turns_add(struct connection *connection);
+void turns_remove(struct connection *connection);
 
 /* server_http.c. Each of these may leave the response in exchange->out. */
 /* Takes `head` over. Returns NULL if the connection must be closed without a response. */

@@ -58,8 +58,8 @@ static bool send_continue(const struct connection *connection)
     return lws_write(connection->wsi, padded + LWS_PRE, strlen(response), LWS_WRITE_RAW) >= 0;
 }
 
-/* Begins an exchange once the request's head has arrived. */
-static bool read_head(struct connection *connection)
+/* Begins an exchange once the request's head has arrived, and its turn has come. */
+static bool read_head(struct connection *connection, bool has_turn)
 {
     struct request_head head;
     enum head_result result =
@@ -70,10 +70,19 @@ static bool read_head(struct connection *connection)
         connection->exchange = exchange_refuse(connection, result == HEAD_TOO_LARGE ? 431 : 400);
         return true;
     }
+    bool extends_lease = request_extends_lease(&head);
+    if (!has_turn && !extends_lease) {
+        request_head_done(&head);
+        turns_add(connection);
+        wait_up_to(connection, IDLE_TIMEOUT_S, false);
+        return true;
+    }
     drop_input(connection, head.len);
     const struct exchange *exchange = connection->exchange = exchange_begin(connection, &head);
     if (exchange == NULL)
         return false;
+    connection->extends_lease |=
+        extends_lease && exchange->body_missing > 0 && exchange->refusal.status == 0;
     return !exchange->head.expects_continue || exchange->body_missing == 0 ||
            send_continue(connection);
 }
@@ -87,9 +96,9 @@ static size_t take_body(struct exchange *exchange, const char *bytes, size_t len
     return part;
 }
 
-static bool process_input(struct connection *connection)
+static bool process_input(struct connection *connection, bool has_turn)
 {
-    if (connection->exchange == NULL && !read_head(connection))
+    if (connection->exchange == NULL && !read_head(connection, has_turn))
         return false;
     struct exchange *exchange = connection->exchange;
     if (exchange == NULL)
@@ -105,16 +114,23 @@ static bool process_input(struct connection *connection)
     return true;
 }
 
+void server_stream_resume(struct connection *connection)
+{
+    turns_remove(connection);
+    if (!process_input(connection, true))
+        lws_set_timeout(connection->wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
+}
+
 static bool on_input(struct connection *connection, const char *bytes, size_t len)
 {
-    if (connection->state != CONNECTION_RECEIVING && connection->state != CONNECTION_SENDING)
+    bool later = connection->state == CONNECTION_WAITING || connection->state == CONNECTION_SENDING;
+    if (connection->state != CONNECTION_RECEIVING && !later)
         return true;
     /* While a body is incomplete, no input is buffered. */
     size_t taken = connection->exchange != NULL ? take_body(connection->exchange, bytes, len) : 0;
     if (taken < len)
         text_add_bytes(&connection->in, bytes + taken, len - taken);
-    return !connection->in.overflow &&
-           (connection->state == CONNECTION_SENDING || process_input(connection));
+    return !connection->in.overflow && (later || process_input(connection, false));
 }
 
 /* Called once libwebsockets has sent everything. */
@@ -124,7 +140,7 @@ static bool on_writable(struct connection *connection)
     case CONNECTION_SENDING:
         connection->state = CONNECTION_RECEIVING;
         wait_up_to(connection, IDLE_TIMEOUT_S, true);
-        return process_input(connection);
+        return process_input(connection, false);
     case CONNECTION_CLOSING:
         return false;
     case CONNECTION_REFUSING:
@@ -132,6 +148,7 @@ static bool on_writable(struct connection *connection)
         wait_up_to(connection, SERVER_HEADER_TIMEOUT_S, true);
         return shutdown(lws_get_socket_fd(connection->wsi), SHUT_WR) == 0;
     case CONNECTION_RECEIVING:
+    case CONNECTION_WAITING:
     case CONNECTION_DISCARDING:
         break;
     }
