@@ -257,6 +257,12 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "replay has stopped at %s, and %s has less WAL than that on the same timeline. "
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
+    else if (alarm_active(alarms, ALARM_DISK_LOW)) /* it looks the same as damaged WAL */
+        alarm_raise(
+            alarms, ALARM_REPLAY_STALLED,
+            "replay has stopped at %s, and this member's volume is full or nearly so. Enlarge "
+            "it or free space, but never in pg_wal; replay then resumes by itself",
+            at);
     else if (serves && view->memory.replay.left_behind && streams_from_standby(view))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     WAL_REJECTED "Run \"pgvigilctl restart %s\", which fetches it again. If replay "

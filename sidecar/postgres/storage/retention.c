@@ -25,6 +25,7 @@ struct retention {
     const struct archiver *archiver;
     struct source *timer;
     struct storage_usage usage;
+    struct mono low_at;       /* when a volume was last found nearly full */
     struct slot_usage *slots; /* storage for usage.slots */
     size_t slots_capacity;
 };
@@ -179,12 +180,19 @@ static bool report_if_low(const struct retention *retention, struct volume volum
     return true;
 }
 
-static void check_space(const struct retention *retention, const struct measure_job *job)
+/* A standby gets time to stream again, because its stall would look like damaged WAL meanwhile. */
+static void check_space(struct retention *retention, const struct measure_job *job)
 {
-    if (!report_if_low(retention, job->data, "") &&
-        !report_if_low(retention, job->wal, "/pg_wal") &&
-        !report_if_low(retention, job->tablespace, job->tablespace_link))
-        alarm_clear(retention->upkeep.server->alarms, ALARM_DISK_LOW);
+    enum { RESUME_MS = 10000 };
+    const struct pg_server *server = retention->upkeep.server;
+    struct mono now = loop_now(server->loop);
+    bool stalled =
+        server->state == PG_UP && !mono_is_never(probe_state(server->probe)->not_streaming_since);
+    if (report_if_low(retention, job->data, "") || report_if_low(retention, job->wal, "/pg_wal") ||
+        report_if_low(retention, job->tablespace, job->tablespace_link))
+        retention->low_at = now;
+    else if (!stalled || mono_diff(now, retention->low_at) >= RESUME_MS)
+        alarm_clear(server->alarms, ALARM_DISK_LOW);
 }
 
 static void find_full_tablespace(struct measure_job *job)

@@ -120,6 +120,21 @@ START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
 }
 END_TEST
 
+START_TEST(a_full_volume_needs_space_and_no_clone)
+{
+    static struct alarms alarms;
+    starve();
+    view.dcs.optime += 1000;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    pass(100, true);
+    ALARM_SAYS("reinit");
+    alarm_raise(&alarms, ALARM_DISK_LOW, "0 MB are free");
+    replay_raise_alarm(&alarms, &view, &(struct decision){ .action = ACT_WAIT });
+    ck_assert_ptr_nonnull(strstr(alarms.message[ALARM_REPLAY_STALLED], "free space"));
+    ck_assert_ptr_null(strstr(alarms.message[ALARM_REPLAY_STALLED], "reinit"));
+}
+END_TEST
+
 START_TEST(a_member_of_sync_stays_a_candidate_without_wal)
 {
     view_of_standby(&view);
@@ -529,6 +544,7 @@ int main(void)
     tcase_add_test(tests, idle_delayed_and_partly_received_are_no_stall);
     tcase_add_test(tests, the_keys_of_a_lost_leader_stall_nobody);
     tcase_add_test(tests, a_stall_outlasts_the_leader_and_ends_with_progress);
+    tcase_add_test(tests, a_full_volume_needs_space_and_no_clone);
     tcase_add_test(tests, a_member_of_sync_stays_a_candidate_without_wal);
     tcase_add_loop_test(tests, other_wal_on_the_same_timeline_shows_no_lag_of_zero, 0, 2);
     tcase_add_test(tests, a_member_ahead_of_its_standby_leader_shows_its_wal);
