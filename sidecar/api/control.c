@@ -299,6 +299,24 @@ static size_t count_other_members(const struct api_state *state, bool in_sync)
     return n;
 }
 
+/* Adds a way out to Patroni's words for a request that /sync rules out. */
+static struct reply refuse_outside_sync(const struct api_state *state, const char *words)
+{
+    const struct dcs_view *dcs = &state->view->dcs;
+    for (size_t i = 0; i < dcs->sync.standbys.n; i++)
+        if (member_exists(state, dcs->sync.standbys.name[i]))
+            return reply_textf(412, "%s. Choose %s, which loses no commit", words,
+                               dcs->sync.standbys.name[i]);
+    if (!dcs->leader_exists)
+        return reply_text(412, words);
+    return reply_textf(
+        412,
+        "%s. No standby is known to have every commit, so no change of leader is safe now. To lose "
+        "nothing, repair what \"pgvigilctl doctor\" reports, and wait for a synchronous standby. To "
+        "accept a loss, run \"pgvigilctl stop %s\" and then \"pgvigilctl failover\"",
+        words, dcs->leader);
+}
+
 /* Refuses a request that the cluster state alone rules out. The candidates themselves are contacted
  * later. */
 static struct reply check_switchover_possible(const struct api_state *state,
@@ -317,15 +335,16 @@ static struct reply check_switchover_possible(const struct api_state *state,
         bool outside = sync && !names_has(&state->view->dcs.sync.standbys, switchover->candidate);
         /* Patroni checks /sync first, and only for a switchover. */
         if (outside && (exists || !switchover->failover))
-            return reply_text(412, "candidate name does not match with sync_standby");
+            return refuse_outside_sync(state, "candidate name does not match with sync_standby");
         return exists ? passed : reply_text(412, "candidate does not exists");
     }
     if (count_other_members(state, sync) > 0)
         return passed;
-    return reply_textf(
-        412, "%s is not possible: %s", switchover->failover ? "failover" : "switchover",
-        count_other_members(state, false) > 0 ? "can not find sync_standby"
-                                              : "cluster does not have members except leader");
+    /* A failover always has a candidate. */
+    if (count_other_members(state, false) > 0)
+        return refuse_outside_sync(state, "switchover is not possible: can not find sync_standby");
+    return reply_text(412,
+                      "switchover is not possible: cluster does not have members except leader");
 }
 
 /* Validates the request's fields up to the schedule, in the same order as Patroni. */

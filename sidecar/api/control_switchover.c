@@ -156,7 +156,7 @@ static const char *objection_to_candidate(const json_t *status)
         return "has no working watchdog";
     /* Without a leader, an administrator may accept the loss. */
     if (json_true_at(status, "replay_stalled") && !json_true_at(status, "cluster_unlocked"))
-        return "has stopped replaying WAL";
+        return "has stopped replaying WAL (the alarms in \"pgvigilctl list\" have the way out)";
     if (tags_from_json(json_object_get(status, "tags"), &tags, NULL) != ERR_OK || tags.nofailover)
         return "is tagged nofailover";
     return NULL;

@@ -68,6 +68,11 @@ static void prepare(enum stub_kind kind, enum twist twist)
 }
 
 /* status 0: an order was given, `text` is its name. */
+#define NO_SAFE_CHANGE                                                                             \
+    ". No standby is known to have every commit, so no change of leader is safe now. To lose "     \
+    "nothing, repair what \"pgvigilctl doctor\" reports, and wait for a synchronous standby. To "  \
+    "accept a loss, run \"pgvigilctl stop a\" and then \"pgvigilctl failover\""
+
 static const struct {
     enum stub_kind kind;
     enum twist twist;
@@ -93,13 +98,15 @@ static const struct {
     { LEADER, PLAIN, "POST /switchover", "{\"leader\":\"a\",\"candidate\":\"a\"}", 400,
       "Switchover target and source are the same" },
     { LEADER, PLAIN, "POST /switchover", "{\"leader\":\"a\",\"candidate\":\"c\"}", 412,
-      "candidate name does not match with sync_standby" },
+      "candidate name does not match with sync_standby. Choose b, which loses no commit" },
     { LEADER, ASYNC, "POST /switchover", "{\"leader\":\"a\",\"candidate\":\"c\"}", 0,
       "switchover" },
     { LEADER, ASYNC, "POST /switchover", "{\"leader\":\"a\",\"candidate\":\"x\"}", 412,
       "candidate does not exists" },
     { LEADER, NO_SYNC, "POST /switchover", "{\"leader\":\"a\"}", 412,
-      "switchover is not possible: can not find sync_standby" },
+      "switchover is not possible: can not find sync_standby" NO_SAFE_CHANGE },
+    { LEADER, NO_SYNC, "POST /failover", "{\"candidate\":\"b\"}", 412,
+      "candidate name does not match with sync_standby" NO_SAFE_CHANGE },
     { LEADER, ALONE, "POST /switchover", "{\"leader\":\"a\"}", 412,
       "switchover is not possible: cluster does not have members except leader" },
     { LEADER, PAUSED, "POST /switchover", "{\"leader\":\"a\"}", 400,
@@ -128,7 +135,7 @@ static const struct {
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"b\",\"leader\":\"a\"}", 0, "switchover" },
     /* Outside /sync only after the leader was lost. */
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"c\"}", 412,
-      "candidate name does not match with sync_standby" },
+      "candidate name does not match with sync_standby. Choose b, which loses no commit" },
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"x\"}", 412, "candidate does not exists" },
     { STANDBY, UNLOCKED, "POST /failover", "{\"candidate\":\"c\"}", 0, "failover" },
     { STANDBY, UNLOCKED, "POST /failover", "{\"candidate\":\"x\"}", 412,
