@@ -373,6 +373,7 @@ static enum err_code build_components(struct sidecar *sidecar, struct err *err)
     }
     build_etcd_member(sidecar);
     build_etcd_health(sidecar);
+    sidecar->reach = primary_reach_new(sidecar->loop, sidecar->options.witness);
     sidecar->views = view_ring_new();
     return sidecar_rest_new(sidecar, err);
 }
@@ -426,6 +427,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     steps_dcs_free(sidecar->steps_dcs);
     peers_free(sidecar->peers);
     node_probes_free(sidecar->node_probes);
+    primary_reach_free(sidecar->reach);
     short_round_free(sidecar->short_round);
     failsafe_round_free(sidecar->failsafe);
     pooler_role_free(sidecar->pooler_role);

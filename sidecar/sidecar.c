@@ -108,6 +108,7 @@ static void observe(struct sidecar *sidecar)
     observe_slots(sidecar);
     postgres_fill_view(sidecar->postgres, view);
     node_probes_update(sidecar->node_probes, view);
+    primary_reach_update(sidecar->reach, view);
     lease_keeper_set_standby(sidecar->keeper, standby_cluster_needs_no_deadline(view));
     origin_update(
         sidecar->origin, sidecar->config, sidecar->cluster,
@@ -195,6 +196,7 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
     sidecar_tls_add_alarms(sidecar, alarms);
     pooler_polls_add_alarm(sidecar->pooler_polls, alarms);
     pooler_role_add_alarm(sidecar->pooler_role, alarms);
+    primary_reach_add_alarm(sidecar->cluster, &sidecar->view, alarms);
     limit_alarm_add(sidecar->cluster, sidecar->pooler_polls, alarms);
     name_conflict_raise_alarm(&sidecar->names, &sidecar->view, self->api_url,
                               sidecar->options.former_name, alarms);
@@ -210,7 +212,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
                        control_local_scheduled_restart(sidecar->control_local),
-                       backups_newest_label(sidecar->backups));
+                       backups_newest_label(sidecar->backups), sidecar->reach);
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position,
@@ -387,7 +389,8 @@ static void run_witness_cycle(struct sidecar *sidecar)
                                                        clock_wall().ms - sidecar->view.now.ms });
     report_operations(sidecar, (struct server_report){ .state = MEMBER_STOPPED });
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
-    member_key_publish_witness(sidecar->publish, sidecar->config);
+    primary_reach_update(sidecar->reach, &sidecar->view);
+    member_key_publish_witness(sidecar->publish, sidecar->config, sidecar->reach);
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         alarm_clear(&sidecar->alarms, code);
     add_restart_alarm(sidecar, &sidecar->alarms);

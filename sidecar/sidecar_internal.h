@@ -31,6 +31,7 @@
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/node_probe.h"
 #include "sidecar/observe/peers.h"
+#include "sidecar/observe/primary_reach.h"
 #include "sidecar/postgres/pooler_logins.h"
 #include "sidecar/postgres/pooler_role.h"
 #include "sidecar/postgres/postgres.h"
@@ -82,6 +83,7 @@ struct sidecar {
     uint64_t operations_logged;      /* journal.changes at that time */
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
+    struct primary_reach *reach;
     struct decision_log decisions;
     struct view_ring *views;
     struct snapshot *snapshot;

@@ -59,6 +59,8 @@ static const struct known_alarm {
       "Stop or rename the client that the message names" },
     { "sync-stalled", "sync-standby", LEVEL_CRITICAL,
       "Repair or stop the standby that commits wait for" },
+    { "sync-slow", "sync-standby", LEVEL_WARNING, "Follow the message" },
+    { "primary-unreachable", "leader", LEVEL_CRITICAL, "Follow the message" },
     { "commits-unprotected", "sync-standby", LEVEL_WARNING, "Follow the message" },
     { "disk-low", "disk", LEVEL_CRITICAL, "Enlarge the volume or free space" },
     { "resource-low", "alarms", LEVEL_WARNING, "Raise the limit that the message names" },

@@ -32,7 +32,9 @@
     X(PROMOTION_BLOCKED, "promotion-blocked")                                                      \
     X(NO_PRIMARY, "no-primary")                                                                    \
     X(STANDBY_NAME_TAKEN, "standby-name-taken")                                                    \
+    X(PRIMARY_UNREACHABLE, "primary-unreachable")                                                  \
     X(SYNC_STALLED, "sync-stalled")                                                                \
+    X(SYNC_SLOW, "sync-slow")                                                                      \
     X(DISK_LOW, "disk-low")                                                                        \
     X(RESOURCE_LOW, "resource-low")                                                                \
     X(LOG_BLOCKED, "log-blocked")                                                                  \

@@ -2,6 +2,7 @@
 /* The definition of struct postgres, which owns the modules under sidecar/postgres. Only the files
  * that connect those modules see it; tests/lint/private checks that. */
 #include "sidecar/core/sync/follower.h"
+#include "sidecar/core/sync/sync_delay.h"
 #include "sidecar/postgres/access/damage_check.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/access/peer_logins.h"
@@ -95,6 +96,7 @@ struct postgres {
     lsn_t paused_at; /* where replay was last seen paused; LSN_NONE: not paused */
     struct follower followers[LIMIT_MEMBERS];
     struct mono followers_updated_at; /* time of the probe result that last updated `followers` */
+    struct sync_delay sync_delay;
 
     /* State of postgres_facts.c. */
     struct pg_facts facts;

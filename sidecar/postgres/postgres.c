@@ -380,6 +380,17 @@ static void fill_upgrade_view(struct postgres *postgres, struct view *view)
     view->upgrade.has_warnings = json_array_size(postgres->warnings.list) > 0;
 }
 
+static void update_sync_delay(struct postgres *postgres, const struct view *view)
+{
+    const struct pg_facts *facts = &probe_state(postgres->server.probe)->facts;
+    int64_t flush_lag_ms[LIMIT_MEMBERS] = { 0 };
+    for (size_t i = 0; i < view->pg.n_walsenders; i++)
+        for (size_t row = 0; row < facts->n_walsenders; row++)
+            if (facts->walsenders[row].pid == view->pg.walsenders[i].pid)
+                flush_lag_ms[i] = facts->walsenders[row].flush_lag_ms;
+    sync_delay_update(&postgres->sync_delay, view, flush_lag_ms, &postgres->alarms);
+}
+
 const json_t *postgres_warnings(const struct postgres *postgres)
 {
     return postgres->warnings.list;
@@ -435,6 +446,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
     shown_watch_update(&postgres->shown, postgres->followers, postgres_segment_size(postgres),
                        view);
+    update_sync_delay(postgres, view);
     passwords_check_if_due(postgres->passwords, view);
     ssl_check_update(postgres->ssl);
     commit_library_update_alarm(&postgres->commit_library, &postgres->server, postgres->conf);

@@ -119,7 +119,8 @@ static bool may_pace_positions(const struct view *view)
 
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
-                        const char *scheduled, const char *backup)
+                        const char *scheduled, const char *backup,
+                        const struct primary_reach *reach)
 {
     struct member member = member_key_self(config);
     member.state = facts->state;
@@ -134,6 +135,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
     add_timeline_fork_point(machine->view, extras);
+    primary_reach_add_finding(reach, extras);
     json_object_set_new(extras, "pgvigil_format", json_integer(FORMAT_VERSION));
     if (facts->queryable && facts->settings_revision != 0)
         json_object_set_new(extras, "pgvigil_settings", json_integer(facts->settings_revision));
@@ -146,13 +148,15 @@ void member_key_publish(struct publish *publish, const struct config *config,
         publish_member(publish, text_str(&text));
 }
 
-void member_key_publish_witness(struct publish *publish, const struct config *config)
+void member_key_publish_witness(struct publish *publish, const struct config *config,
+                                const struct primary_reach *reach)
 {
     char url[LIMIT_URL];
     set_api_url(config, url);
     auto_json json_t *json = json_pack("{s:s,s:s,s:i}", "api_url", url, "version", PATRONI_VERSION,
                                        "pgvigil_format", FORMAT_VERSION);
     tls_report_to_json(&config->tls.use.report, json);
+    primary_reach_add_finding(reach, json);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);
     publish_witness(publish, text_str(&text));

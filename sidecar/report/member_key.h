@@ -6,6 +6,7 @@
 #include "settings/config.h"
 #include "sidecar/act/publish.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/observe/primary_reach.h"
 #include "sidecar/postgres/postgres.h"
 
 /* Returns this member's name, conn_url and api_url; the other fields are zero. */
@@ -13,8 +14,10 @@ struct member member_key_self(const struct config *config);
 /* Publishes members/<name>. `scheduled` is the JSON of a scheduled restart, or NULL. */
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
-                        const char *scheduled, const char *backup);
-void member_key_publish_witness(struct publish *publish, const struct config *config);
+                        const char *scheduled, const char *backup,
+                        const struct primary_reach *reach);
+void member_key_publish_witness(struct publish *publish, const struct config *config,
+                                const struct primary_reach *reach);
 
 void member_key_fill_positions(const struct pg_facts *facts, struct member *member);
 json_t *member_key_pending_restart(const struct pg_facts *facts); /* new reference */

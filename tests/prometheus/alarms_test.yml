@@ -21,6 +21,8 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="promotion-blocked"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="timeline-conflict"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="sync-stalled"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="sync-slow"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="primary-unreachable"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="disk-low"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-retention"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="slot-undeclared"}', values: '0x9 1x9 0x5'}
@@ -51,6 +53,8 @@ tests:
           - {labels: '{alertname="PgvigilPromotionBlocked", code="promotion-blocked", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilTimelineConflict", code="timeline-conflict", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilSyncSlow", code="sync-slow", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilPrimaryUnreachable", code="primary-unreachable", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilArchiveGap", code="archive-gap", severity="critical"}', value: 1}
       - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
@@ -71,6 +75,8 @@ tests:
           - {labels: '{alertname="PgvigilPromotionBlocked", code="promotion-blocked", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilTimelineConflict", code="timeline-conflict", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSyncStalled", code="sync-stalled", severity="critical"}', value: 1}
+          - {labels: '{alertname="PgvigilSyncSlow", code="sync-slow", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilPrimaryUnreachable", code="primary-unreachable", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilDiskLow", code="disk-low", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilSlotRetention", code="slot-retention", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilSlotUndeclared", code="slot-undeclared", severity="warning"}', value: 1}

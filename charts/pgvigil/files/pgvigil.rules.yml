@@ -322,6 +322,24 @@ groups:
           summary: "Synchronous replication is stalled on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Check the standby for paused replay, recovery conflicts and a full disk."
           runbook_url: "docs/runbook.md#sync-stalled"
+      - alert: PgvigilSyncSlow
+        expr: pgvigil_alarm_active{code="sync-slow"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A synchronous standby delays every commit on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "pgvigilctl list names the standby, and the command that replaces it."
+          runbook_url: "docs/runbook.md#sync-slow"
+      - alert: PgvigilPrimaryUnreachable
+        expr: pgvigil_alarm_active{code="primary-unreachable"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The other members cannot connect to the primary {{ $labels.name }} ({{ $labels.scope }})"
+          description: "There is no automatic failover. Check the firewall; pgvigilctl list shows the ways out."
+          runbook_url: "docs/runbook.md#primary-unreachable"
       - alert: PgvigilDiskLow
         expr: pgvigil_alarm_active{code="disk-low"} == 1
         for: 1m

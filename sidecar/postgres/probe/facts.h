@@ -20,7 +20,8 @@ struct pg_walsender_fact {
     char state[LIMIT_NAME];
     char sync_state[LIMIT_NAME];
     int sync_priority;
-    bool only_stores; /* it writes physical WAL and replays none, as pg_receivewal does */
+    int64_t flush_lag_ms; /* rounded up; 0: not reported */
+    bool only_stores;     /* it writes physical WAL and replays none, as pg_receivewal does */
 };
 
 enum { PG_VALUE_MAX = 1024 };

@@ -133,7 +133,8 @@ const char *const probe_main_sql =
     " (SELECT min_recovery_end_timeline FROM pg_control_recovery()),"
     " (SELECT json_agg(json_build_array(pid, pg_get_userbyid(usesysid), application_name,"
     "   host(client_addr), sender.state, sync_state, sync_priority, flush_lsn, replay_lsn, sent_lsn,"
-    "   datid IS NULL AND write_lsn IS NOT NULL AND replay_lsn IS NULL))"
+    "   datid IS NULL AND write_lsn IS NOT NULL AND replay_lsn IS NULL,"
+    "   ceil(extract(epoch FROM flush_lag) * 1000)::bigint))"
     "   FROM pg_stat_get_wal_senders() AS sender JOIN pg_stat_get_activity(NULL) USING (pid)"
     "   WHERE application_name NOT IN ('pgvigil', 'pgvigil_steps', 'pgvigil_probe',"
     "   'pgvigil_sweep', 'pgvigil_timeline')),"
@@ -277,6 +278,7 @@ static void read_sender(const json_t *row, struct pg_walsender_fact *fact)
     *fact = (struct pg_walsender_fact){
         .pid = (int)json_integer_value(json_array_get(row, 0)),
         .sync_priority = (int)json_integer_value(json_array_get(row, 6)),
+        .flush_lag_ms = json_integer_value(json_array_get(row, 11)),
         .only_stores = json_is_true(json_array_get(row, 10)),
     };
     text_copy(fact->usename, sizeof(fact->usename), string_at(row, 1));

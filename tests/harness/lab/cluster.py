@@ -242,6 +242,10 @@ class Node:
         """Makes this node's connection attempts to a port of the other time out."""
         self._drop([], [f"ip daddr {other.ip} tcp dport {port} tcp flags syn"])
 
+    def close_port(self, port):
+        """Drops whatever arrives for this port from outside, as a firewall does."""
+        self._drop([f"iifname eth0 tcp dport {port}"], [])
+
     def lose(self, percent):
         """Loses so many of a hundred packets that it sends, whichever."""
         self._drop([], [f"oifname eth0 numgen random mod 100 < {percent}"])

@@ -188,6 +188,8 @@ static const struct {
     { ALARM("slot-failing"), 3, "slots=warning(slot-failing)" },
     { ALARM("slot-retention"), 3, "slots=warning(slot-retention)" },
     { ALARM("sync-stalled"), 1, "sync-standby=critical(sync-stalled)" },
+    { ALARM("sync-slow"), 3, "sync-standby=warning(sync-slow)" },
+    { ALARM("primary-unreachable"), 1, "leader=critical(primary-unreachable)" },
     { ALARM("start-failed"), 1, "alarms=critical(start-failed)" },
     { ALARM("of-a-later-version"), 3, "alarms=warning(of-a-later-version)" },
 
