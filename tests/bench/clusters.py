@@ -84,7 +84,7 @@ class PatroniNode(Node):
         docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", self.volume)
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", "--user", "postgres",
-               "-v", f"{self.volume}:{PATRONI_HOME}", "-w", PATRONI_HOME, "--entrypoint", "patroni",
+               "-v", f"{self.volume}:{PATRONI_HOME}", "-w", PATRONI_HOME, "--entrypoint", "patroni", *self.docker_options,
                self.cluster.image, "/etc/patroni-bench/pgvigil.yml")
         self.configure(self.cluster.config_of(self))
 
