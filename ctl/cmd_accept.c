@@ -46,12 +46,17 @@ static void print_explanation(struct ctl *ctl, const char *base)
         "Use --dead NAME for an unreachable member whose PostgreSQL is permanently down.\n");
 }
 
-json_t *ctl_accept_request_body(const struct ctl_args *args)
+json_t *ctl_dead_members(const struct ctl_args *args)
 {
     json_t *dead = json_array();
     for (size_t i = 0; i < args->n_dead; i++)
         json_array_append_new(dead, json_string(args->dead[i]));
-    return json_pack("{s:o,s:o*}", "dead", dead, "revert_upgrade",
+    return dead;
+}
+
+json_t *ctl_accept_request_body(const struct ctl_args *args)
+{
+    return json_pack("{s:o,s:o*}", "dead", ctl_dead_members(args), "revert_upgrade",
                      args->revert_upgrade ? json_true() : NULL);
 }
 

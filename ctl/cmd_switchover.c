@@ -202,6 +202,8 @@ static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
         json_object_set_new(body, "accept_loss", json_true());
     if (ctl->args.accept_delay)
         json_object_set_new(body, "accept_delay", json_true());
+    if (ctl->args.n_dead > 0)
+        json_object_set_new(body, "dead", ctl_dead_members(&ctl->args));
     auto_answer struct ctl_answer answer = ctl_rest_request(
         ctl, "POST", request_target_url(ctl, cluster, request),
         request->failover ? REST_FAILOVER QUERY_ASYNC : REST_SWITCHOVER QUERY_ASYNC, body,

@@ -232,6 +232,8 @@ void ctl_filter_restart_members(json_t *members, bool pending, bool any);
 /* Moves the leader to the end, so that a setting that prevents startup affects a standby first. */
 void ctl_move_leader_last(json_t *members);
 
+/* Returns the members of --dead as an array (new reference). */
+json_t *ctl_dead_members(const struct ctl_args *args);
 /* Returns the body for "pgvigilctl accept", with the members of --dead (new reference). */
 json_t *ctl_accept_request_body(const struct ctl_args *args);
 

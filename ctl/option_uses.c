@@ -149,7 +149,7 @@ static const struct option_use uses[] = {
 
     { "recover-quorum", "-m, --member NAME",
       "the member to rebuild etcd from, or to join to a quorum that exists" },
-    { "accept relocate remove", "--dead NAME",
+    { "failover accept relocate remove", "--dead NAME",
       "an unreachable member whose PostgreSQL is permanently down; repeatable" },
     { "accept", "--revert-upgrade",
       "return to the old major version, and discard every commit since the upgrade" },

@@ -206,6 +206,14 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
                                sidecar->machine.decision.reason, alarms);
 }
 
+static bool is_only_etcd_voter(const struct sidecar *sidecar)
+{
+    if (sidecar->etcd_member == NULL)
+        return false;
+    const struct etcd_member_status *status = etcd_member_status(sidecar->etcd_member);
+    return status->configured_voters == 1 && status->voters <= 1;
+}
+
 static void publish(struct sidecar *sidecar, const struct member *self)
 {
     struct view *view = &sidecar->view;
@@ -217,7 +225,8 @@ static void publish(struct sidecar *sidecar, const struct member *self)
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position,
                        view_is_primary(view) ? view->self : "");
-        failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
+        failsafe_key_publish(sidecar->publish, sidecar->cluster, self, is_only_etcd_voter(sidecar),
+                             view);
     } else if (!view->lease.owns_key) {
         /* A retry could otherwise write the old position once this member holds the key again. */
         publish_status(sidecar->publish, LSN_NONE, "");
@@ -370,7 +379,8 @@ static void run_member_cycle(struct sidecar *sidecar)
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
 
     (void)operations_file_save(sidecar->operations_file);
-    failsafe_key_set_round_members(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
+    failsafe_key_set_round_members(sidecar->failsafe, sidecar->cluster, &self,
+                                   is_only_etcd_voter(sidecar), &sidecar->view);
     snapshot_update(sidecar->snapshot);
     pooler_role_update(sidecar->pooler_role, &sidecar->view);
     pooler_polls_update(sidecar->pooler_polls);

@@ -28,9 +28,9 @@ static const char *member_api_url(const struct view *view, const json_t *present
 /* Builds the value of /failsafe in Patroni's format, a map from name to api_url. Returns false if
  * there is nothing to write. */
 static bool build_failsafe_value(const struct cluster *cluster, const struct member *self,
-                                 const struct view *view, struct text *ret_json)
+                                 const struct view *view, bool only_voter, struct text *ret_json)
 {
-    struct names names = failsafe_members_to_list(view);
+    struct names names = failsafe_members_to_list(view, only_voter);
     auto_json json_t *present = parse_failsafe_key(cluster);
     if (names.n == 0 && json_object_size(present) == 0)
         return false;
@@ -43,10 +43,10 @@ static bool build_failsafe_value(const struct cluster *cluster, const struct mem
 }
 
 void failsafe_key_publish(struct publish *publish, const struct cluster *cluster,
-                          const struct member *self, struct view *view)
+                          const struct member *self, bool only_voter, struct view *view)
 {
     auto_text struct text wanted = text_new(LIMIT_FILE);
-    bool has_value = build_failsafe_value(cluster, self, view, &wanted);
+    bool has_value = build_failsafe_value(cluster, self, view, only_voter, &wanted);
     publish_failsafe(publish, has_value ? text_str(&wanted) : NULL);
     view->dcs.failsafe_committed = publish_failsafe_committed(publish);
 }
@@ -74,14 +74,15 @@ static void fill_failsafe_list(const struct cluster *cluster, const struct membe
 }
 
 void failsafe_key_set_round_members(struct failsafe_round *round, const struct cluster *cluster,
-                                    const struct member *self, const struct view *view)
+                                    const struct member *self, bool only_voter,
+                                    const struct view *view)
 {
     struct failsafe_list list = { .usable = false };
     struct names others;
     /* Contact no member once a stalled server was killed: acknowledgements would delay failover
      * (G1). */
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
-        failsafe_members_to_ask(view, &others))
+        failsafe_members_to_ask(view, only_voter, &others))
         fill_failsafe_list(cluster, self, view, &others, &list);
     failsafe_round_set_members(round, &list);
 }

@@ -6,13 +6,15 @@
 #include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
-/* In both functions, `self` holds this member's name and URLs, as in its member key. */
+/* In both functions, `self` holds this member's name and URLs, as in its member key.
+ * core/lease/failsafe.h explains `only_voter`. */
 
-/* Writes /failsafe on the leader, or empties it if failsafe mode is off. Clears failsafe_committed
+/* Writes /failsafe on the leader, or empties it if the mode is not used. Clears failsafe_committed
  * in the view as soon as a write starts, so that this cycle's failsafe round does not rely on the
  * previous member list. */
 void failsafe_key_publish(struct publish *publish, const struct cluster *cluster,
-                          const struct member *self, struct view *view);
+                          const struct member *self, bool only_voter, struct view *view);
 /* Tells `round` which members must acknowledge this primary. Called in every cycle. */
 void failsafe_key_set_round_members(struct failsafe_round *round, const struct cluster *cluster,
-                                    const struct member *self, const struct view *view);
+                                    const struct member *self, bool only_voter,
+                                    const struct view *view);

@@ -377,8 +377,9 @@ static struct reply validate_switchover(const struct api_state *state,
         .forced = field_is_truthy(body, "force"),
         .scheduled = field_is_truthy(body, "scheduled_at")
     };
-    static const char *const known[] = { "leader", "candidate",   "member",       "scheduled_at",
-                                         "force",  "accept_loss", "accept_delay", NULL };
+    static const char *const known[] = { "leader",       "candidate", "member",
+                                         "scheduled_at", "force",     "accept_loss",
+                                         "accept_delay", "dead",      NULL };
     struct reply reply = check_switchover_fields(state, request, &switchover);
     if (reply.status != 0 || has_unknown_key(request, known, &reply))
         return reply;

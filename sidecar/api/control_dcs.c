@@ -41,6 +41,7 @@ static void op_free(struct dcs_op *op)
     etcd_call_free(op->call);
     for (size_t i = 0; i < op->n_asked; i++)
         http_call_free(op->asked[i].call);
+    leading_survey_free(op->survey);
     text_done(&op->objections);
     source_free(op->timer);
     json_decref(op->body);
@@ -100,6 +101,7 @@ void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_
     const struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
     struct etcd_call *former = op->call;
     op->write_name = name;
+    free(op->write_value);
     op->write_value = mem_strdup(value);
     op->written = written;
     struct etcd_txn *txn = etcd_txn_new();

@@ -2,6 +2,7 @@
 /* Declarations shared by the operations that write to etcd. */
 #include "base/clock.h"
 #include "sidecar/api/control_dcs.h"
+#include "sidecar/api/leading_survey.h"
 
 enum {
     POLL_MS = 50,          /* interval at which a waiting operation checks again */
@@ -53,9 +54,14 @@ struct dcs_op {
     } asked[LIMIT_MEMBERS];
     size_t n_asked;
     size_t n_answered;
-    bool has_good_candidate; /* at least one candidate can be promoted */
-    bool leader_stalled;     /* the old leader was seen stalled during the wait */
-    struct text objections;  /* why the other candidates cannot be promoted */
+    bool has_good_candidate;  /* at least one candidate can be promoted */
+    bool leader_stalled;      /* the old leader was seen stalled during the wait */
+    struct text objections;   /* why the other candidates cannot be promoted */
+    int64_t request_revision; /* of the write of /failover */
+    /* a failover to a member that /failsafe excludes (L6) */
+    struct leading_survey *survey;
+    struct names listed;
+    int64_t failsafe_revision; /* at which it had those members; 0: the candidate is not excluded */
 };
 
 struct control_dcs {

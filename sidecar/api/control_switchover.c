@@ -5,11 +5,13 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/log.h"
 #include "cluster/failover.h"
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "control_dcs_internal.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/lease/failsafe.h"
 #include "json/json.h"
 
 /* The action's name, capitalized for the start of a message. */
@@ -101,20 +103,19 @@ static const struct operation *record_request(const struct dcs_op *op, int64_t r
     return machine_last_request(spec->machine);
 }
 
-static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome *outcome,
-                                    bool applied)
+static void end_without_write(struct dcs_op *op, const struct etcd_outcome *outcome)
 {
-    if (!applied && outcome->code == ERR_OK) {
+    if (outcome->code == ERR_OK)
         dcs_op_end(
             op, 409,
             "the leader changed during the request; check \"pgvigilctl list\", and repeat the request if it is still needed");
-        return;
-    }
-    if (!applied) {
+    else
         dcs_op_end(op, 503, "failed to write failover key into DCS");
-        return;
-    }
-    const struct operation *record = record_request(op, outcome->header.revision, NULL);
+}
+
+static void await_outcome(struct dcs_op *op)
+{
+    const struct operation *record = record_request(op, op->request_revision, NULL);
     if (op->schedule[0] != '\0' || op->async) {
         dcs_op_end_operation(op, record, 202, "Switchover scheduled");
         return;
@@ -123,6 +124,48 @@ static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome
     op->until = mono_add(loop_now(op->dcs->spec.loop), outcome_timeout_ms(get_api_state(op)));
     op->timer = loop_timer(op->dcs->spec.loop, poll_switchover_outcome, op);
     source_arm_in(op->timer, POLL_MS);
+}
+
+static void refuse_failover(struct dcs_op *op, const char *why, const char *note)
+{
+    auto_text struct text text =
+        text_newf(LIMIT_LOG_LINE, "failover is not possible: %s%s", why, note);
+    dcs_op_end_operation(op, record_request(op, 0, text_str(&text)), 412, text_str(&text));
+}
+
+static void on_failsafe_key_emptied(struct dcs_op *op, const struct etcd_outcome *outcome,
+                                    bool applied)
+{
+    if (!applied) {
+        end_without_write(op, outcome);
+        return;
+    }
+    char names[LIMIT_LOG_LINE];
+    log_warn("failover: emptied /failsafe for %s, because each member in it (%s) does not lead or "
+             "was declared permanently down",
+             op->candidate, names_join(&op->listed, names, sizeof(names)));
+    if (op->has_good_candidate)
+        await_outcome(op);
+    else
+        refuse_failover(op, text_str(&op->objections), "; /failsafe no longer excludes it");
+}
+
+static void empty_failsafe_key(struct dcs_op *op)
+{
+    dcs_op_write(op, KEY_FAILSAFE, "{}", op->failsafe_revision, on_failsafe_key_emptied);
+}
+
+/* /failsafe is emptied second, so that the other members let the candidate go first. */
+static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome *outcome,
+                                    bool applied)
+{
+    op->request_revision = outcome->header.revision;
+    if (!applied)
+        end_without_write(op, outcome);
+    else if (op->failsafe_revision != 0)
+        empty_failsafe_key(op);
+    else
+        await_outcome(op);
 }
 
 static void write_failover_key(struct dcs_op *op)
@@ -189,7 +232,10 @@ static void on_candidate_status(void *arg, const struct http_result *result)
         op->has_good_candidate = true;
         write_failover_key(op);
     } else if (!op->has_good_candidate && op->n_answered == op->n_asked) {
-        end_without_candidate(op);
+        if (op->failsafe_revision != 0) /* it would keep that member from a restore too */
+            empty_failsafe_key(op);
+        else
+            end_without_candidate(op);
     }
 }
 
@@ -222,7 +268,47 @@ static void query_candidates(struct dcs_op *op)
         text_copy(query->name, sizeof(query->name), key->name);
         query->call = http_start(op->dcs->spec.http, &request, on_candidate_status, query);
     }
+    if (op->n_asked == 0)
+        end_without_candidate(op);
 }
+
+/* ---- a candidate that /failsafe excludes (L6) ------------------------------------------------ */
+
+static void on_listed_members_asked(void *arg, const struct accept_answer *answers, size_t n)
+{
+    struct dcs_op *op = arg;
+    struct names dead = { .n = 0 };
+    size_t at;
+    const json_t *name;
+    json_array_foreach (json_object_get(op->body, "dead"), at, name)
+        if (json_is_string(name) && names_has(&op->listed, json_string_value(name)))
+            names_add(&dead, json_string_value(name));
+    char why[LIMIT_REASON];
+    if (failsafe_may_empty_list(&op->listed, answers, n, &dead, why))
+        query_candidates(op);
+    else
+        refuse_failover(op, why, "");
+}
+
+/* The writes compare the leader key, the holder record and /failsafe as they were before this. */
+static void ask_listed_members(struct dcs_op *op, const struct view *view)
+{
+    const struct control_dcs_spec *spec = &op->dcs->spec;
+    struct known_members members = { .n = 0 };
+    leading_survey_add_failsafe(cluster_value(spec->cluster, KEY_FAILSAFE), &members);
+    op->listed = view->dcs.failsafe;
+    op->failsafe_revision = view->dcs.failsafe_mod_revision;
+    op->survey = leading_survey_start(&(struct leading_survey_spec){
+        .loop = spec->loop,
+        .http = spec->http,
+        .tls = spec->tls,
+        .members = &members,
+        .done = on_listed_members_asked,
+        .arg = op,
+    });
+}
+
+/* ---- the request ----------------------------------------------------------------------------- */
 
 void control_switchover(void *arg, const struct api_control_request *request,
                         struct api_pending *pending)
@@ -242,9 +328,12 @@ void control_switchover(void *arg, const struct api_control_request *request,
     struct cluster_key holder;
     if (cluster_get(op->dcs->spec.cluster, KEY_RELEASE, &holder))
         op->holder_revision = holder.mod_revision;
-    query_candidates(op);
-    if (op->n_asked == 0)
-        end_without_candidate(op);
+    const struct view *view = get_api_state(op)->view;
+    if (op->failover && op->leader_revision == 0 && view != NULL &&
+        failsafe_excludes_member(view, op->candidate))
+        ask_listed_members(op, view);
+    else
+        query_candidates(op);
 }
 
 /* ---- withdrawing a schedule ------------------------------------------------------------------ */

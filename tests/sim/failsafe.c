@@ -30,7 +30,7 @@ static void publish_members(struct sim *sim, int i)
     if (node->requests.call[SLOT_FAILSAFE].id != 0 || !view_is_primary(&node->view) ||
         !view_self_leads(&node->view) || !node->view.dcs.reachable)
         return;
-    struct names names = failsafe_members_to_list(&node->view);
+    struct names names = failsafe_members_to_list(&node->view, false);
     if (set_of(&names) == node->cache.failsafe.names && failsafe_committed(node))
         return;
     struct txn txn;
@@ -160,7 +160,8 @@ void failsafe_cycle(struct sim *sim, int i)
     if (!sim->failsafe)
         return;
     publish_members(sim, i);
-    bool may_ask = view_is_primary(&node->view) && failsafe_members_to_ask(&node->view, &names);
+    bool may_ask =
+        view_is_primary(&node->view) && failsafe_members_to_ask(&node->view, false, &names);
     node_set others = may_ask ? set_of(&names) : 0;
     if (may_ask != requests->may_ask || others != requests->others)
         failsafe_rounds_cancel(&requests->rounds);

@@ -1,5 +1,6 @@
 /* Faults of etcd: members, raft, what a person does to the store. */
 #include "base/text.h"
+#include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/operations/accept.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/sim.h"
@@ -257,52 +258,6 @@ bool fault_dcs_restored(struct sim *sim, struct fault *fault)
     return true;
 }
 
-/* An administrator deletes /failsafe when all members that it names are permanently lost and the
- * primary is down (docs/runbook.md, "PgvigilNoLeader"). */
-static void forget_failsafe(struct sim *sim)
-{
-    const struct kv *kv = dcs_now(sim);
-    for (int i = 0; i < sim->n; i++)
-        if (((kv->failsafe.names >> i & 1) && sim->pg[i].state == PG_UP) ||
-            pg_writable(&sim->pg[i]))
-            return;
-    if (kv->failsafe.names != 0)
-        operator_put(sim, TXN_FAILSAFE, (struct given){ .failsafe = 0 });
-}
-
-/* L6 bars a candidate that /failsafe does not name, and the key stays while a member named in it runs. An
- * operator whose requests keep being refused therefore chooses among those members. */
-static node_set worth_choosing(const struct sim *sim)
-{
-    node_set running = 0;
-    for (int i = 0; i < sim->n; i++)
-        if (sim->pg[i].state == PG_UP ||
-            (sim->node[i].alive && view_standby_is_closed(&sim->node[i].view)))
-            running |= (node_set)(1 << i);
-    node_set named = running & dcs_now(sim)->failsafe.names;
-    bool refused = sim->healed_us != 0 && sim->now_us - sim->healed_us > SECONDS(20);
-    return refused && named != 0 ? named : running;
-}
-
-/* Where /sync of yesterday names nobody who can lead, the person chooses who has most. */
-static void on_chosen(struct sim *sim, const struct event *event)
-{
-    const struct kv *kv = dcs_now(sim);
-    node_set choice = worth_choosing(sim);
-    int best = NODE_NONE;
-    for (int i = 0; i < sim->n; i++)
-        if ((choice >> i & 1) && (best == NODE_NONE || sim->pg[i].flush > sim->pg[best].flush))
-            best = i;
-    if (kv->leader.exists && pg_writable(&sim->pg[kv->leader.owner]))
-        return;
-    sim_at(sim, MS(sim->longest_ms) + SECONDS(2), event);
-    int member = dcs_raft_leader(sim);
-    if (kv->leader.exists || best == NODE_NONE || member == NODE_NONE || fault_lifted(sim))
-        return;
-    forget_failsafe(sim);
-    operator_failover(sim, NODE_NONE, best);
-}
-
 /* What i hears of j; a silent one a person looks at. */
 static struct accept_answer answer_of(const struct sim *sim, int i, int j)
 {
@@ -314,6 +269,48 @@ static struct accept_answer answer_of(const struct sim *sim, int i, int j)
         answer.leading =
             own_leadership_status(&node->view, &node->keeper.lease, node_clock(sim, j));
     return answer;
+}
+
+/* L6, as control_switchover.c does it. The administrator names each member that runs no primary. */
+static void empty_failsafe_for(struct sim *sim, int candidate)
+{
+    const struct view *view = &sim->node[candidate].view;
+    struct accept_answer answers[LIMIT_MEMBERS];
+    struct names dead = { .n = 0 };
+    for (int j = 0; j < sim->n; j++) {
+        answers[j] = answer_of(sim, candidate, j);
+        if (answers[j].known_dead)
+            names_add(&dead, node_name(j));
+    }
+    char why[LIMIT_REASON];
+    if (sim->node[candidate].alive && failsafe_excludes_member(view, node_name(candidate)) &&
+        view->dcs.failsafe_mod_revision == dcs_now(sim)->failsafe.mod &&
+        failsafe_may_empty_list(&view->dcs.failsafe, answers, (size_t)sim->n, &dead, why))
+        operator_put(sim, TXN_FAILSAFE, (struct given){ .failsafe = 0 });
+}
+
+static bool is_running(const struct sim *sim, int i)
+{
+    return sim->pg[i].state == PG_UP ||
+           (sim->node[i].alive && view_standby_is_closed(&sim->node[i].view));
+}
+
+/* Where /sync of yesterday names nobody who can lead, the person chooses who has most. */
+static void on_chosen(struct sim *sim, const struct event *event)
+{
+    const struct kv *kv = dcs_now(sim);
+    int best = NODE_NONE;
+    for (int i = 0; i < sim->n; i++)
+        if (is_running(sim, i) && (best == NODE_NONE || sim->pg[i].flush > sim->pg[best].flush))
+            best = i;
+    if (kv->leader.exists && pg_writable(&sim->pg[kv->leader.owner]))
+        return;
+    sim_at(sim, MS(sim->longest_ms) + SECONDS(2), event);
+    int member = dcs_raft_leader(sim);
+    if (kv->leader.exists || best == NODE_NONE || member == NODE_NONE || fault_lifted(sim))
+        return;
+    operator_failover(sim, NODE_NONE, best);
+    empty_failsafe_for(sim, best);
 }
 
 /* S6, as control_accept.c does it. A person does what the refusal says: whoever runs unseen is ended. */

@@ -102,35 +102,48 @@ bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON])
         return false;
     (void)snprintf(ret_why, LIMIT_REASON,
                    "/failsafe does not name this member, so the previous leader may still be "
-                   "primary; delete that etcd key only if all members named in it are permanently "
-                   "lost");
+                   "primary; start a member named there, or run \"pgvigilctl failover --candidate "
+                   "MEMBER\" with --dead for each one that is permanently down");
     return true;
 }
 
-/* Returns the list to write to /failsafe. While leadership may depend on acknowledgements to this
- * or the previous process, no member is added, because it has given none. Nor is the list emptied,
- * because that would let every member acquire the leader key. */
-static struct names limit_changes_while_acks_valid(const struct view *view,
-                                                   const struct names *wanted)
+/* An answer counts only under its own name, because an address can change hands. */
+static enum leading_by answer_of(const char *name, const struct accept_answer *answers, size_t n)
 {
-    const struct names *now = &view->dcs.failsafe;
-    bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.failsafe_until);
-    if (!acks_valid)
-        return *wanted;
-    if (wanted->n == 0)
-        return *now;
-    struct names names = { .n = 0 };
-    for (size_t i = 0; i < wanted->n; i++)
-        if (strcmp(wanted->name[i], view->self) == 0 || names_has(now, wanted->name[i]))
-            names_add(&names, wanted->name[i]);
-    return names;
+    for (size_t i = 0; i < n; i++)
+        if (text_equal(answers[i].name, name) && answers[i].leading.by != LEADING_UNKNOWN)
+            return answers[i].leading.by;
+    return LEADING_UNKNOWN;
 }
 
-struct names failsafe_members_to_list(const struct view *view)
+bool failsafe_may_empty_list(const struct names *listed, const struct accept_answer *answers,
+                             size_t n, const struct names *dead, char ret_why[LIMIT_REASON])
+{
+    bool accounted_for = true;
+    (void)text_copy(ret_why, LIMIT_REASON,
+                    "/failsafe does not name the candidate; start the members named there or, if "
+                    "their PostgreSQL is permanently stopped, add");
+    for (size_t i = 0; i < listed->n; i++) {
+        const char *name = listed->name[i];
+        enum leading_by by = answer_of(name, answers, n);
+        if (by != LEADING_UNKNOWN && by != LEADING_NO) {
+            (void)snprintf(ret_why, LIMIT_REASON,
+                           "%s is still the leader; restore its connection to etcd, or stop it",
+                           name);
+            return false;
+        }
+        if (by == LEADING_UNKNOWN && !names_has(dead, name)) {
+            size_t len = strlen(ret_why);
+            (void)snprintf(ret_why + len, LIMIT_REASON - len, " --dead %s", name);
+            accounted_for = false;
+        }
+    }
+    return accounted_for;
+}
+
+static struct names wanted_members(const struct view *view)
 {
     struct names names = { .n = 0 };
-    if (!view->policy.failsafe)
-        return limit_changes_while_acks_valid(view, &names);
     names_add(&names, view->self);
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
@@ -139,13 +152,35 @@ struct names failsafe_members_to_list(const struct view *view)
         if ((peer->has_key && peer->member.api_url[0] != '\0') || stays)
             names_add(&names, peer->member.name);
     }
-    return limit_changes_while_acks_valid(view, &names);
+    return names;
 }
 
-bool failsafe_members_to_ask(const struct view *view, struct names *ret_others)
+/* A round that asks nobody would never fail, so nothing would ever fence that leader. */
+static bool is_usable_list(const struct view *view, const struct names *list, bool only_voter)
 {
-    if (!view->policy.failsafe || !view->dcs.failsafe_committed ||
-        !names_has(&view->dcs.failsafe, view->self))
+    return view->policy.failsafe && names_has(list, view->self) && (list->n > 1 || only_voter);
+}
+
+/* While leadership may depend on acknowledgements to this or the previous process, no member is
+ * added, because it has given none. Nor is the list emptied, because that would let every member
+ * acquire the leader key. */
+struct names failsafe_members_to_list(const struct view *view, bool only_voter)
+{
+    const struct names *listed = &view->dcs.failsafe;
+    bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.failsafe_until);
+    struct names wanted = wanted_members(view), names = { .n = 0 };
+    for (size_t i = 0; i < wanted.n; i++)
+        if (!acks_valid || text_equal(wanted.name[i], view->self) ||
+            names_has(listed, wanted.name[i]))
+            names_add(&names, wanted.name[i]);
+    if (is_usable_list(view, &names, only_voter))
+        return names;
+    return acks_valid ? *listed : (struct names){ .n = 0 };
+}
+
+bool failsafe_members_to_ask(const struct view *view, bool only_voter, struct names *ret_others)
+{
+    if (!view->dcs.failsafe_committed || !is_usable_list(view, &view->dcs.failsafe, only_voter))
         return false;
     *ret_others = view->dcs.failsafe;
     names_remove(ret_others, view->self);

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "sidecar/core/decide.h"
+#include "sidecar/core/operations/accept.h"
 #include "sidecar/core/view/view.h"
 
 /* A primary's POST /failsafe request. */
@@ -49,14 +50,21 @@ bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON]);
 /* Is `name` excluded from the leader race because /failsafe does not list it and the last leader
  * may still be running? */
 bool failsafe_excludes_member(const struct view *view, const char *name);
+/* May a manual failover to such a member empty /failsafe? Each `listed` member must have answered
+ * that it does not lead, or have given no answer and be among those declared `dead`. */
+bool failsafe_may_empty_list(const struct names *listed, const struct accept_answer *answers,
+                             size_t n, const struct names *dead, char ret_why[LIMIT_REASON]);
 
-/* Returns the members that the leader should list in /failsafe, or none if the mode is off. A
- * member of /sync stays listed even without a member key. While acknowledgements are valid, no
+/* A leader with no other member to ask does not use failsafe mode, unless it is the `only_voter` of
+ * a managed etcd. No other member can reach that etcd once the leader's node is cut off. */
+
+/* Returns the members that the leader should list in /failsafe, or none if it does not use the mode.
+ * A member of /sync stays listed even without a member key. While acknowledgements are valid, no
  * member is added and the list is not emptied. */
-struct names failsafe_members_to_list(const struct view *view);
+struct names failsafe_members_to_list(const struct view *view, bool only_voter);
 /* Gets the members that the leader must ask in a round: all others in the last committed /failsafe.
  * Returns false if failsafe mode is not available. */
-bool failsafe_members_to_ask(const struct view *view, struct names *ret_others);
+bool failsafe_members_to_ask(const struct view *view, bool only_voter, struct names *ret_others);
 
 /* Returns when a failsafe round is due: when 5/8 of the ttl remains, by which time two renewal
  * attempts have gone unanswered. Each confirmed renewal postpones that time. No round is due

@@ -387,6 +387,29 @@ START_TEST(only_a_known_loss_is_accepted)
 }
 END_TEST
 
+/* L6. In the second run the candidate has no server, and the list must not keep it from a restore. */
+START_TEST(an_unlisted_candidate_needs_the_dead_members)
+{
+    static const char listed[] = "{\"x\":\"\",\"y\":\"\"}"; /* neither can be reached */
+    struct world *world = world_new();
+    put(world, "pgvigil/release", "{\"lease\":7,\"name\":\"x\"}");
+    put(world, "failsafe", listed);
+    put(world, "leader", NULL);
+    dcs_node_wait(&world->node, leader_is_gone, 5000);
+    rest_expect(&world->rest, "POST /failover", "{\"candidate\":\"b\",\"dead\":[\"x\"]}", 412,
+                NULL);
+    ck_assert_ptr_nonnull(strstr(world->rest.body, "add --dead y"));
+    key_is(world, "failsafe", listed);
+    ck_assert(!failover_is_asked(&world->node));
+    world->stub.state.postgres.queryable = _i == 0;
+    rest_expect(&world->rest, "POST /failover?async=1",
+                "{\"candidate\":\"b\",\"dead\":[\"x\",\"y\"]}", 202, NULL);
+    key_is(world, "failsafe", "{}");
+    ck_assert(failover_is_asked(&world->node) == (_i == 0));
+    world_free(world);
+}
+END_TEST
+
 /* Patroni compatibility: a candidate that may not lead, or does not answer, is no good one. */
 START_TEST(no_good_candidate)
 {
@@ -562,6 +585,7 @@ int main(void)
     tcase_add_test(tcase, switchover);
     tcase_add_test(tcase, switchover_that_fails);
     tcase_add_loop_test(tcase, only_a_known_loss_is_accepted, 0, 3);
+    tcase_add_loop_test(tcase, an_unlisted_candidate_needs_the_dead_members, 0, 2);
     tcase_add_test(tcase, no_good_candidate);
     tcase_add_test(tcase, schedule);
     tcase_add_test(tcase, member_removed);

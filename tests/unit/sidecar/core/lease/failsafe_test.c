@@ -223,60 +223,120 @@ START_TEST(release_frees)
 }
 END_TEST
 
+/* /failsafe lists b and c. `expected` is in the refusal, or NULL if the list may be emptied. */
+static const struct {
+    struct accept_answer b, c;
+    const char *dead[2], *expected;
+} surveys[] = {
+    { { .name = "b" }, { .name = "c" }, { NULL }, "add --dead b --dead c" },
+    { { .name = "b" }, { .name = "c" }, { "b" }, "add --dead c" },
+    { { .name = "b" }, { .name = "c" }, { "b", "c" }, NULL },
+    { { .name = "b" }, { .name = "c", .leading.by = LEADING_NO }, { "b" }, NULL },
+    { { .name = "b", .leading.by = LEADING_FAILSAFE },
+      { .name = "c" },
+      { "b", "c" },
+      "b is still the leader" },
+    { { .name = "b", .leading.by = LEADING_ENDING },
+      { .name = "c" },
+      { "b", "c" },
+      "b is still the leader" },
+    { { .name = "x", .leading.by = LEADING_NO }, { .name = "c" }, { "c" }, "add --dead b" },
+    { { .name = "x", .leading.by = LEADING_LEASE }, { .name = "c" }, { "b", "c" }, NULL },
+};
+
+START_TEST(a_failover_accounts_for_each_listed_member)
+{
+    const struct names listed = view_names("b", "c");
+    const struct names dead = view_names(surveys[_i].dead[0], surveys[_i].dead[1]);
+    const struct accept_answer answers[] = { surveys[_i].b, surveys[_i].c };
+    const char *expected = surveys[_i].expected;
+    char why[LIMIT_REASON];
+    ck_assert_int_eq(failsafe_may_empty_list(&listed, answers, 2, &dead, why), expected == NULL);
+    ck_assert_msg(expected == NULL || strstr(why, expected) != NULL, "%s", why);
+}
+END_TEST
+
 /* --- whom a leader names and asks --- */
+
+/* a leads, and lists b, which is in /sync. */
+static struct peer *view_of_listing_leader(struct view *view)
+{
+    view_of_leader(view);
+    view->policy.failsafe = view->dcs.failsafe_committed = true;
+    view->dcs.failsafe = view_names("a", "b");
+    struct peer *b = view_edit_peer(view, "b");
+    (void)text_copy(b->member.api_url, LIMIT_URL, "http://b:8008/patroni");
+    return b;
+}
+
+/* The members to list, as one word. */
+static const char *to_list(const struct view *view, bool only_voter)
+{
+    static char word[LIMIT_MEMBERS + 1];
+    struct names names = failsafe_members_to_list(view, only_voter);
+    for (size_t i = 0; i < names.n; i++)
+        word[i] = names.name[i][0];
+    word[names.n] = '\0';
+    return word;
+}
 
 START_TEST(members_of_failsafe)
 {
     struct view view;
-    view_of_leader(&view);
-    ck_assert_uint_eq(failsafe_members_to_list(&view).n, 0);
-    view.policy.failsafe = true;
-    struct peer *b = view_edit_peer(&view, "b");
-    (void)text_copy(b->member.api_url, LIMIT_URL, "http://b:8008/patroni");
-    struct names names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 2 && names_has(&names, "a") && names_has(&names, "b"));
-    /* Its key is gone. As long as /sync names it, it may race, and must be asked. */
-    b->has_key = false;
-    view.dcs.failsafe = names;
-    names = failsafe_members_to_list(&view);
-    ck_assert(names_has(&names, "b"));
+    struct peer *b = view_of_listing_leader(&view);
+    (void)text_copy(view_add_peer(&view, "c")->member.api_url, LIMIT_URL, "http://c:8008/patroni");
+    (void)view_add_peer(&view, "d"); /* no round could reach it without an address */
+    ck_assert_str_eq(to_list(&view, false), "abc");
+    b->has_key = false; /* as long as /sync names it, it may race, and must be asked */
+    ck_assert_str_eq(to_list(&view, false), "abc");
     view.dcs.sync.standbys.n = 0;
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
-    /* b is back; it promised nothing in the round that the lease may stand on. */
-    view.dcs.failsafe = names;
-    b->has_key = true;
-    view.lease.failsafe_until = mono_add(view.now, 1);
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
-    view.policy.failsafe = false; /* where nobody is named everybody may race */
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
-    view.lease.failsafe_until = view.now;
-    view.lease.inherited = true; /* the former process may have been promised something */
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
-    view.policy.failsafe = true;
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
-    ck_assert_int_eq(failsafe_round_due_at(&view.lease).ms, MONO_NEVER.ms);
-    view.policy.failsafe = view.lease.inherited = false;
-    ck_assert_uint_eq(failsafe_members_to_list(&view).n, 0);
-    view.policy.failsafe = true;
-    names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 2 && names_has(&names, "b"));
+    ck_assert_str_eq(to_list(&view, false), "ac");
+    view.policy.failsafe = false;
+    ck_assert_str_eq(to_list(&view, true), "");
 }
 END_TEST
 
-/* Whom a round could not reach must not race: it is not named. */
-START_TEST(no_address_no_member)
+/* The lease may stand on a round of this process, or of the previous one. */
+START_TEST(promises_limit_the_changes)
 {
     struct view view;
-    view_of_leader(&view);
+    struct peer *b = view_of_listing_leader(&view);
+    view.lease.failsafe_until = in_ms(_i == 0);
+    view.lease.inherited = _i == 1;
+    struct peer *c = view_add_peer(&view, "c");
+    (void)text_copy(c->member.api_url, LIMIT_URL, "http://c:8008/patroni");
+    ck_assert_str_eq(to_list(&view, false), "ab"); /* c has promised nothing */
+    view.policy.failsafe = false;
+    ck_assert_str_eq(to_list(&view, false), "ab"); /* an empty list lets everybody race */
     view.policy.failsafe = true;
-    ck_assert_str_eq(view_edit_peer(&view, "b")->member.api_url, "");
-    struct names names = failsafe_members_to_list(&view);
-    ck_assert(names.n == 1 && names_has(&names, "a"));
+    b->has_key = c->has_key = false;
+    view.dcs.sync.standbys.n = 0;
+    ck_assert_str_eq(to_list(&view, false), "ab");
+    b->has_key = c->has_key = true;
+    view.dcs.failsafe.n = 0;
+    ck_assert_str_eq(to_list(&view, false), "");
+    ck_assert_int_eq(mono_is_never(failsafe_round_due_at(&view.lease)), _i == 1);
+    view.lease.failsafe_until = view.now;
+    view.lease.inherited = false;
+    ck_assert_str_eq(to_list(&view, false), "abc");
+}
+END_TEST
+
+START_TEST(a_lone_leader_needs_etcd_unless_it_is_the_only_voter)
+{
+    struct view view;
+    struct names others;
+    view_of_listing_leader(&view)->has_key = false;
+    view.dcs.sync.standbys.n = 0;
+    ck_assert_str_eq(to_list(&view, false), "");
+    ck_assert_str_eq(to_list(&view, true), "a");
+    view.dcs.failsafe = view_names("a", NULL); /* as release 1.2.0 has left it */
+    ck_assert(!failsafe_members_to_ask(&view, false, &others));
+    ck_assert(failsafe_members_to_ask(&view, true, &others) && others.n == 0);
+    view.lease.inherited = true;
+    ck_assert_str_eq(to_list(&view, false), "a");
+    view.lease.inherited = false;
+    ck_assert_str_eq(to_list(&view, false), "");
 }
 END_TEST
 
@@ -287,15 +347,15 @@ START_TEST(others_are_asked)
     view_of_leader(&view);
     view.policy.failsafe = true;
     view.dcs.failsafe = view_names("a", "b");
-    ck_assert(!failsafe_members_to_ask(&view, &others)); /* a write of it is in doubt */
+    ck_assert(!failsafe_members_to_ask(&view, false, &others)); /* a write of it is in doubt */
     view.dcs.failsafe_committed = true;
-    ck_assert(failsafe_members_to_ask(&view, &others));
+    ck_assert(failsafe_members_to_ask(&view, false, &others));
     ck_assert(others.n == 1 && names_has(&others, "b"));
     view.dcs.failsafe = view_names("b", NULL);
-    ck_assert(!failsafe_members_to_ask(&view, &others));
+    ck_assert(!failsafe_members_to_ask(&view, false, &others));
     view.dcs.failsafe = view_names("a", "b");
     view.policy.failsafe = false;
-    ck_assert(!failsafe_members_to_ask(&view, &others));
+    ck_assert(!failsafe_members_to_ask(&view, false, &others));
 }
 END_TEST
 
@@ -577,8 +637,11 @@ int main(void)
     tcase_add_test(tcase, not_named_does_not_race);
     tcase_add_test(tcase, not_named_is_no_rival);
     tcase_add_test(tcase, release_frees);
+    tcase_add_loop_test(tcase, a_failover_accounts_for_each_listed_member, 0,
+                        sizeof(surveys) / sizeof(surveys[0]));
     tcase_add_test(tcase, members_of_failsafe);
-    tcase_add_test(tcase, no_address_no_member);
+    tcase_add_loop_test(tcase, promises_limit_the_changes, 0, 2);
+    tcase_add_test(tcase, a_lone_leader_needs_etcd_unless_it_is_the_only_voter);
     tcase_add_test(tcase, others_are_asked);
     tcase_add_test(tcase, failsafe_before_sync);
     tcase_add_test(tcase, due);
