@@ -291,13 +291,12 @@ static void streaming_conninfo(const struct pg_paths *paths, struct conf_target 
 
 /* PostgreSQL's own restart chooses the timeline again, without the search of W3. That matters on a
  * standby that can have diverged before its sidecar knows: another one was promoted, or a standby
- * cluster only reads an archive. In a pause nobody else would start it, nor without etcd, when
- * failsafe mode keeps a primary whose commits would wait for it. */
+ * cluster only reads an archive. In a pause nobody else would start it. */
 static bool leaves_restart_to_sidecar(const struct conf_input *input)
 {
     const struct settings *settings = input->settings;
-    bool may_diverge_unseen = (input->several_standbys && !settings->failsafe_mode) ||
-                              (settings->standby.active && settings->standby.host[0] == '\0');
+    bool may_diverge_unseen =
+        input->several_standbys || (settings->standby.active && settings->standby.host[0] == '\0');
     return input->diverged || (may_diverge_unseen && !settings->pause &&
                                parameters_get(input->parameters, "restart_after_crash") == NULL);
 }

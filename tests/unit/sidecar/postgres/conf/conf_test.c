@@ -383,7 +383,7 @@ static const struct {
     { "{}", true, false, false },
     { "{}", false, true, false },
     { "{\"pause\":true}", true, true, false },
-    { "{\"failsafe_mode\":true}", true, true, false },
+    { "{\"failsafe_mode\":true}", true, true, true },
     { "{\"postgresql\":{\"parameters\":{\"restart_after_crash\":\"on\"}}}", true, true, false },
 };
 
