@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/text.h"
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 
@@ -60,15 +61,33 @@ bool recovery_is_stuck(const struct rollout_view *view)
     return is_bootstrapping(view) || labels_primary(view->cluster, view->pods) == NULL;
 }
 
-/* Returns true if replacing a running pod could harm a primary. One in failsafe mode is not ready,
- * and needs every member to keep responding. One in crash recovery would have to start over. A single
- * instance stops for every rollout, and may need this one to repair its etcd. */
-static bool may_disturb_primary(const struct rollout_view *view)
+static bool has_been_voter(const struct pod *pod)
+{
+    return pod != NULL && pod->was_ready && pod->has_running_container && !pod->node_unreachable;
+}
+
+/* Can this outdated pod be why managed etcd has no quorum? If it has voted, and the other two voters
+ * have the newest revision, they would form a quorum without it. */
+static bool may_have_broken_etcd(const struct rollout_view *view, const struct pod *pod)
+{
+    int current = !view->witness_outdated && has_been_voter(quorum_witness_pod(view->pods));
+    for (size_t i = 0; i < view->pods->n; i++) {
+        const struct pod *other = &view->pods->pod[i];
+        current += quorum_pod_is_etcd_member(view, other) && has_been_voter(other) &&
+                   strcmp(other->revision, view->revision) == 0;
+    }
+    return quorum_pod_is_etcd_member(view, pod) && (!pod->was_ready || current < 2);
+}
+
+/* Returns true if replacing this running pod could harm a primary for nothing. One in failsafe mode is
+ * not ready, and needs every member to keep responding. One in crash recovery would have to start over.
+ * A single instance stops for every rollout, and may need this one to repair its etcd. */
+static bool may_disturb_primary(const struct rollout_view *view, const struct pod *pod)
 {
     const struct cluster_view *cluster = view->cluster;
     if (!cluster->known)
         return !cluster->failsafe_off && count_data_pods(view).labelled > 0 &&
-               !rollout_has_lone_member(view);
+               !rollout_has_lone_member(view) && !may_have_broken_etcd(view, pod);
     return member_is_in_state(view, cluster->leader, MEMBER_STARTING) &&
            !names_has(&view->failed, cluster->leader);
 }
@@ -90,10 +109,16 @@ static bool needs_replacement(const struct rollout_view *view, const struct pod 
         return false;
     if (!pod->has_running_container)
         return true;
-    if (may_disturb_primary(view))
+    if (may_disturb_primary(view, pod))
         return false;
     /* Keep a pod that has been ready while the new revision has a pod that has never worked. */
     return !pod->was_ready || (!pod->cordoned && count_data_pods(view).unproven == 0);
+}
+
+/* Pods that were never ready go first, and one that may be the primary goes last. */
+static int worth(const struct rollout_view *view, const struct pod *pod)
+{
+    return 2 * text_equal(pod->label, view->primary_label) + pod->was_ready;
 }
 
 const struct pod *recovery_next_pod_to_replace(const struct rollout_view *view)
@@ -103,7 +128,7 @@ const struct pod *recovery_next_pod_to_replace(const struct rollout_view *view)
         return NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (needs_replacement(view, pod) && (best == NULL || pod->was_ready < best->was_ready))
+        if (needs_replacement(view, pod) && (best == NULL || worth(view, pod) < worth(view, best)))
             best = pod;
     }
     return best;

@@ -24,6 +24,7 @@ struct rollout_view {
     const struct storage_view *storage; /* may be NULL */
     const char *set;                    /* the StatefulSet's name */
     const char *namespace;
+    const char *primary_label; /* the value of the role label; may be NULL */
     char set_uid[LIMIT_UID];
     bool set_known; /* the StatefulSet was read, and its status reflects its latest generation */
     int replicas;   /* the wanted number of data pods; 0 without a StatefulSet */

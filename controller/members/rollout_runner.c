@@ -529,6 +529,7 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
     runner->spec = *spec;
     runner->view.pods = spec->pods;
     runner->view.set = spec->options->release;
+    runner->view.primary_label = spec->options->labels.primary;
     runner->view.namespace = spec->ns;
     runner->retention.claims = &runner->claims;
     runner->warnings.events = spec->events;

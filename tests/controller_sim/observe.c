@@ -158,7 +158,7 @@ static void watch_etcd(const struct world *world, struct sim_controller *control
     (void)text_copy(cluster->leader, LIMIT_NAME, observe_member_name(keys->leader));
     (void)text_copy(cluster->last_leader, LIMIT_NAME, observe_member_name(keys->sync_leader));
     memcpy(cluster->sync.leader, cluster->last_leader, LIMIT_NAME);
-    cluster->configured = cluster->sync.exists = cluster->failsafe_off = true;
+    cluster->configured = cluster->sync.exists = true;
     cluster->upgrade.phase = keys->upgrade.phase;
     cluster->upgrade.to = NEW_MAJOR;
     (void)snprintf(cluster->upgrade.id, LIMIT_NAME, MAJOR_UPGRADE_ID "%d", NEW_MAJOR,

@@ -416,12 +416,41 @@ START_TEST(rollback_without_etcd)
     pods.pod[0].ready = false;
     ck_assert_str_eq(replaced(), "db-1");
     (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
-    ck_assert_str_eq(replaced(), "none"); /* failsafe mode may depend on db-1 */
-    pods.pod[1].has_running_container = false;
+    ck_assert_str_eq(replaced(), "db-1"); /* it has never voted, even if failsafe mode needs it */
+}
+END_TEST
+
+/* db-0 is the primary, and may be running in failsafe mode. */
+static void lose_etcd(void)
+{
+    cluster.known = pods.pod[0].ready = pods.pod[1].ready = pods.pod[2].ready = false;
+    voting("");
+    view.primary_label = "primary";
+    (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
+    (void)text_copy(pods.pod[1].label, LIMIT_LABEL, "replica");
+}
+
+START_TEST(rollback_repairs_etcd_in_failsafe_mode)
+{
+    lose_etcd();
+    view.witness_outdated = true;
     ck_assert_str_eq(replaced(), "db-1");
-    pods.pod[1].has_running_container = cluster.failsafe_off = true;
-    pods.pod[0].was_ready = false;
-    ck_assert_str_eq(replaced(), "db-1");
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(replaced(), "db-0");
+}
+END_TEST
+
+START_TEST(outage_during_a_rollout_keeps_a_failsafe_primary)
+{
+    lose_etcd();
+    (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
+    ck_assert_str_eq(replaced(), "none");
+    pods.pod[2].node_unreachable = true;
+    ck_assert_str_eq(replaced(), "db-0");
+    view.witness_exists = false; /* no pod can have broken an external etcd */
+    ck_assert_str_eq(replaced(), "none");
+    cluster.failsafe_off = true;
+    ck_assert_str_eq(replaced(), "db-0");
 }
 END_TEST
 
@@ -640,6 +669,8 @@ int main(void)
     tcase_add_test(tcase, a_fallback_stops_the_rollout);
     tcase_add_test(tcase, rollback_without_a_primary);
     tcase_add_test(tcase, rollback_without_etcd);
+    tcase_add_test(tcase, rollback_repairs_etcd_in_failsafe_mode);
+    tcase_add_test(tcase, outage_during_a_rollout_keeps_a_failsafe_primary);
     tcase_add_test(tcase, corrected_bootstrap);
     tcase_add_test(tcase, settings_reach_any_member);
     tcase_add_test(tcase, an_unready_voter_stays_while_the_witness_terminates);
