@@ -20,6 +20,7 @@ enum {
     WRITE_MS = 2000,          /* timeout of one write, including retries */
     RETRY_MS = 500,           /* delay after a failed write */
     POSITION_MS = 900,        /* minimum interval between paced positions; below an idle cycle */
+    REST_FACTOR = 8,          /* see rest_after_write */
     STATUS_MS = 1000,         /* minimum interval between writes of /status */
     STATUS_BYTES_PER_MS = 32, /* a long /status is written less often: etcd keeps every revision */
 };
@@ -44,9 +45,10 @@ struct pub_key {
     char *value; /* NULL: leave the stored value alone */
     bool under_lease;
     struct mono not_before;
-    struct dcs_txn *txn;      /* NULL: no write in progress */
-    int64_t lease;            /* the lease used by the write in progress */
-    struct write_doubt doubt; /* only for TOPIC_FAILSAFE */
+    struct mono sent_at, rests_until; /* see rest_after_write */
+    struct dcs_txn *txn;              /* NULL: no write in progress */
+    int64_t lease;                    /* the lease used by the write in progress */
+    struct write_doubt doubt;         /* only for TOPIC_FAILSAFE */
 };
 
 struct publish {
@@ -110,10 +112,22 @@ static void postpone_write(struct pub_key *pub_key, struct mono at)
     }
 }
 
+/* Each write costs etcd three flushes, during two of which it applies nothing. With slow disks, the
+ * positions alone would keep it so busy that no renewal finishes. So after a write, a new position
+ * waits for a multiple of the time that the write took. */
+static void rest_after_write(struct pub_key *pub_key)
+{
+    struct mono now = clock_mono();
+    int64_t rest_ms = REST_FACTOR * mono_diff(now, pub_key->sent_at);
+    int64_t most_ms = lease_keeper_lease(pub_key->publish->spec.keeper)->ttl_ms / 2;
+    pub_key->rests_until = mono_add(now, rest_ms < most_ms ? rest_ms : most_ms);
+}
+
 static void on_key_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
     struct pub_key *pub_key = arg;
     (void)revision;
+    rest_after_write(pub_key);
     if (code == ERR_OK)
         write_doubt_note_applied(&pub_key->doubt);
     if (code != ERR_OK) {
@@ -126,6 +140,11 @@ static void on_key_written(void *arg, enum err_code code, const struct err *err,
     if (pub_key->topic == TOPIC_FAILSAFE)
         free(take(pub_key->value));
     write_key_if_needed(pub_key); /* the desired value may have changed meanwhile */
+}
+
+static bool is_resting(const struct pub_key *pub_key)
+{
+    return pub_key->txn != NULL || mono_before(clock_mono(), pub_key->rests_until);
 }
 
 static bool is_leaders_key(const struct pub_key *pub_key)
@@ -154,6 +173,7 @@ static void write_key(struct pub_key *pub_key)
     struct mono now = clock_mono();
     if (pub_key->topic == TOPIC_STATUS)
         pub_key->not_before = mono_add(now, status_interval_ms(pub_key->value));
+    pub_key->sent_at = now;
     pub_key->lease = wanted_lease(pub_key);
     pub_key->txn = dcs_txn_new(spec->loop, spec->etcd, spec->cluster);
     if (pub_key->topic == TOPIC_FAILSAFE) {
@@ -179,6 +199,8 @@ static void write_key_if_needed(struct pub_key *pub_key)
             source_trigger(pub_key->publish->written);
         return;
     }
+    if (pub_key->topic == TOPIC_STATUS)
+        pub_key->not_before = mono_max(pub_key->not_before, pub_key->rests_until);
     if (mono_before(clock_mono(), pub_key->not_before))
         postpone_write(pub_key, pub_key->not_before);
     else
@@ -249,7 +271,8 @@ static bool differs_only_in_positions(const char *one, const char *other)
 
 void publish_member_paced(struct publish *publish, const char *json)
 {
-    bool recent = mono_diff(clock_mono(), publish->member_changed_at) < POSITION_MS;
+    bool recent = mono_diff(clock_mono(), publish->member_changed_at) < POSITION_MS ||
+                  is_resting(&publish->keys[TOPIC_MEMBER]);
     publish_member(publish, recent && differs_only_in_positions(publish->member, json)
                                 ? publish->member
                                 : json);
@@ -306,8 +329,11 @@ void publish_set_slots(struct publish *publish, const struct status *slots)
 
 void publish_status(struct publish *publish, lsn_t optime, const char *primary)
 {
+    struct pub_key *pub_key = &publish->keys[TOPIC_STATUS];
     if (optime == LSN_NONE) {
-        set_desired_value(&publish->keys[TOPIC_STATUS], NULL);
+        /* The first write of the next term does not wait. */
+        pub_key->not_before = pub_key->rests_until = (struct mono){ 0 };
+        set_desired_value(pub_key, NULL);
         return;
     }
     struct status status = publish->slots != NULL ? *publish->slots : (struct status){ 0 };
@@ -315,7 +341,7 @@ void publish_status(struct publish *publish, lsn_t optime, const char *primary)
     (void)text_copy(status.primary, sizeof(status.primary), primary);
     auto_text struct text value = text_new(LIMIT_FILE);
     status_write(&value, &status);
-    set_desired_value(&publish->keys[TOPIC_STATUS], text_str(&value));
+    set_desired_value(pub_key, text_str(&value));
 }
 
 void publish_archive(struct publish *publish, const struct archive_ledger *ledger,

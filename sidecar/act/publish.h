@@ -30,7 +30,7 @@ struct publish *publish_free(struct publish *publish);
 /* Sets the value of members/<self>, as cluster/member_json.h writes it; copied. NULL: no member key
  * (a witness). Call it in every cycle; an unchanged value causes no write. */
 void publish_member(struct publish *publish, const char *json);
-/* The same, but new WAL positions alone are taken only about once a second. Load triggers several
+/* The same, but new WAL positions alone are taken only about once a second, or less often if etcd is slow. Load triggers several
  * cycles a second, and etcd keeps every revision. */
 void publish_member_paced(struct publish *publish, const char *json);
 

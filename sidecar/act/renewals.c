@@ -11,8 +11,6 @@
 #include "etcd/renewal.h"
 #include "sidecar/act/txn_wire.h"
 
-enum { ATTEMPTS = 2 };
-
 struct attempt {
     struct renewals *renewals;
     struct etcd_renewal *renewal; /* NULL: not in progress */
@@ -35,9 +33,10 @@ struct renewals {
     void *arg;
     int next_endpoint;
     int replied_endpoint;
-    bool denied; /* etcd rejected the last attempt's credentials or role, and that was logged */
+    bool retries; /* the next attempt follows a complete reply from the same endpoint */
+    bool denied;  /* etcd rejected the last attempt's credentials or role, and that was logged */
     struct last_reply last[LIMIT_ENDPOINTS];
-    struct attempt attempts[ATTEMPTS];
+    struct attempt attempts[KEEPER_ATTEMPTS];
 };
 
 /* --- replies --- */
@@ -146,7 +145,7 @@ static void cancel_attempt(struct attempt *attempt)
 static struct attempt *unused_or_oldest_attempt(struct renewals *renewals)
 {
     struct attempt *oldest = &renewals->attempts[0];
-    for (size_t at = 0; at < ATTEMPTS; at++) {
+    for (size_t at = 0; at < KEEPER_ATTEMPTS; at++) {
         struct attempt *attempt = &renewals->attempts[at];
         if (attempt->renewal == NULL)
             return attempt;
@@ -158,11 +157,11 @@ static struct attempt *unused_or_oldest_attempt(struct renewals *renewals)
 
 /* Returns the endpoint's last Raft term, which lets an attempt skip its first read, or zeros while
  * another attempt is unanswered. etcd may have no Raft leader then: a read waits for the new one,
- * whereas a keepalive would hang on the previous one. */
+ * whereas a keepalive would hang on the previous one. A reply that has just come shows that it has. */
 static struct last_reply reusable_last_reply(const struct renewals *renewals, int endpoint)
 {
-    for (size_t at = 0; at < ATTEMPTS; at++) {
-        if (renewals->attempts[at].renewal != NULL)
+    for (size_t at = 0; at < KEEPER_ATTEMPTS; at++) {
+        if (renewals->attempts[at].renewal != NULL && !renewals->retries)
             return (struct last_reply){ 0 };
     }
     return renewals->last[endpoint];
@@ -180,6 +179,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
     if (endpoint == ETCD_ANY)
         return;
     struct last_reply known = reusable_last_reply(renewals, endpoint);
+    renewals->retries = false;
     struct attempt *attempt = unused_or_oldest_attempt(renewals);
     cancel_attempt(attempt);
     *attempt = (struct attempt){ .renewals = renewals,
@@ -194,7 +194,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
         .leader_key = leader_key,
         .lease = lease->id,
         .endpoint = endpoint,
-        .timeout_ms = lease->ttl_ms / 2,
+        .timeout_ms = keeper_attempt_timeout_ms(lease),
         .known_member_id = known.member_id,
         .known_term = known.term,
         .txn = encoded,
@@ -206,7 +206,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
 
 void renewals_cancel(struct renewals *renewals)
 {
-    for (size_t at = 0; at < ATTEMPTS; at++)
+    for (size_t at = 0; at < KEEPER_ATTEMPTS; at++)
         cancel_attempt(&renewals->attempts[at]);
 }
 
@@ -218,6 +218,7 @@ void renewals_prefer_endpoint(struct renewals *renewals)
 void renewals_retry_endpoint(struct renewals *renewals)
 {
     renewals->next_endpoint = renewals->replied_endpoint;
+    renewals->retries = true;
 }
 
 struct renewals *renewals_new(struct etcd *etcd, struct cluster *cluster, renewals_fn *done,

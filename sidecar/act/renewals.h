@@ -1,5 +1,5 @@
 #pragma once
-/* Runs up to two concurrent lease renewal attempts (etcd/renewal.h) and chooses their endpoints.
+/* Runs concurrent lease renewal attempts (etcd/renewal.h) and chooses their endpoints.
  * Each reply also updates the cached cluster state. core/lease/keeper.h decides when to start an attempt
  * and what its reply means. */
 

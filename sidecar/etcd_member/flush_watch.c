@@ -16,17 +16,22 @@ enum {
     WAS_SLOW_MS = 60000,
 };
 
+/* Bounds of etcd's histogram. A flush over the middle one is slow. But a single such flush may
+ * only be the first on storage that all members share, so it takes two, or one over the last bound. */
+enum { BOUNDS = 3, SLOW_BOUND = 1 };
+static const int bounds_ms[BOUNDS] = { 256, 512, 1024 };
+
 struct reading {
     bool valid, leads;
-    double slow_flushes; /* since etcd started */
+    double over[BOUNDS]; /* the flushes over each bound since etcd started */
 };
 
 struct watched {
     struct flush_watch *watch;
     struct http_call *call;
     struct reading received, last;
-    double slow_flushes;                       /* of the last valid reading; negative: none yet */
-    struct mono read_at, slow_at, was_slow_at; /* MONO_NEVER: never */
+    double over[BOUNDS];                                        /* of the last valid reading */
+    struct mono read_at, over_at[BOUNDS], slow_at, was_slow_at; /* MONO_NEVER: never */
 };
 
 struct flush_watch {
@@ -52,11 +57,36 @@ static double find_sample(const char *metrics, const char *prefix)
 static struct reading parse_reading(const char *metrics)
 {
     double all = find_sample(metrics, "\netcd_disk_wal_fsync_duration_seconds_count ");
-    double fast =
-        find_sample(metrics, "\netcd_disk_wal_fsync_duration_seconds_bucket{le=\"0.512\"} ");
-    return (struct reading){ .valid = all >= 0 && fast >= 0,
-                             .leads = find_sample(metrics, "\netcd_server_is_leader ") > 0,
-                             .slow_flushes = all - fast };
+    struct reading reading = { .valid = all >= 0,
+                               .leads = find_sample(metrics, "\netcd_server_is_leader ") > 0 };
+    for (size_t at = 0; at < BOUNDS; at++) {
+        char prefix[80];
+        (void)snprintf(prefix, sizeof(prefix),
+                       "\netcd_disk_wal_fsync_duration_seconds_bucket{le=\"%d.%03d\"} ",
+                       bounds_ms[at] / 1000, bounds_ms[at] % 1000);
+        double within = find_sample(metrics, prefix);
+        reading.valid &= within >= 0;
+        reading.over[at] = all - within;
+    }
+    return reading;
+}
+
+static void apply_reading(struct watched *member, struct mono now)
+{
+    for (size_t at = 0; at < BOUNDS; at++) {
+        bool more = !mono_is_never(member->read_at) && member->last.over[at] > member->over[at];
+        if (more && at == SLOW_BOUND)
+            member->was_slow_at = now;
+        more &= is_within(member->read_at, now, SLOW_MS); /* otherwise it may be long over */
+        bool again = member->last.over[at] > member->over[at] + 1 ||
+                     is_within(member->over_at[at], now, SLOW_MS);
+        if (more && (at > SLOW_BOUND || (at == SLOW_BOUND && again)))
+            member->slow_at = now;
+        if (more)
+            member->over_at[at] = now;
+        member->over[at] = member->last.over[at];
+    }
+    member->read_at = now;
 }
 
 /* All readings take effect together. With shared storage, the first to arrive would otherwise make
@@ -67,15 +97,8 @@ static void finish_round(struct flush_watch *watch)
     for (size_t at = 0; at < watch->io->view->n; at++) {
         struct watched *member = &watch->members[at];
         member->last = member->received;
-        if (!member->last.valid)
-            continue;
-        if (member->slow_flushes >= 0 && member->last.slow_flushes > member->slow_flushes) {
-            member->was_slow_at = now;
-            if (is_within(member->read_at, now, SLOW_MS)) /* otherwise it may be long over */
-                member->slow_at = now;
-        }
-        member->read_at = now;
-        member->slow_flushes = member->last.slow_flushes;
+        if (member->last.valid)
+            apply_reading(member, now);
     }
     watch->read_at = now;
     source_arm_in(watch->timer, is_within(watch->hurried_at, now, HURRY_MS) ? QUICK_MS : IDLE_MS);
@@ -121,6 +144,14 @@ void flush_watch_hurry(struct flush_watch *watch)
     watch->hurried_at = now;
 }
 
+static int find_worst_ms(const struct watched *member, struct mono now)
+{
+    for (size_t at = BOUNDS; at-- > 0;)
+        if (is_within(member->over_at[at], now, SLOW_MS))
+            return bounds_ms[at];
+    return 0;
+}
+
 void flush_watch_fill_view(const struct flush_watch *watch, struct member_view *view)
 {
     bool current = is_within(watch->hurried_at, view->now, HURRY_MS) &&
@@ -130,6 +161,7 @@ void flush_watch_fill_view(const struct flush_watch *watch, struct member_view *
         view->peers[at].flushes = (struct member_flushes){
             .current = current && member->last.valid,
             .leads = member->last.leads,
+            .worst_ms = find_worst_ms(member, view->now),
             .slow = is_within(member->slow_at, view->now, SLOW_MS),
             .was_slow = is_within(member->was_slow_at, view->now, WAS_SLOW_MS),
         };
@@ -144,8 +176,8 @@ struct flush_watch *flush_watch_new(const struct member_io *io)
     watch->hurried_at = watch->read_at = MONO_NEVER;
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
         watch->members[at] = (struct watched){ .watch = watch,
-                                               .slow_flushes = -1,
                                                .read_at = MONO_NEVER,
+                                               .over_at = { MONO_NEVER, MONO_NEVER, MONO_NEVER },
                                                .slow_at = MONO_NEVER,
                                                .was_slow_at = MONO_NEVER };
     if (io->config->postgresql.data_dir != NULL)

@@ -91,8 +91,10 @@ static void send_requests(struct sim *sim, int i, const struct keeper_effects *e
     struct requests *requests = &node->requests;
     if (effects->prefer_endpoint)
         node->endpoint = requests->replied_member;
-    if (effects->retry_endpoint)
+    if (effects->retry_endpoint) {
         requests->next_member = requests->replied_member;
+        requests->retries = true;
+    }
     if (effects->revoke != 0)
         dcs_send(sim, &(struct request){ .kind = REQ_REVOKE,
                                          .node = i,

@@ -59,9 +59,11 @@ static void finish(struct sim *sim, int i, struct attempt *attempt, const struct
 
 static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
 {
-    struct attempt *attempts = sim->node[i].requests.attempt;
-    struct attempt *attempt = &attempts[attempts[1].id == ctx];
-    if (attempt->id != ctx)
+    struct attempt *attempt = NULL;
+    for (int at = 0; at < KEEPER_ATTEMPTS; at++)
+        if (sim->node[i].requests.attempt[at].id == ctx)
+            attempt = &sim->node[i].requests.attempt[at];
+    if (attempt == NULL)
         return;
     if (reply->code == ERR_OK)
         lease_sequence_record_reply(&attempt->sequence,
@@ -93,18 +95,24 @@ void renew_start(struct sim *sim, int i, bool first, renew_done_fn *done)
 {
     struct node *node = &sim->node[i];
     struct requests *requests = &node->requests;
-    struct attempt *a = &requests->attempt[0], *b = &requests->attempt[1];
     const struct lease *lease = &node->keeper.lease;
     if (first) /* other requests change the client's current endpoint now and then */
         requests->next_member = rng_chance(&sim->rng, 100) ? dcs_any_member(sim) : node->endpoint;
     int member = requests->next_member;
     requests->next_member = (member + 1) % ETCD_MEMBERS;
-    uint64_t term = a->id == 0 && b->id == 0 ? requests->known_term[member] : 0;
-    struct attempt *attempt = a->id == 0 || (b->id != 0 && a->id < b->id) ? a : b;
+    uint64_t term = requests->known_term[member];
+    struct attempt *attempt = &requests->attempt[0]; /* an unused one, or else the oldest */
+    for (int at = 0; at < KEEPER_ATTEMPTS; at++) {
+        if (requests->attempt[at].id != 0 && !requests->retries)
+            term = 0;
+        if (requests->attempt[at].id < attempt->id)
+            attempt = &requests->attempt[at];
+    }
+    requests->retries = false;
     attempt->id = ++requests->last_id;
     attempt->member = member;
     attempt->began_us = sim->now_us;
-    attempt->deadline_us = sim->now_us + MS(lease->ttl_ms / 2);
+    attempt->deadline_us = sim->now_us + MS(keeper_attempt_timeout_ms(lease));
     attempt->done = done;
     attempt->sequence = lease_sequence_begin((uint64_t)member + 1, term);
     txn_init(&attempt->txn, node_name(i));
@@ -117,6 +125,6 @@ void renew_start(struct sim *sim, int i, bool first, renew_done_fn *done)
 
 void renew_cancel(struct sim *sim, int i)
 {
-    for (int at = 0; at < ATTEMPTS; at++)
+    for (int at = 0; at < KEEPER_ATTEMPTS; at++)
         sim->node[i].requests.attempt[at].id = 0;
 }

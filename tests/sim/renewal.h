@@ -4,6 +4,7 @@
 
 #include "cluster/lease_sequence.h"
 #include "sidecar/core/lease/failsafe_rounds.h"
+#include "sidecar/core/lease/keeper.h"
 #include "sidecar/core/plan/dcs_step.h"
 #include "sidecar/core/plan/txn_result.h"
 #include "tests/sim/dcs_request.h"
@@ -26,7 +27,6 @@ struct txn_call {
 typedef void renew_done_fn(struct sim *sim, int node, const struct keeper_reply *reply);
 
 /* One attempt to renew the lease (L1). */
-enum { ATTEMPTS = 2 };
 struct attempt {
     int64_t id; /* 0: not under way */
     int member;
@@ -46,8 +46,9 @@ struct requests {
     struct dcs_step step;
     int64_t plan_revision;
 
-    struct attempt attempt[ATTEMPTS];
+    struct attempt attempt[KEEPER_ATTEMPTS];
     int next_member, replied_member;
+    bool retries;
     uint64_t known_term[ETCD_MEMBERS];
 
     struct write_doubt failsafe_write;

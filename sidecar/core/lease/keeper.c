@@ -129,6 +129,11 @@ static int64_t attempt_interval_ms(const struct keeper *keeper)
     return lease_length_ms(&keeper->lease) / (keeper->lease.owns_key ? 8 : 16);
 }
 
+int64_t keeper_attempt_timeout_ms(const struct lease *lease)
+{
+    return lease->ttl_ms * 5 / 8;
+}
+
 static bool may_renew(const struct keeper *keeper)
 {
     return keeper->lease.id != 0 && !keeper->renewal_suspended && !keeper->stalled &&

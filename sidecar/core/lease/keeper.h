@@ -15,6 +15,10 @@
 #include "sidecar/core/lease/lease_move.h"
 #include "sidecar/core/lease/short_lease.h"
 
+/* Enough for all attempts that begin within keeper_attempt_timeout_ms. None must give way to a later
+ * one: with slow disks, the oldest is the nearest to its end. */
+enum { KEEPER_ATTEMPTS = 11 };
+
 /* The requests and timer changes that the caller must carry out, cancellations first. */
 struct keeper_effects {
     bool cancel_renewals, cancel_grant, cancel_move_grant, cancel_move;
@@ -25,8 +29,7 @@ struct keeper_effects {
     enum keeper_renew {
         KEEPER_NO_RENEWAL,
         KEEPER_FIRST_ATTEMPT, /* renew on the current endpoint, then call keeper_on_renewal_reply */
-        /* Also renew on the next endpoint. If two attempts are in progress, replace the older
-         * one. */
+        /* Also renew on the next endpoint. If KEEPER_ATTEMPTS are in progress, replace the oldest. */
         KEEPER_NEXT_ATTEMPT,
     } renew;
     bool prefer_endpoint; /* the endpoint that just replied becomes the current one */
@@ -77,6 +80,8 @@ struct keeper {
 void keeper_init(struct keeper *keeper, const struct keeper_policy *policy, struct mono now);
 /* Returns the effects of the events since the last call, and forgets them. */
 struct keeper_effects keeper_take_effects(struct keeper *keeper);
+/* Returns how long one attempt may take: about until a primary would demote itself without it (L2). */
+int64_t keeper_attempt_timeout_ms(const struct lease *lease);
 /* Returns the ttl that a failsafe round may use, or 0 if there is none. It is no longer than the
  * ttl that the other members can read in the renewal record. */
 int64_t keeper_failsafe_ttl_ms(const struct keeper *keeper);

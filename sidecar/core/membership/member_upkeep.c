@@ -78,10 +78,24 @@ bool member_rule_move_raft_leader(const struct member_view *view, struct member_
                                to->name);
 }
 
+/* A transfer voids the renewals under way, so it is not worth a disk that is nearly as slow. The
+ * figures are lower bounds that double from step to step. */
+static bool is_twice_as_fast_as_raft_leader(const struct member_view *view,
+                                            const struct member_peer *peer)
+{
+    for (size_t at = 0; at < view->n; at++) {
+        const struct member_flushes *other = &view->peers[at].flushes;
+        if (other->current && other->leads && other->worst_ms < 4 * peer->flushes.worst_ms)
+            return false;
+    }
+    return true;
+}
+
 /* Ranks a voter as the successor of a slow raft leader; 0: it is not known to be faster. */
 static int rank_as_fast_successor(const struct member_view *view, const struct member_peer *peer)
 {
-    if (!peer->answered || !peer->status.voter || !peer->flushes.current || peer->flushes.slow)
+    if (!peer->answered || !peer->status.voter || !peer->flushes.current || peer->flushes.slow ||
+        !is_twice_as_fast_as_raft_leader(view, peer))
         return 0;
     if (peer->flushes.was_slow)
         return 1;

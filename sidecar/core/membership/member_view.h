@@ -50,8 +50,9 @@ struct member_peer_status {
 struct member_flushes {
     bool current;  /* they were just read, because requests to etcd are late or failing */
     bool leads;    /* it was the raft leader then */
-    bool slow;     /* a flush took over half a second in the last few seconds */
-    bool was_slow; /* or in the last minute */
+    bool slow;     /* in the last few seconds, two flushes took over 0.5 s, or one over 1 s */
+    bool was_slow; /* one took over 0.5 s in the last minute */
+    int worst_ms;  /* in the last few seconds, one took over 256, 512 or 1024 ms, or 0 */
 };
 
 /* A configured member. */

@@ -257,6 +257,23 @@ START_TEST(raft_leader_leaves_a_slow_disk)
 }
 END_TEST
 
+START_TEST(raft_leader_stays_if_the_other_disks_are_nearly_as_slow)
+{
+    struct member_view view = leading_view();
+    view.me.leader = 3;
+    view.holds_leader_key = view.may_move_off_slow = true;
+    for (size_t at = 0; at < N; at++)
+        view.peers[at].flushes = (struct member_flushes){ .current = true, .worst_ms = 256 };
+    view.peers[WITNESS].flushes =
+        (struct member_flushes){ .current = true, .leads = true, .slow = true, .worst_ms = 512 };
+    expect(&view, "calm", MEMBER_WAIT, 0);
+    view.peers[US].flushes.worst_ms = 0;
+    expect(&view, "slow-disk", MEMBER_MOVE, 1);
+    view.peers[WITNESS].flushes.worst_ms = 1024;
+    expect(&view, "slow-disk", MEMBER_MOVE, 2);
+}
+END_TEST
+
 START_TEST(raft_leader_does_not_move_to_a_slower_disk)
 {
     struct member_view view = leading_view();
@@ -277,6 +294,7 @@ int main(void)
     TCase *tcase = tcase_create("rules");
     tcase_add_test(tcase, raft_leader_leaves_the_primary);
     tcase_add_test(tcase, raft_leader_leaves_a_slow_disk);
+    tcase_add_test(tcase, raft_leader_stays_if_the_other_disks_are_nearly_as_slow);
     tcase_add_test(tcase, raft_leader_does_not_move_to_a_slower_disk);
     tcase_add_test(tcase, learners_do_not_inherit);
     tcase_add_test(tcase, refused_addition_moves_the_raft_leader);
