@@ -109,6 +109,8 @@ static void update_memory(struct machine *machine)
     upgrade_update_memory(view, run_current_action(&machine->run));
     if (view_is_halted(view))
         view->memory.halted_at = view->now;
+    else if (!view_is_in_term(view))
+        view->memory.halted_at = (struct mono){ 0 };
     if (view->guard.tree_alive) {
         view->memory.may_resume = FACT_UNKNOWN;
         view->memory.archive_asked = false;

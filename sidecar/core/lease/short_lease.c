@@ -132,8 +132,7 @@ static int64_t own_record(const struct view *view)
 static bool is_over(const struct short_lease *lease, const struct view *view)
 {
     int64_t record = own_record(view);
-    return !(view->lease.owns_key || view->lease.keyless) ||
-           (record != 0 && record != lease->halt.revision);
+    return !view_is_in_term(view) || (record != 0 && record != lease->halt.revision);
 }
 
 void short_lease_observe(struct short_lease *lease, const struct view *view, bool etcd_writable)
@@ -144,6 +143,8 @@ void short_lease_observe(struct short_lease *lease, const struct view *view, boo
     lease->seen = view->dcs.holder.mod_revision;
     if (view_is_halted(view))
         lease->quiet_ms = SHORT_QUIET_MAX_MS;
+    else if (!view_is_in_term(view))
+        lease->quiet_ms = 0;
     if (lease->halt.revision != 0 && is_over(lease, view))
         end(lease);
     if (lease->halt.revision != 0) {

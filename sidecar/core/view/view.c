@@ -19,6 +19,11 @@ bool view_holds_lease(const struct view *view)
     return lease_is_held(&view->lease, view->now);
 }
 
+bool view_is_in_term(const struct view *view)
+{
+    return view->lease.owns_key || view->lease.keyless;
+}
+
 bool view_may_reacquire_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;

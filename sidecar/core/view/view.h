@@ -266,7 +266,7 @@ struct short_grant {
     FIELD(struct cascade_memory, cascade)                                                          \
     FIELD(struct catch_up_memory, catch_up)                                                        \
     FIELD(struct short_grant, grant)                                                               \
-    FIELD(struct mono, halted_at)  /* the guard last reported a halt (N2); 0: never */             \
+    FIELD(struct mono, halted_at)  /* the guard last reported a halt in this term (N2) */          \
     FIELD(bool, awaits_search)     /* a plan waits for the leader's search for damage (H2) */      \
     FIELD(bool, search_stuck)      /* and that search does not advance */                          \
     FIELD(unsigned, rewind_errors) /* consecutive errors of pg_rewind */                           \
@@ -350,6 +350,8 @@ void memory_forget_leader(struct memory *memory);
 
 /* This process owns the leader key, and its lease is valid now. */
 bool view_holds_lease(const struct view *view);
+/* This process owns the leader key, or has lost it while no other member may acquire it (L6, L8). */
+bool view_is_in_term(const struct view *view);
 bool view_is_primary(const struct view *view); /* PostgreSQL may accept writes */
 /* The server is a standby that gives no session, but whose WAL is known from its files (V1). */
 bool view_standby_is_closed(const struct view *view);

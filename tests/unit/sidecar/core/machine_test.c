@@ -411,6 +411,19 @@ START_TEST(a_witness_plans_nothing)
 }
 END_TEST
 
+START_TEST(a_halt_is_remembered_until_the_term_ends)
+{
+    view_of_leader(&view);
+    view.guard.halted = true;
+    observe();
+    view.guard.halted = false;
+    observe();
+    ck_assert_int_eq(view.memory.halted_at.ms, view.now.ms);
+    view.lease.owns_key = false;
+    observe();
+    ck_assert_int_eq(view.memory.halted_at.ms, 0);
+}
+
 int main(void)
 {
     Suite *suite = suite_create("core/machine");
@@ -441,6 +454,7 @@ int main(void)
     tcase_add_test(tests, the_cycle_runs_at_the_deadline_of_a_step);
     tcase_add_test(tests, the_cycle_runs_when_a_demotion_is_due);
     tcase_add_test(tests, a_witness_plans_nothing);
+    tcase_add_test(tests, a_halt_is_remembered_until_the_term_ends);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

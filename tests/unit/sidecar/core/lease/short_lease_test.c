@@ -293,6 +293,18 @@ START_TEST(a_deleted_record_is_written_again)
     ck_assert(txn.compares[0].number == 0 && txn.holder.lease_id == VIEW_LEASE);
 }
 
+START_TEST(a_new_term_begins_without_the_wait)
+{
+    hold();
+    fall_silent();
+    view.guard.halted = true;
+    observe();
+    view.guard.halted = view.lease.owns_key = false;
+    observe();
+    view.lease.owns_key = true;
+    ck_assert_int_eq(time_to_next_lease_ms(), 0);
+}
+
 START_TEST(a_halted_server_is_killed_and_not_shut_down)
 {
     lead();
@@ -324,6 +336,7 @@ int main(void)
     tcase_add_test(tcase, a_standby_that_grants_none_is_seldom_asked);
     tcase_add_test(tcase, noise_doubles_the_wait_until_it_is_long_ago);
     tcase_add_test(tcase, a_deleted_record_is_written_again);
+    tcase_add_test(tcase, a_new_term_begins_without_the_wait);
     tcase_add_test(tcase, a_halted_server_is_killed_and_not_shut_down);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
