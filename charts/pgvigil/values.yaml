@@ -43,7 +43,7 @@ hibernate: false
 # `quick`: 10 s with a `short_lease` of 2 s. It replaces a lost node soonest, but also one that is frozen or cut off
 # for 2 s.
 # `default`: 10 s.
-# `calm`: 30 s.
+# `calm`: 30 s without a `short_lease`, for hosts that pause.
 # `fast`: 3 s, which slow disks can exceed; prefer `quick`.
 # A number is seconds, from 3 to 3600. Less than 5 cannot be combined with a CPU limit on `postgres` or `sidecar`.
 ttl: default

@@ -89,7 +89,7 @@ struct cluster_view {
     lsn_t optime;        /* the leader's WAL position half a ttl ago, or LSN_NONE */
     int64_t maximum_lag; /* maximum_lag_on_failover, bytes */
     int64_t ttl_ms;
-    int64_t short_lease_ms; /* 0 unless the setting short_lease names a length */
+    int64_t short_lease_ms; /* the setting short_lease or its default; 0: it is off */
     int64_t sync_count;     /* synchronous_node_count */
     bool strict;            /* synchronous_mode_strict */
     bool paused;

@@ -15,6 +15,7 @@
 #include "etcd/feed.h"
 #include "settings/option.h"
 #include "settings/repair.h"
+#include "settings/settings.h"
 #include "json/json.h"
 
 enum {
@@ -132,9 +133,7 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
         return;
     struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
-    int64_t short_lease_s = read_int_setting(config, "short_lease", "s", 0);
-    view->short_lease_ms =
-        short_lease_s > 0 && short_lease_s <= INT32_MAX ? short_lease_s * 1000 : 0;
+    int64_t short_lease_s = read_int_setting(config, "short_lease", "s", -1);
     view->maximum_lag = read_int_setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
     const json_t *strict = json_object_get(config, "synchronous_mode_strict");
@@ -143,6 +142,8 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     const json_t *failsafe = json_object_get(config, "failsafe_mode");
     view->failsafe_off = failsafe == NULL || json_is_false(failsafe);
     view->ttl_ms = (ttl_s >= 3 ? ttl_s : 3) * 1000;
+    view->short_lease_ms = settings_short_lease_ms(short_lease_s <= INT32_MAX ? short_lease_s : -1,
+                                                   view->ttl_ms / 1000);
 }
 
 static void read_last_leader(struct etcd_table *table, struct cluster_view *view)

@@ -167,6 +167,21 @@ static void check_member_etcd(struct check *check, const json_t *member, bool qu
                           "%s cannot reach etcd", name);
 }
 
+/* Earlier releases, whose failsafe mode has faults, do not report the setting. */
+static void advise_failsafe_mode(struct check *check)
+{
+    size_t i, off = 0;
+    json_t *member;
+    json_array_foreach (check->members, i, member)
+        off += json_is_false(json_at_path(member, "status.details.settings.failsafe_mode"));
+    if (off > 0 && off == json_array_size(check->members))
+        check->advice = json_sprintf(
+            "failsafe_mode is off, so the primary stops when etcd is slow or down. %s.",
+            json_true_at(check->survey, "kubernetes")
+                ? "Set the Helm value settings.failsafe_mode to true"
+                : "Run \"pgvigilctl edit-config -s failsafe_mode=true\"");
+}
+
 void check_quorum(struct check *check)
 {
     const json_t *etcd = json_at_path(check->survey, "etcd");
@@ -177,4 +192,5 @@ void check_quorum(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         check_member_etcd(check, member, quorum);
+    advise_failsafe_mode(check);
 }

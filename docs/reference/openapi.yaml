@@ -286,6 +286,10 @@ paths:
               required: [candidate]
               properties:
                 candidate: {type: string, description: The member to promote}
+                dead:
+                  type: array
+                  items: {type: string}
+                  description: Members in `/failsafe` that are permanently down, if it [lacks the candidate](../operate/failover.md#a-candidate-that-failsafe-does-not-list)
   /restart:
     post:
       <<: *operation
@@ -689,10 +693,11 @@ components:
             synchronous_mode_strict: *boolean
             synchronous_node_count: *integer
             maximum_lag_on_failover: *integer
+            failsafe_mode: *boolean
             quorum_commit: *boolean
             synchronous_mode_unset: *boolean
           description: >-
-            `ttl`, `synchronous_mode`, `synchronous_mode_strict`, `synchronous_node_count`, `maximum_lag_on_failover`
+            `ttl`, `synchronous_mode`, `synchronous_mode_strict`, `synchronous_node_count`, `maximum_lag_on_failover`, `failsafe_mode`
             and, in quorum mode, `quorum_commit`. `synchronous_mode_unset` is true if the cluster's settings lack that mode
         guard_connected: {type: boolean, description: Whether a data member's sidecar is connected to its guard}
         warnings:

@@ -98,5 +98,5 @@ void settings_print_help(FILE *to);
 /* Prints the JSON schema of a member's configuration file. */
 void settings_print_schema(FILE *to);
 
-/* Returns short_lease or its default; 0: it is off. */
-int64_t settings_short_lease_ms(const struct settings *settings);
+/* Returns short_lease or, if that is negative, its default for the ttl; 0: it is off. */
+int64_t settings_short_lease_ms(int64_t short_lease_s, int64_t ttl_s);

@@ -403,7 +403,7 @@ static const struct option rows[] = {
         "short_lease", OPTION_DURATION, short_lease_s, .min = -1, .max = 86400, .fallback = "-1",
         .help =
             "time after which a primary or synchronous standby whose node does not respond is replaced, at least 2 "
-            "seconds; -1 means half of ttl, or 0 in failsafe mode, and 0 means up to ttl"),
+            "seconds; 0 means up to ttl, and -1 means half of a ttl from 4 to 19, or else 0"),
     DCS_ROW("primary_stall_timeout", OPTION_DURATION, primary_stall_timeout_s, .min = -1,
             .max = 86400, .fallback = "-1",
             .help = "time within which a synchronous standby replaces a primary that runs but "

@@ -181,7 +181,7 @@ void settings_print_reference(FILE *to)
           to);
     fputs(
         "\n## Dynamic settings\n\n"
-        "A new cluster starts with `ttl: 10` and with `synchronous_mode`, `use_pg_rewind`, `auto_reclone` and\n"
+        "A new cluster starts with `ttl: 10` and with `synchronous_mode`, `failsafe_mode`, `use_pg_rewind`, `auto_reclone` and\n"
         "`pooler_track_parameters` enabled, unless `bootstrap.dcs` overrides them. The defaults below\n"
         "apply when a key is absent from etcd, as in Patroni.\n\n",
         to);

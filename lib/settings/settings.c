@@ -12,7 +12,10 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
-enum { SHORT_LEASE_MIN_MS = 2000 };
+enum {
+    SHORT_LEASE_MIN_MS = 2000,
+    PATIENT_TTL_S = 20, /* Patroni's least ttl. One this long is chosen to outlast pauses. */
+};
 
 /* ---- merging /config and the local file ------------------------------------------------------ */
 
@@ -247,10 +250,10 @@ struct settings *settings_free(struct settings *settings)
     return NULL;
 }
 
-int64_t settings_short_lease_ms(const struct settings *settings)
+int64_t settings_short_lease_ms(int64_t short_lease_s, int64_t ttl_s)
 {
-    int64_t half_ms = settings->ttl_s * 1000 / 2;
-    if (settings->short_lease_s >= 0)
-        return settings->short_lease_s * 1000;
-    return settings->failsafe_mode || half_ms < SHORT_LEASE_MIN_MS ? 0 : half_ms;
+    int64_t half_ms = ttl_s * 1000 / 2;
+    if (short_lease_s >= 0)
+        return short_lease_s * 1000;
+    return half_ms >= SHORT_LEASE_MIN_MS && ttl_s < PATIENT_TTL_S ? half_ms : 0;
 }

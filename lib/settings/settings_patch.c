@@ -68,7 +68,7 @@ json_t *settings_default_config(const struct config *config)
     /* Patroni and its tools require loop_wait + 2 * retry_timeout <= ttl. */
     json_t *first = json_pack("{s:i, s:i, s:i, s:i, s:b, s:b, s:{s:b, s:b, s:b, s:{}}}", "ttl", 10,
                               "loop_wait", 4, "retry_timeout", 3, "maximum_lag_on_failover",
-                              1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",
+                              1048576, "synchronous_mode", 1, "failsafe_mode", 1, "postgresql",
                               "use_pg_rewind", 1, "use_slots", 1, "auto_reclone", 1, "parameters");
     json_object_set_new(first, "pooler_track_parameters", json_true());
     if (config->bootstrap.dcs != NULL)

@@ -155,12 +155,12 @@ static void add_cluster_details(json_t *details, const struct details_input *inp
     if (view->dcs.leader_exists)
         json_object_set_new(details, "leader", json_string(view->dcs.leader));
     json_object_set_new(details, "archiving", json_boolean(input->archiving));
-    json_object_set_new(details, "settings",
-                        json_pack("{s:I,s:b,s:b,s:i,s:I}", "ttl", (json_int_t)policy->ttl_ms / 1000,
-                                  "synchronous_mode", sync_on, "synchronous_mode_strict",
-                                  policy->sync_strict, "synchronous_node_count", policy->sync_count,
-                                  "maximum_lag_on_failover",
-                                  (json_int_t)policy->max_lag_on_failover));
+    json_object_set_new(
+        details, "settings",
+        json_pack("{s:I,s:b,s:b,s:i,s:I,s:b}", "ttl", (json_int_t)policy->ttl_ms / 1000,
+                  "synchronous_mode", sync_on, "synchronous_mode_strict", policy->sync_strict,
+                  "synchronous_node_count", policy->sync_count, "maximum_lag_on_failover",
+                  (json_int_t)policy->max_lag_on_failover, "failsafe_mode", policy->failsafe));
     if (!input->state->witness)
         json_object_set_new(details, "use_pg_rewind", json_boolean(policy->use_rewind));
     if (input->config->pooler_password != NULL && view_is_primary(view)) {

@@ -258,7 +258,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
     bool no_leader = methods_work_without_leader(local, &local->postgresql.create_replica_methods);
     return (struct policy){
         .ttl_ms = settings->ttl_s * 1000,
-        .short_lease_ms = settings_short_lease_ms(settings),
+        .short_lease_ms = settings_short_lease_ms(settings->short_lease_s, settings->ttl_s),
         .cpu_limited = is_cpu_limited(live, local),
         .sync_on = settings->synchronous_mode != SYNC_OFF,
         .sync_quorum = settings->synchronous_mode == SYNC_QUORUM,

@@ -250,7 +250,7 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
     sim->strict = sim->sync_on && rng_chance(&sim->rng, 150);
     sim->quorum = seed % 11 < 4;
     sim->rewind = rng_chance(&sim->rng, 850);
-    sim->failsafe = rng_chance(&sim->rng, 400);
+    sim->failsafe = rng_chance(&sim->rng, 700);
     if (focus != NULL)
         apply_focus(sim);
     draw_hosts(sim);

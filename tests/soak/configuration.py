@@ -89,7 +89,7 @@ def draw_configuration(seed: int) -> Configuration:
         mode=dice.choice(MODES),
         members=members,
         ttl=dice.choice([5, 10]),
-        failsafe=dice.random() < 0.25,
+        failsafe=dice.random() < 0.75,
         archive=dice.choice(["none", "none", "command", "backups"]),
         logical_slot=dice.random() < 0.4,
         pooler=dice.random() < 0.3,

@@ -94,6 +94,7 @@ def srv_and_remove(context):
     assert cluster.key("leader") == new.name
     cluster.etcd("put", "/service/demo2/config", "{}")
     old.stop()
+    wait_for("an empty /failsafe", lambda: cluster.key("failsafe") == "{}", 30, 0.2)  # or remove would need --dead
     new.kill()
     said = remove(*answers)
     assert said is None, said

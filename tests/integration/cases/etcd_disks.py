@@ -1,10 +1,12 @@
 """Slow and damaged disks under managed etcd."""
+import contextlib
+
 from lab import stall
 from lab.cluster import DATA, wait_for
 from lab.tls import FILES, put_files
 from scenarios.certificates import Authority, use_tls_in_test, wait_ready
 from scenarios.etcd import ACCEPT, ETCD_DATA
-from scenarios.members import reason, roles
+from scenarios.members import reason, roles, wait_renewals
 
 from . import case, now, unharmed
 
@@ -69,6 +71,35 @@ def disk_slow_without_election(context):
         assert write_with_slow_etcd(context, slow, 1500) != etcd_status(slow)["member"]
         assert primary.logs().count("slow-disk:") > transfers
     assert context.settle() is primary
+
+
+def slow_everywhere(context, faults, **dcs):
+    """`faults` has each flush's milliseconds, and the seconds for which that lasts."""
+    cluster = context.up(dcs=dcs)
+    context.load(pause=0.02)
+    primary = cluster.wait_leader()
+    postmaster, began = primary.postmaster(), now()
+    for ms, seconds in faults:
+        with contextlib.ExitStack() as stack:
+            for node in cluster.voters:
+                stack.enter_context(stall.slow_etcd(node, ms))
+            context.writer.wait_writes(30, after=now() + seconds)
+        wait_renewals(primary, 3)
+    words = unharmed(context.writer, primary, postmaster, began)
+    assert context.settle() is primary
+    return words
+
+
+@case("etcd-disks-all-slow")
+def disks_all_slow(context):
+    """By default, no write fails while every flush of every member takes 0.5 s, or 1 s."""
+    return slow_everywhere(context, [(500, 15), (1000, 10)])
+
+
+@case("etcd-disks-all-slow-without-failsafe")
+def disks_all_slow_without_failsafe(context):
+    """Renewals alone outlast flushes of 0.5 s on every member."""
+    return slow_everywhere(context, [(500, 15)], failsafe_mode=False)
 
 
 @case("etcd-damaged-everywhere")

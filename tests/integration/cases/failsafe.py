@@ -5,10 +5,12 @@ import signal
 from lab.cluster import wait_for
 from lab.proc import SIDECAR
 from scenarios import evidence
-from scenarios.etcd import freeze_etcd, pause, thaw_etcd, wait_failsafe
-from scenarios.members import freeze_supervisor_and_kill, other_than, thaw_supervisor
+from scenarios.etcd import ETCD, freeze_etcd, pause, thaw_etcd, wait_failsafe
+from scenarios.members import freeze_supervisor_and_kill, other_than, roles, thaw_supervisor, wait_reason, wait_renewals
 
 from . import case, now, unharmed, within
+
+OFF = {"failsafe_mode": False}
 
 
 def wait_until(at):
@@ -28,8 +30,8 @@ def etcd_away(context, ttl, seconds, **options):
     return cluster, writer, primary, primary.postmaster(), seconds
 
 
-def stepped_down(context, ttl, seconds, **options):
-    cluster, writer, primary, _, _ = etcd_away(context, ttl, seconds, **options)
+def stepped_down(context, ttl, seconds):
+    cluster, writer, primary, _, _ = etcd_away(context, ttl, seconds, dcs=OFF)
     began = freeze_etcd(cluster)
     wait_until(began + seconds)
     last = writer.last_ack()
@@ -53,7 +55,7 @@ def etcd_stopped_3(context):
 
 
 def failsafe(context, ttl, seconds, restart_standby=False):
-    cluster, writer, primary, postmaster, _ = etcd_away(context, ttl, seconds, dcs={"failsafe_mode": True})
+    cluster, writer, primary, postmaster, _ = etcd_away(context, ttl, seconds)
     standby = other_than(cluster, primary)
     wait_failsafe(cluster)
     began = freeze_etcd(cluster)
@@ -78,7 +80,7 @@ def failsafe(context, ttl, seconds, restart_standby=False):
 
 @case("failsafe-etcd-stopped-60s")
 def failsafe_60(context):
-    """etcd stopped everywhere for 60 s, failsafe on: every member acknowledges the primary, no write fails (L6).
+    """etcd stopped everywhere for 60 s, default settings: every member acknowledges the primary, no write fails (L6).
     Then, still without etcd, the standby's sidecar is killed and restarted: it acknowledges again."""
     return failsafe(context, 10, 60, restart_standby=True)
 
@@ -92,7 +94,7 @@ def failsafe_20(context):
 @case("failsafe-member-silent")
 def failsafe_member_silent(context):
     """etcd stopped everywhere, failsafe on, one member's REST not reachable: the primary steps down in time (L2)."""
-    cluster, writer, primary, _, _ = etcd_away(context, 3, 15, dcs={"failsafe_mode": True})
+    cluster, writer, primary, _, _ = etcd_away(context, 3, 15)
     wait_failsafe(cluster)
     other_than(cluster, primary).cut_ports([primary], [8008])
     began = freeze_etcd(cluster)
@@ -109,7 +111,7 @@ def failsafe_member_silent(context):
 @case("failsafe-cut-from-etcd")
 def failsafe_cut(context):
     """The primary alone is cut off from etcd, failsafe on: the standby sees a quorum and refuses, then takes over."""
-    cluster, writer, primary, _, _ = etcd_away(context, 3, 0, dcs={"failsafe_mode": True})
+    cluster, writer, primary, _, _ = etcd_away(context, 3, 0)
     wait_failsafe(cluster)
     standby = other_than(cluster, primary)
     cluster.move_raft_leader(cluster.witness)
@@ -124,9 +126,83 @@ def failsafe_cut(context):
     return words
 
 
-def paused(context, ttl, seconds, **options):
-    cluster, writer, primary, postmaster, _ = etcd_away(context, ttl, seconds, **options)
-    if options:
+def wait_listed(cluster, *nodes):
+    wait_for(f"/failsafe to list {nodes}",
+             lambda: set(json.loads(cluster.key("failsafe"))) == {node.name for node in nodes}, 30, 0.2)
+
+
+@case("failsafe-lone-primary")
+def lone_primary(context):
+    """A primary without its standby has nobody to ask: it is fenced, and the returning standby can be promoted by hand."""
+    cluster = context.up(ttl=3)
+    context.load().stop()
+    primary, standby = roles(cluster)
+    wait_failsafe(cluster)
+    standby.stop()
+    wait_listed(cluster)
+    began = now()
+    primary.cut([standby, cluster.witness])
+    wait_for("the end of the primary", lambda: primary.postmaster() is None, 30, 0.05)
+    words = within("time to fence", now() - began, cluster.ttl)
+    standby.start()
+    wait_reason(standby, "/sync does not name this member")
+    standby.ctl("failover", "--candidate", standby.name, "--force")
+    primary.heal()
+    context.load()
+    assert context.settle() is standby
+    return words
+
+
+@case("failsafe-only-voter")
+def only_voter(context):
+    """The only voter of a managed etcd writes on while that etcd stands still."""
+    def edit(_, config):
+        del config["pgvigil"]["etcd"]["members"][1:]
+    cluster = context.make(data=1, ttl=3, edit=edit)
+    primary, = cluster.data
+    cluster.voters = [primary]
+    cluster.start([primary])
+    cluster.wait_leader(90)
+    writer = context.load()
+    wait_failsafe(cluster)
+    postmaster, began = primary.postmaster(), freeze_etcd(cluster)
+    writer.wait_writes(30, after=began + 3 * cluster.ttl)
+    primary.signal(ETCD, signal.SIGCONT)
+    wait_for("a renewal", lambda: metric(primary, "patroni_failsafe_mode_is_active") == 0, 60, 0.2)
+    wait_renewals(primary, 4)
+    return unharmed(writer, primary, postmaster, began)
+
+
+@case("failsafe-unlisted-candidate")
+def unlisted_candidate(context):
+    """A member that was away returns after the loss of both others. The failover to it needs --dead for each of them."""
+    cluster = context.up(data=3, ttl=3)
+    context.load().stop()
+    away, = (node for node in cluster.data if node not in cluster.voters)
+    lost = [node for node in cluster.data if node is not away]
+    wait_failsafe(cluster)
+    away.stop()
+    wait_listed(cluster, *lost)
+    for node in lost:
+        freeze_supervisor_and_kill(node)
+    away.start()
+    wait_reason(away, "/sync does not name this member")
+    failover = ("failover", "--candidate", away.name, "--force")
+    first, second = (["--dead", node.name] for node in lost)
+    assert f"add {' '.join(first + second)}" in away.ctl(*failover, ok=False)
+    assert f"add {' '.join(second)}" in away.ctl(*failover, *first, ok=False)
+    assert cluster.leader() is None
+    away.ctl(*failover, *first, *second)
+    for node in lost:
+        thaw_supervisor(node)
+    wait_failsafe(cluster)
+    context.load()
+    assert context.settle() is away
+
+
+def paused(context, ttl, seconds, failsafe_mode=False):
+    cluster, writer, primary, postmaster, _ = etcd_away(context, ttl, seconds, dcs={"failsafe_mode": failsafe_mode})
+    if failsafe_mode:
         wait_failsafe(cluster)
     pause(cluster)
     began = freeze_etcd(cluster)
@@ -156,7 +232,7 @@ def paused_20(context):
 @case("failsafe-and-pause-etcd-stopped-60s")
 def paused_and_failsafe(context):
     """Both ways round the lease at once, etcd stopped everywhere for 60 s: no write fails (L6, L8)."""
-    return paused(context, 10, 60, dcs={"failsafe_mode": True})
+    return paused(context, 10, 60, failsafe_mode=True)
 
 
 @case("pause-sidecar-killed")

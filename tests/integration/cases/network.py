@@ -8,9 +8,9 @@ from . import case, now, within
 ETCD = (2379, 2380)
 
 
-def partition(context, cut, ttl=3, moves=True, bound=None, raft_leader_there=False):
+def partition(context, cut, ttl=3, moves=True, bound=None, raft_leader_there=False, **dcs):
     """cut(cluster, primary, standby, witness) cuts something off and returns who must be healed."""
-    cluster = context.up(ttl=ttl)
+    cluster = context.up(ttl=ttl, dcs=dcs)
     writer = context.load()
     old = cluster.leader()
     standby = next(n for n in cluster.data if n is not old)
@@ -81,14 +81,14 @@ def cut_from_etcd(cluster, primary, standby, witness):
 
 @case("partition-primary-from-etcd", short=True)
 def from_etcd(context):
-    """The primary loses etcd only: its own member is alone behind closed ports."""
-    return partition(context, cut_from_etcd)
+    """The primary loses etcd only, without failsafe mode: its own member is alone behind closed ports."""
+    return partition(context, cut_from_etcd, failsafe_mode=False)
 
 
 @case("partition-primary-from-etcd-ttl10")
 def from_etcd_10(context):
     """The same at ttl 10."""
-    return partition(context, cut_from_etcd, ttl=10)
+    return partition(context, cut_from_etcd, ttl=10, failsafe_mode=False)
 
 
 def cut_from_standby(cluster, primary, standby, witness):

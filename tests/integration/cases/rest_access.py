@@ -78,7 +78,6 @@ def members_only_failsafe(context):
         cluster.wait_sync()
     primary = cluster.wait_leader()
     standby = other_than(cluster, primary)
-    standby.ctl("edit-config", "-s", "failsafe_mode=true", "--force")
     wanted = {node.name: f"http://{node.container}:8008/patroni" for node in cluster.data}
     wait_for("/failsafe names all", lambda: json.loads(cluster.key("failsafe") or "{}") == wanted, 30, 0.2)
     wait_renewals(primary, 2)

@@ -311,6 +311,23 @@ START_TEST(advice_does_not_fail)
 }
 END_TEST
 
+#define FAILSAFE(mode) "{status: {details: {settings: {failsafe_mode: " mode "}}}}"
+static const char *const failsafe_reports[] = {
+    "members: {a: " FAILSAFE("false") ", b: " FAILSAFE("false") ", w: " FAILSAFE("false") "}",
+    "members: {a: " FAILSAFE("false") ", w: " FAILSAFE("false") "}", /* b runs an earlier release */
+    "members: {a: " FAILSAFE("true") ", b: " FAILSAFE("true") ", w: " FAILSAFE("true") "}",
+};
+
+START_TEST(failsafe_mode_is_advised_once_every_member_is_upgraded)
+{
+    auto_json json_t *report = report_after(failsafe_reports[_i]);
+    auto_text struct text text = text_new(LIMIT_FILE);
+    doctor_write(&text, report, CTL_PRETTY);
+    ck_assert_int_eq(strstr(text_str(&text), "-s failsafe_mode=true") != NULL, _i == 0);
+    ck_assert_int_eq(doctor_exit_status(report), 0);
+}
+END_TEST
+
 START_TEST(a_requirement_of_tls_without_effect_is_named)
 {
     auto_json json_t *report = report_after(_i ? CLIENT_TLS("setting: true, own_rules: true")
@@ -391,6 +408,7 @@ int main(void)
     tcase_add_loop_test(tcase, nothing_is_ok_without_answers, 0, 2);
     tcase_add_loop_test(tcase, every_format_keeps_control_characters_out, 0, CTL_YAML + 1);
     tcase_add_loop_test(tcase, advice_does_not_fail, 0, CTL_YAML + 1);
+    tcase_add_loop_test(tcase, failsafe_mode_is_advised_once_every_member_is_upgraded, 0, 3);
     tcase_add_loop_test(tcase, a_requirement_of_tls_without_effect_is_named, 0, 2);
     tcase_add_loop_test(tcase, no_clone_is_suggested_for_a_standby_that_is_not_at_fault, 0, 2);
     tcase_add_loop_test(tcase, a_member_that_waits_gives_its_own_remedy, 0,

@@ -7,10 +7,11 @@
 static const struct {
     int64_t ttl_ms, short_lease_ms, timeout_ms;
 } rows[] = {
-    { 10000, 0, CLIENT_TIMEOUT_DEFAULT_MS },
+    { 10000, 5000, CLIENT_TIMEOUT_DEFAULT_MS },
     { 10000, 2000, 2500 },
-    { 3000, 0, 2500 },
-    { 30000, 0, 15500 },
+    { 10000, 0, 10500 },
+    { 3000, 0, 3500 },
+    { 30000, 0, 30500 },
     { 10000, 60000, 10500 },
 };
 

@@ -307,7 +307,7 @@ START_TEST(first_config)
     json_t *first = settings_default_config(&config);
     check_json(first, "{\"ttl\":10,\"loop_wait\":4,\"retry_timeout\":3,"
                       "\"maximum_lag_on_failover\":1048576,\"synchronous_mode\":true,"
-                      "\"failsafe_mode\":false,\"postgresql\":{\"use_pg_rewind\":true,"
+                      "\"failsafe_mode\":true,\"postgresql\":{\"use_pg_rewind\":true,"
                       "\"use_slots\":true,\"auto_reclone\":true,\"parameters\":{}},"
                       "\"pooler_track_parameters\":true}");
     struct settings *settings = NULL;
@@ -317,6 +317,15 @@ START_TEST(first_config)
     ck_assert_str_eq(text_str(&warnings), "");
     settings_free(settings);
     json_decref(first);
+}
+END_TEST
+
+START_TEST(short_lease_follows_the_ttl)
+{
+    static const int64_t rows[][3] = { { -1, 3, 0 },  { -1, 4, 2000 }, { -1, 19, 9500 },
+                                       { -1, 20, 0 }, { 0, 10, 0 },    { 15, 30, 15000 } };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        ck_assert_int_eq(settings_short_lease_ms(rows[i][0], rows[i][1]), rows[i][2]);
 }
 END_TEST
 
@@ -362,6 +371,7 @@ int main(void)
     tcase_add_loop_test(tc, oversized_authentication_files_are_refused, 0, 2);
     tcase_add_test(tc, unknown_settings);
     tcase_add_loop_test(tc, patching, 0, COUNT(patches));
+    tcase_add_test(tc, short_lease_follows_the_ttl);
     tcase_add_test(tc, first_config);
     tcase_add_test(tc, first_config_from_the_file);
     suite_add_tcase(suite, tc);
