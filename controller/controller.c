@@ -12,6 +12,7 @@
 #include "controller/core/hosts.h"
 #include "controller/members/pooler_probes.h"
 #include "controller/members/rollout_runner.h"
+#include "controller/members/stray_sessions.h"
 #include "controller/members/values.h"
 #include "controller/status/reporter.h"
 
@@ -74,7 +75,7 @@ static void patch_role_labels(struct controller *controller, const struct cluste
         struct pod *pod = &pods->pod[op->pod];
         log_debug("label: pod %s: %s (label: %s)", pod->name, op->reason,
                   op->value != NULL ? op->value : "none");
-        labeller_patch_labels(controller->labeller, pod, op->value, op->reads);
+        labeller_patch_labels(controller->labeller, pod, op);
     }
 }
 
@@ -176,6 +177,11 @@ static void on_reconcile(void *arg)
         pooler_probes_evict_lost(controller->pooler_probes, cluster);
         step_settings_and_rollout(controller, cluster, &tls);
     }
+    bool routed = holds_lease && pods_known && primary != NULL &&
+                  text_equal(primary->label, controller->options->labels.primary) &&
+                  !controller_is_misrouted(controller);
+    if (cluster->known)
+        stray_sessions_step(controller->strays, cluster, routed ? primary : NULL);
     controller_report_changes(controller, cluster, holds_lease);
     if (controller->reporter != NULL)
         report_problems(controller, primary);
@@ -446,6 +452,9 @@ static void create_labeller_and_slices(struct controller *controller)
                                         .service = text_str(&controller->service),
                                         .port = options->postgres_port };
     controller->slices = slices_new(&slices);
+    controller->strays = stray_sessions_new(
+        &(struct stray_sessions_spec){ controller->loop, controller->rest, &controller->pods.pods,
+                                       schedule_reconcile, controller });
 }
 
 static void create_settings_applier(struct controller *controller)
@@ -583,6 +592,7 @@ struct controller *controller_free(struct controller *controller)
     roles_free(controller->roles);
     secrets_free(controller->secrets);
     kube_lease_free(controller->lease);
+    stray_sessions_free(controller->strays);
     slices_free(controller->slices);
     labeller_free(controller->labeller);
     dcs_free(controller->dcs);

@@ -18,6 +18,7 @@
 struct pooler_probes;
 struct reporter;
 struct rollout_runner;
+struct stray_sessions;
 struct values;
 
 struct controller_tls {
@@ -46,6 +47,7 @@ struct controller {
     struct pod_table pods;
     struct labeller *labeller;
     struct slices *slices;
+    struct stray_sessions *strays;
     struct text service; /* name of the Service that `slices` belong to */
     struct kube_object primary_service;
     struct login_facts logins;

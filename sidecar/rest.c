@@ -7,6 +7,7 @@
 #include "cluster/keys.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
+#include "sidecar/api/control_sessions.h"
 #include "sidecar/api/control_short.h"
 #include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/relocation/progress.h"
@@ -167,6 +168,8 @@ static void create_control_handlers(struct sidecar *sidecar)
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
     sidecar->wal_offer = wal_offer_new(sidecar->postgres, &sidecar->control);
+    sidecar->control_sessions =
+        control_sessions_new(postgres_server(sidecar->postgres), &sidecar->control);
     backups_register_api(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
     sidecar->control.ops[API_SHORT_LEASE] = (struct api_op){ answer_short_lease, sidecar };
@@ -218,6 +221,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .views = sidecar->views,
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,
+        .lag = &sidecar->lag,
         .timeline_skip = &sidecar->timeline_skip,
         .backups = sidecar->backups,
         .control_local = sidecar->control_local,
@@ -245,6 +249,7 @@ void sidecar_rest_free(struct sidecar *sidecar)
     pooler_polls_free(sidecar->pooler_polls);
     installation_free(sidecar->installation);
     wal_offer_free(sidecar->wal_offer);
+    control_sessions_free(sidecar->control_sessions);
     control_accept_free(sidecar->control_accept);
     control_local_free(sidecar->control_local);
     control_dcs_free(sidecar->control_dcs);

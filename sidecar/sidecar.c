@@ -218,7 +218,9 @@ static void publish(struct sidecar *sidecar, const struct member *self)
 {
     struct view *view = &sidecar->view;
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
+    lag_note_primary(&sidecar->lag, view, facts->latest_end);
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
+                       lag_is_sustained(&sidecar->lag, view),
                        control_local_scheduled_restart(sidecar->control_local),
                        backups_newest_label(sidecar->backups), sidecar->reach);
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {

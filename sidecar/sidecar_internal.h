@@ -62,6 +62,7 @@ struct sidecar {
     struct alarms alarms;                   /* as of the last cycle; none on a witness */
     struct api_timeline_skip timeline_skip; /* likewise */
     struct wal_boundaries boundaries;
+    struct lag lag;
     struct source *cycle_timer; /* timer for the next cycle */
     struct source *urgent;      /* runs a cycle in the next loop iteration */
     struct mono cycled_at;
@@ -118,6 +119,7 @@ struct sidecar {
     struct pooler_polls *pooler_polls;
     struct pooler_logins *pooler_logins;
     struct pooler_role *pooler_role;
+    struct control_sessions *control_sessions;
     struct wal_offer *wal_offer;
     struct installation *installation;
 };

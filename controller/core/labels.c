@@ -58,19 +58,6 @@ static bool is_primary(const struct cluster_view *cluster, const struct pod *pod
            member_role_leads(member->role);
 }
 
-static lsn_t member_position(const struct member *member)
-{
-    return member->receive_lsn > member->replay_lsn ? member->receive_lsn : member->replay_lsn;
-}
-
-static bool exceeds_maximum_lag(const struct cluster_view *cluster, const struct member *member)
-{
-    lsn_t at = member_position(member);
-    if (cluster->optime == LSN_NONE || at >= cluster->optime)
-        return false;
-    return cluster->optime - at > (lsn_t)cluster->maximum_lag;
-}
-
 /* Returns true if the pod should have the replica label. With `keeps_label`, it need not stream:
  * relabelling replicas in every failover would change the replicas' Service twice, and kube-proxy
  * would then delay the update of the primary's Service. */
@@ -80,8 +67,7 @@ static bool deserves_replica_label(const struct cluster_view *cluster, const str
     const struct member *member = cluster_member(cluster, pod->name);
     return pod->component == COMPONENT_DATA && !pod->ended && !pod->deleting && member != NULL &&
            member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA &&
-           (member->streaming || keeps_label) && !member->tags.noloadbalance &&
-           !exceeds_maximum_lag(cluster, member);
+           (member->streaming || keeps_label) && !member->tags.noloadbalance;
 }
 
 const struct pod *labels_primary(const struct cluster_view *cluster, const struct pods *pods)
@@ -96,6 +82,30 @@ const struct pod *labels_primary(const struct cluster_view *cluster, const struc
 static bool may_have_primary_label(const struct pod *pod, const struct label_names *names)
 {
     return strcmp(pod->label, names->primary) == 0 || pod->maybe_primary;
+}
+
+/* Can a client of the primary's Service be connected to this pod, which is not the primary's? In a
+ * standby cluster, such a session is no worse than one on the leader. */
+static bool may_have_strays(const struct cluster_view *cluster, const struct pod *pod,
+                            const struct label_names *names)
+{
+    const struct member *leader = cluster_member(cluster, cluster->leader);
+    return (may_have_primary_label(pod, names) || (pod->demoted && !pod->strays_ended)) &&
+           (leader == NULL || leader->role != MEMBER_ROLE_STANDBY_LEADER);
+}
+
+const struct pod *labels_next_demoted(const struct cluster_view *cluster, const struct pods *pods)
+{
+    for (size_t i = 0; i < pods->n; i++) {
+        const struct pod *pod = &pods->pod[i];
+        const struct member *member = cluster_member(cluster, pod->name);
+        const struct member *leader = cluster_member(cluster, cluster->leader);
+        if (pod->demoted && !pod->strays_ended && member != NULL && member != leader &&
+            member->state == MEMBER_RUNNING && leader != NULL &&
+            leader->role == MEMBER_ROLE_PRIMARY)
+            return pod;
+    }
+    return NULL;
 }
 
 static const char *role_label(const struct cluster_view *cluster, const struct pod *pod,
@@ -116,7 +126,10 @@ static void choose_readers(const struct cluster_view *cluster, const struct pods
     for (size_t i = 0; i < pods->n; i++) {
         const struct pod *pod = &pods->pod[i];
         bool ready = pod->ready || (primary == NULL && pod->reads);
-        ret_reads[i] = ready && role_label(cluster, pod, primary, names) == names->replica;
+        bool waits =
+            names_has(&cluster->lagging, pod->name) || may_have_strays(cluster, pod, names);
+        ret_reads[i] =
+            ready && !waits && role_label(cluster, pod, primary, names) == names->replica;
         any |= ret_reads[i];
         labelled |= ret_reads[i] && pod->reads;
     }
@@ -128,9 +141,10 @@ static void choose_readers(const struct cluster_view *cluster, const struct pods
         ret_reads[i] |= pods->pod[i].reads;
 }
 
-static bool has_labels(const struct pod *pod, const char *value, bool reads)
+static bool has_labels(const struct pod *pod, const char *value, bool reads, bool demoted)
 {
-    return strcmp(pod->label, value != NULL ? value : "") == 0 && pod->reads == reads;
+    return strcmp(pod->label, value != NULL ? value : "") == 0 && pod->reads == reads &&
+           pod->demoted == demoted;
 }
 
 struct label_plan labels_plan(const struct cluster_view *cluster, const struct pods *pods,
@@ -150,9 +164,10 @@ struct label_plan labels_plan(const struct cluster_view *cluster, const struct p
         const char *value = role_label(cluster, pod, primary, names);
         bool was_primary = may_have_primary_label(pod, names);
         elsewhere |= was_primary;
-        if (pod->patching || (!pod->maybe_primary && has_labels(pod, value, reads[i])))
+        bool demoted = may_have_strays(cluster, pod, names);
+        if (pod->patching || (!pod->maybe_primary && has_labels(pod, value, reads[i], demoted)))
             continue;
-        plan.op[plan.n++] = (struct label_op){ i, value, reads[i],
+        plan.op[plan.n++] = (struct label_op){ i, value, reads[i], demoted,
                                                was_primary     ? "no longer primary"
                                                : value != NULL ? "streams"
                                                                : "neither primary nor streaming" };
@@ -160,8 +175,8 @@ struct label_plan labels_plan(const struct cluster_view *cluster, const struct p
     if (primary == NULL || elsewhere || primary->patching)
         return plan;
     size_t at = (size_t)(primary - pods->pod);
-    if (!has_labels(primary, names->primary, reads[at]))
-        plan.op[plan.n++] = (struct label_op){ at, names->primary, reads[at],
+    if (!has_labels(primary, names->primary, reads[at], false))
+        plan.op[plan.n++] = (struct label_op){ at, names->primary, reads[at], false,
                                                "holds the leader key and is read-write" };
     return plan;
 }

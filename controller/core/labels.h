@@ -3,13 +3,15 @@
  *
  * The primary label goes to the pod that holds the leader key and also reports itself as a running
  * primary. It is removed from all other pods before it is added. The replica label goes to members
- * that stream, have no noloadbalance tag, and are within maximum_lag of the leader's position of
- * half a ttl ago (positions are published that often). While there is no primary to stream from,
- * replicas keep their labels. All other pods have no label.
+ * that stream and have no noloadbalance tag. While there is no primary to stream from, replicas keep
+ * their labels. All other pods have no label.
  *
- * The label for reads goes to the ready pods among those replicas, or to the primary if there is
- * none. It is added to such a pod before it is removed from others, because a Service without
- * endpoints can leave a connection unanswered. */
+ * The label for reads goes to the ready pods among those replicas that do not say that they lag, or
+ * to the primary if there is none. It is added to such a pod before it is removed from others,
+ * because a Service without endpoints can leave a connection unanswered.
+ *
+ * The patch that removes the primary label marks the pod as demoted, so that any controller can later
+ * have it end the sessions that reached it as a standby. It gets no readers until then. */
 #include "controller/core/view.h"
 
 struct label_names {
@@ -25,6 +27,7 @@ struct label_op {
     size_t pod;         /* index in pods */
     const char *value;  /* borrowed from label_names; NULL removes the label */
     bool reads;         /* the pod gets or keeps the label for reads */
+    bool demoted;       /* it gets or keeps that mark */
     const char *reason; /* a static string, for the log */
 };
 
@@ -40,3 +43,6 @@ const struct pod *labels_primary(const struct cluster_view *cluster, const struc
  * patch in flight is skipped, and counts as primary if that patch may leave it labelled so. */
 struct label_plan labels_plan(const struct cluster_view *cluster, const struct pods *pods,
                               const struct label_names *names);
+
+/* Returns a demoted pod whose server runs and has yet to end its sessions, or NULL. */
+const struct pod *labels_next_demoted(const struct cluster_view *cluster, const struct pods *pods);

@@ -9,6 +9,7 @@
 #include "cluster/member.h"
 #include "cluster/sync_state.h"
 #include "cluster/upgrade.h"
+#include "controller/core/channel_binding.h"
 
 enum {
     LIMIT_PODS = 32,       /* per release: data, witness, controller and terminating pods */
@@ -38,6 +39,8 @@ struct pod {
     bool mounts_certificate;     /* it has a volume for <release>-server */
     bool pooler;                 /* a kind of COMPONENT_OTHER */
     bool reads;                  /* it has the label that the Service for reads selects */
+    bool demoted;                /* it has the label of a former primary (core/labels.h) */
+    bool strays_ended;           /* since it got that label, it has ended its clients' sessions */
     bool gated;                  /* the controller has not lifted its scheduling gate yet */
     bool budget_exempt;          /* a label takes it out of the disruption budget */
     bool detached;  /* the controller has taken it out of the StatefulSet (core/scale_in.h) */
@@ -86,8 +89,7 @@ struct cluster_view {
     char last_leader[LIMIT_NAME]; /* from the holder record, which outlasts the leader key */
     struct sync_state sync;
     struct upgrade upgrade;
-    lsn_t optime;        /* the leader's WAL position half a ttl ago, or LSN_NONE */
-    int64_t maximum_lag; /* maximum_lag_on_failover, bytes */
+    struct names lagging; /* the standbys that publish MEMBER_LAGS */
     int64_t ttl_ms;
     int64_t short_lease_ms; /* the setting short_lease or its default; 0: it is off */
     int64_t sync_count;     /* synchronous_node_count */
@@ -96,6 +98,8 @@ struct cluster_view {
     bool pause_unknown; /* `paused` is set because /config or its pause is invalid */
     bool configured;    /* /config exists: the bootstrap has completed */
     bool failsafe_off;  /* /config was read and does not enable failsafe_mode */
+    struct hba_survey hba;
+    bool requires_tls; /* require_client_tls, unless the parameter ssl is off */
     size_t n_members;
     struct member members[LIMIT_MEMBERS];
 };

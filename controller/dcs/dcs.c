@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "cluster/keys.h"
 #include "cluster/member_json.h"
-#include "cluster/status.h"
 #include "cluster/sync_state_json.h"
 #include "cluster/upgrade_json.h"
 #include "etcd/feed.h"
@@ -24,14 +23,7 @@ enum {
     ANSWER_MS = 500,
     CURRENT_MS = 1000,
     WRITE_MS = 5000,
-    OPTIMES = 16, /* /status is written at most once a second */
     TTL_DEFAULT_S = 30,
-    LAG_DEFAULT = 1 << 20,
-};
-
-struct optime {
-    struct mono at;
-    lsn_t lsn;
 };
 
 struct dcs {
@@ -39,8 +31,6 @@ struct dcs {
     struct etcd_feed *feeds[FEEDS];
     struct source *changed;
     struct cluster_view view; /* the fields that depend only on the keys, not on time */
-    struct optime optimes[OPTIMES];
-    size_t next_optime;
 };
 
 static struct etcd_feed *newest_feed(const struct dcs *dcs)
@@ -100,6 +90,9 @@ static void read_members(struct etcd_table *table, struct cluster_view *view)
             view->n_members++;
         else
             warn_unparsable(entry, &err);
+        auto_json json_t *key = json_parse_or_null(entry->value, entry->len);
+        if (json_true_at(key, MEMBER_LAGS))
+            names_add(&view->lagging, name);
     }
 }
 
@@ -116,11 +109,22 @@ static int64_t read_int_setting(const json_t *config, const char *name, const ch
     return fallback;
 }
 
+static void read_client_access(const json_t *config, struct cluster_view *view)
+{
+    size_t at;
+    const json_t *line;
+    json_array_foreach (json_at_path(config, "postgresql.pg_hba"), at, line)
+        hba_survey_add(&view->hba, json_is_string(line) ? json_string_value(line) : "");
+    bool ssl = true;
+    (void)option_read_bool(json_at_path(config, "postgresql.parameters.ssl"), &ssl);
+    (void)option_read_bool(json_object_get(config, "require_client_tls"), &view->requires_tls);
+    view->requires_tls &= ssl;
+}
+
 static void read_config(struct etcd_table *table, struct cluster_view *view)
 {
     view->ttl_ms = TTL_DEFAULT_S * 1000;
     view->sync_count = 1;
-    view->maximum_lag = LAG_DEFAULT;
     struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
     view->configured = entry != NULL;
     auto_json json_t *config = NULL;
@@ -134,8 +138,8 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
     int64_t short_lease_s = read_int_setting(config, "short_lease", "s", -1);
-    view->maximum_lag = read_int_setting(config, "maximum_lag_on_failover", "B", LAG_DEFAULT);
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
+    read_client_access(config, view);
     const json_t *strict = json_object_get(config, "synchronous_mode_strict");
     if (strict != NULL)
         (void)option_read_bool(strict, &view->strict);
@@ -163,20 +167,6 @@ static void read_sync(struct etcd_table *table, struct cluster_view *view)
         warn_unparsable(entry, &err);
 }
 
-static void sample_leader_lsn(struct dcs *dcs, struct etcd_table *table)
-{
-    struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
-    auto_status struct status status = { .optime = LSN_NONE };
-    if (entry != NULL && status_from_json(entry->value, entry->len, &status, NULL) == ERR_OK) {
-        size_t last = (dcs->next_optime + OPTIMES - 1) % OPTIMES;
-        if (dcs->optimes[last].lsn != status.optime) {
-            dcs->optimes[dcs->next_optime] =
-                (struct optime){ .at = loop_now(dcs->spec.loop), .lsn = status.optime };
-            dcs->next_optime = (dcs->next_optime + 1) % OPTIMES;
-        }
-    }
-}
-
 static void on_keys_changed(void *arg)
 {
     struct dcs *dcs = arg;
@@ -195,29 +185,14 @@ static void on_keys_changed(void *arg)
     read_config(table, &view);
     read_sync(table, &view);
     read_last_leader(table, &view);
-    sample_leader_lsn(dcs, table);
     dcs->view = view;
     source_trigger(dcs->changed);
-}
-
-/* Returns the newest sampled leader LSN that is half a ttl old, or LSN_NONE. */
-static lsn_t leader_lsn_half_ttl_ago(const struct dcs *dcs, struct mono now)
-{
-    struct optime found = { 0 };
-    for (size_t i = 0; i < OPTIMES; i++) {
-        const struct optime *optime = &dcs->optimes[i];
-        bool old = mono_diff(now, optime->at) >= dcs->view.ttl_ms / 2;
-        if (optime->lsn != LSN_NONE && old && mono_before(found.at, optime->at))
-            found = *optime;
-    }
-    return found.lsn;
 }
 
 void dcs_fill_cluster_view(struct dcs *dcs, struct mono now, struct cluster_view *ret_view)
 {
     *ret_view = dcs->view;
     ret_view->known = has_recent_linearizable_read(dcs, now);
-    ret_view->optime = leader_lsn_half_ttl_ago(dcs, now);
 }
 
 const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name)

@@ -156,8 +156,7 @@ static void on_patched(void *arg, const struct http_result *result)
         patch_failed(patch, result, err.text);
 }
 
-void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const char *value,
-                           bool reads)
+void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const struct label_op *op)
 {
     struct patch *patch = mem_struct(struct patch);
     patch->labeller = labeller;
@@ -167,10 +166,12 @@ void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const cha
     memcpy(patch->uid, pod->uid, sizeof(patch->uid));
     patch->timer = loop_timer(labeller->spec.loop, finish_patch, patch);
     pod->patching = true;
-    pod->maybe_primary |= text_equal(value, labeller->spec.primary);
+    pod->maybe_primary |= text_equal(op->value, labeller->spec.primary);
+    pod->strays_ended &= !op->demoted && !pod->maybe_primary;
     auto_json json_t *body =
-        json_pack("{s:{s:s,s:{s:s?,s:s?}}}", "metadata", "uid", patch->uid, "labels",
-                  labeller->spec.key, value, POD_READS_LABEL, reads ? "true" : NULL);
+        json_pack("{s:{s:s,s:{s:s?,s:s?,s:s?}}}", "metadata", "uid", patch->uid, "labels",
+                  labeller->spec.key, op->value, POD_READS_LABEL, op->reads ? "true" : NULL,
+                  POD_DEMOTED_LABEL, op->demoted ? "true" : NULL);
     int64_t timeout_ms = kube_lease_write_timeout_ms(labeller->spec.lease, PATCH_MS);
     auto_text struct text path =
         text_newf(LIMIT_PATH,

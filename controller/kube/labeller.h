@@ -3,6 +3,7 @@
  * manager. At most one patch per pod is in flight. The pod in the response goes into the pod table
  * at once, and a pod that is gone (404, or another UID) is removed from it. After a failure, the
  * pod is retried with exponential backoff. */
+#include "controller/core/labels.h"
 #include "controller/kube/kube.h"
 #include "controller/kube/lease.h"
 #include "controller/kube/pods.h"
@@ -24,10 +25,8 @@ struct labeller_spec {
 struct labeller *labeller_new(const struct labeller_spec *spec);
 struct labeller *labeller_free(struct labeller *labeller);
 
-/* Sets the pod's role label, or removes it if `value` is NULL, and likewise the label for reads. The
- * pod must not be `patching`. */
-void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const char *value,
-                           bool reads);
+/* Sets or removes the pod's labels as `op` says. The pod must not be `patching`. */
+void labeller_patch_labels(struct labeller *labeller, struct pod *pod, const struct label_op *op);
 
 /* Counters for /metrics. */
 struct labeller_counts {

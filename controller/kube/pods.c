@@ -227,6 +227,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     pod.gated = has_scheduling_gate(spec);
     pod.budget_exempt = json_object_get(labels, POD_BUDGET_EXEMPT_LABEL) != NULL;
     pod.reads = text_equal(json_string_at(labels, POD_READS_LABEL), "true");
+    pod.demoted = json_object_get(labels, POD_DEMOTED_LABEL) != NULL;
     pod.detached = json_object_get(labels, POD_DETACHED_LABEL) != NULL;
     read_finalizers(metadata, &pod);
     if (pod.component == COMPONENT_DATA)
@@ -324,6 +325,7 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
     *known = *pod;
     known->patching = former.patching;
     known->maybe_primary = former.maybe_primary;
+    known->strays_ended = former.strays_ended && pod->demoted;
     known->cordoned = former.cordoned;
     memcpy(known->zone, former.zone, sizeof(known->zone));
     return true;

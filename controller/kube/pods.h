@@ -8,6 +8,7 @@
 #define POD_SCHEDULING_GATE "pgvigil/witness"
 #define POD_BUDGET_EXEMPT_LABEL "pgvigil/budget-exempt"
 #define POD_READS_LABEL "pgvigil/reads"
+#define POD_DEMOTED_LABEL "pgvigil/demoted"
 #define POD_DETACHED_LABEL "pgvigil/detached"
 #define POD_REPLACING_FINALIZER "pgvigil/replacing"
 #define POD_REFITTING_FINALIZER "pgvigil/refitting"

@@ -90,7 +90,7 @@ paths:
         [stalled](../operate/failover.md#stalled-servers).
       parameters:
         - {$ref: "#/components/parameters/lag"}
-        - {name: mode, in: query, schema: {enum: [apply, write]}}
+        - {name: mode, in: query, schema: {enum: [apply, write, sustained]}}
       responses:
         "200": {description: The member is ready.}
         "503": {description: The member is not ready.}
@@ -417,6 +417,22 @@ paths:
       tags: [membership]
       security: *protected
       description: On the leader, renews the poolers' server connections. 503 unless all confirm within 10 s.
+      responses: *messages
+  /pgvigil/end-sessions:
+    post:
+      tags: [membership]
+      security: *protected
+      description: >-
+        A standby ends its clients' TCP sessions, except those younger than `older_than_ms`. A primary ends none. The
+        controller sends it to a former primary.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                older_than_ms: {type: integer}
       responses: *messages
   /pgvigil/accept-loss:
     post:

@@ -40,3 +40,6 @@
 #define KEY_VALUES "pgvigil/values" /* the chart's settings as last applied */
 #define KEY_ROLLOUT "pgvigil/rollout" /* progress of the rollout */
 #define KEY_STOPS "pgvigil/stops"     /* members that must not stop yet */
+
+/* In a standby's key: it has lagged for seconds, and is about to fail the chart's readiness probe. */
+#define MEMBER_LAGS "pgvigil_lags"

@@ -26,6 +26,7 @@
 #define REST_DISMISS REST_PGVIGIL "/dismiss"
 #define REST_ACCEPT_LOSS REST_PGVIGIL "/accept-loss"
 #define REST_BACKUP REST_PGVIGIL "/backup"
+#define REST_END_SESSIONS REST_PGVIGIL "/end-sessions"
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_INSTALLATION REST_PGVIGIL "/installation"
@@ -48,6 +49,9 @@ enum { REST_INSTALLATION_MS = 2000 };
 /* Query arguments of PATCH /config: the mod revisions that pgvigil/values and /config must have. */
 #define ARG_VALUES_REVISION "values_revision"
 #define ARG_CONFIG_REVISION "config_revision"
+
+/* In the body of REST_END_SESSIONS: younger sessions are spared. */
+#define BODY_OLDER_THAN "older_than_ms"
 
 /* After the path of a request that begins an operation: reply at once, with 202 and its record. */
 #define QUERY_ASYNC "?async=1"

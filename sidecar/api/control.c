@@ -492,6 +492,18 @@ static struct reply for_leader(const struct api_state *state, const struct reque
     return reply_text(503, "this member is not the leader; send the request to the leader");
 }
 
+static struct reply validate_end_sessions(const struct request *request)
+{
+    static const char *const keys[] = { BODY_OLDER_THAN, NULL };
+    const json_t *age = json_object_get(request->json, BODY_OLDER_THAN);
+    struct reply refusal;
+    if (has_unknown_key(request, keys, &refusal))
+        return refusal;
+    if (age != NULL && !json_is_integer(age))
+        return reply_text(400, BODY_OLDER_THAN " must be a whole number of milliseconds");
+    return reply_with_control_request(API_END_SESSIONS);
+}
+
 static struct reply validate_dismiss(const struct api_state *state, const struct request *request)
 {
     static const char *const keys[] = { "timeline", "member", "undo", NULL };
@@ -527,6 +539,8 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
         return validate_relocate(request);
     if (strcmp(request->path, REST_POOLER_RECONNECT) == 0)
         return for_leader(state, request, API_POOLER_RECONNECT);
+    if (strcmp(request->path, REST_END_SESSIONS) == 0)
+        return validate_end_sessions(request);
     if (strcmp(request->path, REST_UPGRADE) == 0)
         return for_leader(state, request, API_UPGRADE);
     if (strcmp(request->path, REST_RESTORE) == 0)

@@ -40,6 +40,7 @@
     X(UPGRADE, "upgrade")                                                                          \
     X(RESTORE, "restore")                                                                          \
     X(POOLER_RECONNECT, "reconnect poolers")                                                       \
+    X(END_SESSIONS, "end sessions")                                                                \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 
 #define API_CONTROL_ENUM(name, text) API_##name,

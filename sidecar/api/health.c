@@ -242,6 +242,8 @@ static bool replica_is_ready(const struct api_state *state, const struct request
         return false;
     if (!dcs_view_is_current(state, request->now) && state->postgres.latest_end == LSN_NONE)
         return state->failsafe_active;
+    if (text_equal(request_arg(request, "mode"), "sustained"))
+        return !state->lags;
     int64_t limit = view->policy.max_lag_on_failover;
     const char *text = request_arg(request, "lag");
     if (text != NULL && !health_parse_size(text, &limit))

@@ -134,6 +134,7 @@ struct api_state {
     uint64_t log_lines_lost;            /* dropped because the log output was blocked */
     const char *scheduled_restart;      /* JSON {"schedule": …}; NULL: none */
     bool failsafe_active;
+    bool lags;                             /* for seconds (core/health/lag.h) */
     const struct short_lease *short_lease; /* may be NULL */
     const char *running; /* the action that blocks other requests, such as "restart"; NULL: none */
     const char *running_step; /* the name of the running plan's current step */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "cluster/keys.h"
 #include "cluster/member_json.h"
 #include "cluster/rest.h"
 #include "cluster/tls_json.h"
@@ -118,7 +119,7 @@ static bool may_pace_positions(const struct view *view)
 }
 
 void member_key_publish(struct publish *publish, const struct config *config,
-                        const struct machine *machine, const struct pg_facts *facts,
+                        const struct machine *machine, const struct pg_facts *facts, bool lags,
                         const char *scheduled, const char *backup,
                         const struct primary_reach *reach)
 {
@@ -137,6 +138,8 @@ void member_key_publish(struct publish *publish, const struct config *config,
     add_timeline_fork_point(machine->view, extras);
     primary_reach_add_finding(reach, extras);
     json_object_set_new(extras, "pgvigil_format", json_integer(FORMAT_VERSION));
+    if (lags)
+        json_object_set_new(extras, MEMBER_LAGS, json_true());
     if (facts->queryable && facts->settings_revision != 0)
         json_object_set_new(extras, "pgvigil_settings", json_integer(facts->settings_revision));
     auto_json json_t *json = member_to_json(&member, extras);

@@ -13,7 +13,7 @@
 struct member member_key_self(const struct config *config);
 /* Publishes members/<name>. `scheduled` is the JSON of a scheduled restart, or NULL. */
 void member_key_publish(struct publish *publish, const struct config *config,
-                        const struct machine *machine, const struct pg_facts *facts,
+                        const struct machine *machine, const struct pg_facts *facts, bool lags,
                         const char *scheduled, const char *backup,
                         const struct primary_reach *reach);
 void member_key_publish_witness(struct publish *publish, const struct config *config,

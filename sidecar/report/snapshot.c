@@ -28,15 +28,12 @@ struct snapshot {
     struct text pending;
     struct certificate_meter *certificates;
     struct volume_meter *etcd_volume; /* NULL: this member manages no etcd */
-    lsn_t noted_optime;               /* becomes delayed_optime OPTIME_DELAY_MS after noted_at */
-    struct mono noted_at;
 };
 
 enum {
     POSITION_MAX_AGE_MS = 30,
     HANDOVER_POSITION_MAX_AGE_MS = 5,
-    OPTIME_DELAY_MS = 2000, /* allows for one PostgreSQL probe and one cycle, each once a second */
-    SILENT_MS = 5000,       /* by then one probe has failed and the next has not completed */
+    SILENT_MS = 5000, /* by then one probe has failed and the next has not completed */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec)
@@ -103,15 +100,6 @@ static void fill_dcs(struct snapshot *shot)
     dcs->witnesses = shot->witnesses;
     dcs->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses);
     dcs->last_seen_us = cluster_last_seen(cluster).ms * 1000;
-}
-
-static void update_delayed_optime(struct snapshot *shot)
-{
-    if (mono_diff(shot->spec.machine->view->now, shot->noted_at) < OPTIME_DELAY_MS)
-        return;
-    shot->state.dcs.delayed_optime = shot->noted_optime;
-    shot->noted_optime = shot->spec.machine->view->dcs.optime;
-    shot->noted_at = shot->spec.machine->view->now;
 }
 
 static const char *null_if_empty(const char *text)
@@ -285,7 +273,8 @@ void snapshot_update(struct snapshot *shot)
     state->alarms = *shot->spec.alarms;
     state->failsafe_active = !state->witness && failsafe_is_active(shot);
     fill_running_plan(shot, state);
-    update_delayed_optime(shot);
+    state->dcs.delayed_optime = lag_primary_position(shot->spec.lag, state->view, LAG_BRIEF_MS);
+    state->lags = lag_is_sustained(shot->spec.lag, state->view);
     refresh_borrowed_strings(shot);
 }
 

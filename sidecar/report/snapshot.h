@@ -5,6 +5,7 @@
 #include "sidecar/api/control_local.h"
 #include "sidecar/api/state.h"
 #include "sidecar/backup/backups.h"
+#include "sidecar/core/health/lag.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/observe/cluster.h"
@@ -29,6 +30,7 @@ struct snapshot_spec {
     const uint64_t *rule_counts;
     const struct view_ring *views;
     const struct alarms *alarms;
+    const struct lag *lag;
     const struct api_timeline_skip *timeline_skip;
     struct postgres *postgres;             /* NULL on a witness */
     const struct backups *backups;         /* NULL on a witness */

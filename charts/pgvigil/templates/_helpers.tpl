@@ -421,7 +421,7 @@ livenessProbe:
   failureThreshold: 6
   terminationGracePeriodSeconds: 5
 readinessProbe:
-  httpGet: {path: /readiness, port: rest, scheme: {{ include "pgvigil.scheme" . | upper }}}
+  httpGet: {path: "/readiness?mode=sustained", port: rest, scheme: {{ include "pgvigil.scheme" . | upper }}}
   periodSeconds: 1
   timeoutSeconds: 1
   failureThreshold: 2

@@ -119,6 +119,7 @@ def openapi(context):
     api.call(old, "POST", "/reinitialize", {"force": False, "from_leader": True}, 503)
     api.call(old, "POST", "/pgvigil/etcd/recover", {"member": old.name, "check": True})
     api.call(old, "POST", "/pgvigil/pooler/reconnect")
+    api.call(new, "POST", "/pgvigil/end-sessions", {"older_than_ms": 0}, 200)
     api.call(old, "POST", "/pgvigil/accept-loss", None, 409)
     api.call(old, "POST", "/pgvigil/dismiss", {"member": new.name, "undo": False})
     api.call(new, "POST", "/pgvigil/accept", {"dead": []})

@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "tests/unit/support/controller_world.h"
 #include "tests/unit/support/rest_client.h"
@@ -74,16 +76,61 @@ START_TEST(labels_follow_the_leader)
 }
 END_TEST
 
-/* maximum_lag_on_failover, and ttl, may have a unit. */
-START_TEST(a_standby_that_lags_is_no_replica)
+static bool has_label(const char *pod, const char *label)
 {
-    world_key(&world, "config", "{\"ttl\":\"5s\",\"maximum_lag_on_failover\":\"100MB\"}");
-    world_key(&world, "status", "{\"optime\":50000000}");
+    auto_text struct text path = text_newf(LIMIT_PATH, WORLD_PODS "%s", pod);
+    const json_t *metadata = json_object_get(kube_api_get(world.api, text_str(&path)), "metadata");
+    return json_object_get(json_object_get(metadata, "labels"), label) != NULL;
+}
+
+static bool serves_reads(void *pod)
+{
+    return has_label(pod, "pgvigil/reads");
+}
+
+START_TEST(reads_leave_a_standby_that_says_it_lags)
+{
+    (void)world_begin(&world, 0, "c-0");
+    ck_assert(until(world.loop, serves_reads, (char[]){ "db-1" }, 10000));
+    world_member(&world, "db-1", "replica", ",\"pgvigil_lags\":true");
+    ck_assert(until(world.loop, serves_reads, (char[]){ "db-0" }, 10000));
+    world_expect_labels(&world, "primary,replica");
+}
+END_TEST
+
+static int sweeps;
+static struct mono swept_at;
+
+static bool answer_sweep(const char *head, int fd)
+{
+    static const char reply[] = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+    if (!text_starts_with(head, "POST /pgvigil/end-sessions "))
+        return false;
+    sweeps++;
+    swept_at = clock_mono();
+    return write(fd, reply, strlen(reply)) > 0;
+}
+
+/* The controller that moves the label runs on (0), or is lost before it has asked (1). */
+START_TEST(a_former_primary_is_asked_once_to_end_its_sessions)
+{
+    sweeps = 0;
+    kube_api_intercept(world.api, answer_sweep);
     (void)world_begin(&world, 0, "c-0");
     world_expect_labels(&world, "primary,replica");
-    world_expect_labels_stay(&world, "primary,replica", 3000);
-    world_key(&world, "config", "{\"ttl\":\"5s\",\"maximum_lag_on_failover\":\"1MB\"}");
-    world_expect_labels(&world, "primary,");
+    struct mono moved_at = clock_mono();
+    world_key(&world, "leader", "db-1");
+    world_member(&world, "db-1", "primary", "");
+    world_member(&world, "db-0", "replica", "");
+    world_expect_labels(&world, "replica,primary");
+    if (_i == 1) {
+        world_end(&world, 0);
+        (void)world_begin(&world, 0, "c-0");
+    }
+    ck_assert(until(world.loop, serves_reads, (char[]){ "db-0" }, 20000));
+    ck_assert_int_eq(sweeps, 1);
+    ck_assert_int_ge(mono_diff(swept_at, moved_at), 3000);
+    ck_assert(!has_label("db-0", "pgvigil/demoted"));
 }
 END_TEST
 
@@ -376,7 +423,8 @@ int main(void)
     TCase *slow = suite_add_slow(suite, "slow", 60);
     tcase_add_checked_fixture(slow, setup, teardown);
     tcase_add_test(slow, without_etcd_and_without_the_api);
-    tcase_add_test(slow, a_standby_that_lags_is_no_replica);
+    tcase_add_test(slow, reads_leave_a_standby_that_says_it_lags);
+    tcase_add_loop_test(slow, a_former_primary_is_asked_once_to_end_its_sessions, 0, 2);
     tcase_add_test(slow, one_of_two_writes);
     tcase_add_test(slow, who_was_lost_gets_nothing_back);
     tcase_add_test(slow, the_end_of_the_active_one_is_looked_for);

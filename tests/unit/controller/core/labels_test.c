@@ -29,7 +29,6 @@ static struct member *add_member(const char *name, enum member_role role)
     *member = (struct member){ .role = role, .state = MEMBER_RUNNING, .tags = tags_default() };
     (void)text_copy(member->name, sizeof(member->name), name);
     member->streaming = role == MEMBER_ROLE_REPLICA;
-    member->receive_lsn = 1000;
     return member;
 }
 
@@ -37,14 +36,13 @@ static struct member *add_member(const char *name, enum member_role role)
 static void setup(void)
 {
     memset(late, 0, sizeof(late));
-    cluster = (struct cluster_view){ .known = true, .leader = "db-0", .maximum_lag = 100 };
+    cluster = (struct cluster_view){ .known = true, .leader = "db-0" };
     pods = (struct pods){ 0 };
     ck_assert(label_preset("patroni", &names));
     (void)add_pod("db-0", "primary");
     add_pod("db-1", "replica")->reads = true;
     (void)add_member("db-0", MEMBER_ROLE_PRIMARY);
     (void)add_member("db-1", MEMBER_ROLE_REPLICA);
-    cluster.optime = 1000;
 }
 
 /* The changes of the role label, as "db-1=primary db-0=" in the plan's order. */
@@ -73,6 +71,7 @@ static const char *readers_after_a_round(void)
         struct pod *pod = &pods.pod[plan.op[i].pod];
         (void)text_copy(pod->label, LIMIT_LABEL, plan.op[i].value != NULL ? plan.op[i].value : "");
         pod->reads = plan.op[i].reads;
+        pod->demoted = plan.op[i].demoted;
     }
     size_t len = 0;
     for (size_t i = 0; i < pods.n; i++)
@@ -122,6 +121,36 @@ START_TEST(a_failover_to_the_only_standby_does_not_move_reads)
     ck_assert_str_eq(readers_after_a_round(), "1");
     cluster.members[1].state = MEMBER_STARTING; /* as in a restore, whose data must not be read */
     ck_assert_str_eq(readers_after_a_round(), "");
+}
+END_TEST
+
+START_TEST(the_primary_gets_the_reads_before_a_lagging_standby_is_unready)
+{
+    setup();
+    names_add(&cluster.lagging, "db-1");
+    ck_assert_str_eq(readers_after_a_round(), "01");
+    ck_assert_str_eq(readers_after_a_round(), "0");
+    ck_assert_str_eq(pods.pod[1].label, "replica");
+}
+END_TEST
+
+/* In a standby cluster (1), the former leader was read-only all along. */
+START_TEST(a_former_primary_gets_no_reads_until_it_has_ended_its_sessions)
+{
+    setup();
+    (void)text_copy(cluster.leader, sizeof(cluster.leader), "db-1");
+    cluster.members[0] = cluster.members[1];
+    (void)text_copy(cluster.members[0].name, LIMIT_NAME, "db-0");
+    cluster.members[1].role = _i == 0 ? MEMBER_ROLE_PRIMARY : MEMBER_ROLE_STANDBY_LEADER;
+    ck_assert_ptr_null(labels_next_demoted(&cluster, &pods));
+    (void)readers_after_a_round();
+    ck_assert_str_eq(readers_after_a_round(), _i == 0 ? "1" : "0");
+    ck_assert_ptr_eq(labels_next_demoted(&cluster, &pods), _i == 0 ? &pods.pod[0] : NULL);
+    pods.pod[0].strays_ended = true;
+    ck_assert_ptr_null(labels_next_demoted(&cluster, &pods));
+    (void)readers_after_a_round();
+    ck_assert_str_eq(readers_after_a_round(), "0");
+    ck_assert(!pods.pod[0].demoted);
 }
 END_TEST
 
@@ -213,20 +242,13 @@ START_TEST(lost_answer_may_be_primary)
 }
 END_TEST
 
-START_TEST(replicas_stream_within_the_lag)
+START_TEST(replicas_stream)
 {
     setup();
     struct member *standby = &cluster.members[1];
     standby->streaming = false;
     ck_assert_str_eq(plan_text(), "db-1=");
     standby->streaming = true;
-    standby->receive_lsn = 899;
-    ck_assert_str_eq(plan_text(), "db-1=");
-    standby->receive_lsn = 900;
-    ck_assert_str_eq(plan_text(), "");
-    standby->receive_lsn = LSN_NONE;
-    standby->replay_lsn = 950;
-    ck_assert_str_eq(plan_text(), "");
     standby->tags.noloadbalance = true;
     ck_assert_str_eq(plan_text(), "db-1=");
     standby->tags.noloadbalance = false;
@@ -235,10 +257,6 @@ START_TEST(replicas_stream_within_the_lag)
     standby->state = MEMBER_RUNNING;
     pods.pod[1].deleting = true;
     ck_assert_str_eq(plan_text(), "db-1=");
-    pods.pod[1].deleting = false;
-    cluster.optime = LSN_NONE; /* nobody knows where the leader is */
-    standby->replay_lsn = LSN_NONE;
-    ck_assert_str_eq(plan_text(), "");
 }
 END_TEST
 
@@ -249,9 +267,6 @@ START_TEST(without_a_primary_replicas_stay)
     cluster.leader[0] = '\0';
     cluster.members[1].streaming = false;
     ck_assert_str_eq(plan_text(), "db-0=");
-    cluster.members[1].receive_lsn = 899;
-    ck_assert_str_eq(plan_text(), "db-0= db-1=");
-    cluster.members[1].receive_lsn = 1000;
     pods.pod[1].label[0] = '\0';
     ck_assert_str_eq(plan_text(), "db-0=");
 }
@@ -351,13 +366,16 @@ int main(void)
     Suite *suite = suite_create("labels");
     TCase *labels = tcase_create("labels");
     tcase_add_test(labels, settled_is_settled);
+    tcase_add_test(labels, the_primary_gets_the_reads_before_a_lagging_standby_is_unready);
+    tcase_add_loop_test(labels, a_former_primary_gets_no_reads_until_it_has_ended_its_sessions, 0,
+                        2);
     tcase_add_test(labels, new_pods_are_labelled);
     tcase_add_test(labels, off_before_on);
     tcase_add_test(labels, off_without_a_successor);
     tcase_add_test(labels, gone_counts_as_off);
     tcase_add_test(labels, unknown_changes_nothing);
     tcase_add_test(labels, lost_answer_may_be_primary);
-    tcase_add_test(labels, replicas_stream_within_the_lag);
+    tcase_add_test(labels, replicas_stream);
     tcase_add_test(labels, without_a_primary_replicas_stay);
     tcase_add_test(labels, nobody_else);
     tcase_add_test(labels, foreign_values);

@@ -177,6 +177,9 @@ START_TEST(readiness)
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 200);
     stub.state.dcs.delayed_optime += 100 << 20;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /readiness?mode=sustained"), 200);
+    stub.state.lags = true;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /readiness?mode=sustained"), 503);
     api_stub_standby(&stub);
     stub.view.pg.standby.streaming = false;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
