@@ -299,6 +299,17 @@ static bool all_standbys_streaming(const struct rollout_view *view)
     return streaming + 1 >= view->replicas;
 }
 
+/* A standby can be ready before it has every commit. */
+static bool awaits_sync_standby(const struct cluster_view *cluster)
+{
+    bool any = false;
+    for (size_t i = 0; i < cluster->n_members; i++)
+        any |= !text_equal(cluster->members[i].name, cluster->leader) &&
+               !cluster->members[i].tags.nosync;
+    return any && sync_mode_is_active(&cluster->sync) && cluster->sync.standbys.n == 0 &&
+           !cluster->paused;
+}
+
 static struct rollout_decision decide_restart(const struct rollout_view *view)
 {
     const struct pod *pod = next_pod_to_restart(view);
@@ -312,6 +323,8 @@ static struct rollout_decision decide_restart(const struct rollout_view *view)
         return decide_wait(member_alarm_wait_reason(view));
     if (pod == NULL && !rollout_is_healthy(view))
         return decide_wait("not every pod is ready");
+    if (pod == NULL && awaits_sync_standby(view->cluster))
+        return decide_wait("no standby is synchronous yet");
     if (pod == NULL)
         return (struct rollout_decision){ .action = ROLLOUT_DONE,
                                           .reason = "all pods are up to date" };

@@ -94,6 +94,10 @@ START_TEST(the_order)
     ck_assert_str_eq(decided(), "delete db-0");
     (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
     ck_assert_str_eq(decided(), "done all pods are up to date");
+    cluster.sync.standbys.n = 0;
+    ck_assert_str_eq(decided(), "wait no standby is synchronous yet");
+    cluster.members[0].tags.nosync = true;
+    ck_assert_str_eq(decided(), "done all pods are up to date");
     pods.pod[0].ready = false;
     ck_assert_str_eq(decided(), "wait not every pod is ready");
 }
