@@ -84,6 +84,21 @@ static const char *consequence(const struct ctl_cluster *cluster, const char *na
                           : "It is the leader, so writes stop unless a standby can take over.";
 }
 
+/* The leader also knows the members that are down. Without its reply, any name may be one. */
+static bool may_be_member(struct ctl *ctl, const struct ctl_cluster *cluster, const char *name)
+{
+    if (ctl_cluster_member(cluster, name) != NULL || ctl_cluster_leader(cluster) == NULL)
+        return true;
+    auto_json json_t *status = ctl_get_json(ctl, ctl_member_url(ctl_cluster_leader(cluster)),
+                                            REST_PATRONI "?details=1", ASK_MS);
+    const json_t *members = json_at_path(status, "details.members"), *member;
+    size_t at;
+    json_array_foreach (members, at, member)
+        if (text_equal(json_string_at(member, "name"), name))
+            return !json_true_at(member, "witness");
+    return members == NULL;
+}
+
 int ctl_cmd_stop(struct ctl *ctl)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
@@ -92,6 +107,8 @@ int ctl_cmd_stop(struct ctl *ctl)
         return CTL_USAGE;
     if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
+    if (!may_be_member(ctl, &cluster, name))
+        return ctl_fail("the cluster has no data member named %s; see \"pgvigilctl list\"", name);
     if (!ctl_confirm(ctl, "Are you sure you want to stop PostgreSQL on %s? %s", name,
                      consequence(&cluster, name)))
         return ctl_fail("Aborted stop");

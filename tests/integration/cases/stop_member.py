@@ -17,8 +17,8 @@ def stop_member(context):
     """A primary hands over. It stays stopped in a new container, keeps its etcd vote, and returns on request."""
     old, new = up(context)
     cluster = context.cluster
-    assert "does not report" in new.ctl("stop", "absent", "--force")
-    new.ctl("start", "absent")
+    for name in ("nosuch", cluster.witness.name):
+        assert "no data member named" in new.ctl("stop", name, "--force", ok=False)
     for wrong in ([old.name], {old.name: "true"}):
         assert new.rest("/config", "PATCH", {"stopped_members": wrong})[0] == 400
     assert "was not stopped" in new.ctl("start", old.name, ok=False)
@@ -26,6 +26,8 @@ def stop_member(context):
         assert "is stopped" in new.ctl("stop", old.name, "--force")
     assert cluster.wait_leader(60, other_than=old) is new
     old.kill()
+    wait_for("the end of its key", lambda: not cluster.key(f"members/{old.name}"), 60, 0.5)
+    assert "does not report" in new.ctl("stop", old.name, "--force")
     old.start()
     wait_for("the stop after a restart", lambda: is_stopped(old), 60, 0.3)
     assert "member-stopped" in findings(new)
