@@ -27,9 +27,15 @@ void controller_logins_set_cluster(struct controller *controller,
                                    const struct cluster_view *cluster)
 {
     int64_t timeout_ms = client_timeout_ms(cluster);
-    if (timeout_ms == 0 || timeout_ms == controller->logins.timeout_ms)
+    struct login_facts *facts = &controller->logins;
+    if (timeout_ms == 0 || cluster->n_members == 0) /* only members report on TLS */
         return;
-    controller->logins.timeout_ms = timeout_ms;
+    bool binds = hba_survey_allows_binding(&cluster->hba,
+                                           cluster->requires_tls && controller->tls.seen.any_on);
+    if (timeout_ms == facts->timeout_ms && binds == facts->binds_channel)
+        return;
+    facts->timeout_ms = timeout_ms;
+    facts->binds_channel = binds;
     rewrite_secrets(controller);
 }
 

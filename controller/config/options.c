@@ -61,6 +61,12 @@ static enum err_code read_port(const struct input *in, struct err *err)
     return ERR_OK;
 }
 
+static enum err_code read_seconds(const struct input *in, struct err *err)
+{
+    return read_port(in, NULL) == ERR_OK ? ERR_OK
+                                         : fail_unexpected_value(in, "seconds up to 65535", err);
+}
+
 static enum err_code read_key_prefix(const struct input *in, struct err *err)
 {
     (void)err;
@@ -244,6 +250,7 @@ static const struct variable {
     { "PGVIGIL_ACCEPT_SLOT_LOSS", FIELD(accept_slot_loss), read_bool, "false" },
     { "PGVIGIL_SPREAD_OVER", STRING(spread_over), read_text, "" },
     { "PGVIGIL_POOLER", FIELD(pooler), read_bool, "false" },
+    { "PGVIGIL_POOLER_HOLD_TIMEOUT", FIELD(pooler_hold_s), read_seconds, "30" },
     { "PGVIGIL_READ_SERVICE", FIELD(read_service), read_bool, "false" },
     { "PGVIGIL_ROLES", FIELD(roles), read_bool, "false" },
     { "PGVIGIL_POSTGRES_PORT", FIELD(postgres_port), read_port, "5432" },

@@ -41,6 +41,7 @@ struct options {
     bool accept_slot_loss;
     char *spread_over; /* the label that has a node's zone; "": none */
     bool pooler;
+    int pooler_hold_s;
     bool read_service; /* new login Secrets may name <release>-reads */
     bool roles;        /* there is a ConfigMap <release>-roles */
     bool manages_secrets, manages_settings, manages_events, manages_rollout, manages_scale;

@@ -13,7 +13,10 @@
 #define CA_KEY "ca.crt"
 #define PRIMARY_HOST "%s-primary.%s.svc"
 #define LIBPQ_KEY "libpq-uri"
+#define BINDING "&channel_binding=require"
+#define ADDRESS "&hostaddr="
 
+enum { POOLER_CONNECT_S = 7, POOLER_MARGIN_S = 5 }; /* for a handover, and beyond a hold */
 enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
 
 json_t *login_secret_generate_password(void)
@@ -85,7 +88,8 @@ struct route {
 };
 
 /* A Service without endpoints can leave a connection unanswered, hence the timeout. */
-#define READ_ONLY "=3&options=-c%20default_transaction_read_only%3Don"
+#define READ_OPTIONS "&options=-c%20default_transaction_read_only%3Don"
+#define READ_ONLY "=3" READ_OPTIONS
 static const struct route direct = { "uri", "jdbc-uri", "",
                                      "&connectTimeout=3&loginTimeout=10&tcpKeepAlive=true" };
 static const struct route pooled = { "pooler-uri", "pooler-jdbc-uri", "", "" };
@@ -150,36 +154,85 @@ static void update_read_uris(json_t *updates, const json_t *data, const char *ho
 /* Fills in unknown facts from the present URI, so that a controller's start does not change it. */
 static struct login_facts complete_facts(struct login_facts facts, const char *uri)
 {
-    static const char timeout[] = "&tcp_user_timeout=", address[] = "&hostaddr=";
+    static const char timeout[] = "&tcp_user_timeout=";
     const char *at = strstr(uri, timeout);
-    if (facts.timeout_ms == 0)
+    if (facts.timeout_ms == 0) {
         facts.timeout_ms =
             at != NULL ? strtoll(at + strlen(timeout), NULL, 10) : CLIENT_TIMEOUT_DEFAULT_MS;
-    at = strstr(uri, address);
+        facts.binds_channel = strstr(uri, BINDING) != NULL;
+    }
+    at = strstr(uri, ADDRESS);
     if (!facts.address_known && at != NULL)
-        (void)text_copy(facts.address, sizeof(facts.address), at + strlen(address));
+        (void)text_copy(facts.address, sizeof(facts.address), at + strlen(ADDRESS));
     return facts;
 }
 
-static void update_libpq_uri(json_t *updates, const json_t *data, const char *host,
-                             const struct login *login, const struct login_defaults *defaults)
+struct libpq_route {
+    const char *key, *hosts;
+    int64_t timeout_ms;
+    int connect_s; /* 0: as suits timeout_ms */
+    const char *options;
+};
+
+static void update_libpq_uri(json_t *updates, const json_t *data, const struct libpq_route *route,
+                             const struct login *login)
+{
+    bool quick = route->timeout_ms <= CLIENT_TIMEOUT_MIN_MS;
+    int connect_s = quick ? 2 : 3;
+    auto_json json_t *uri = json_sprintf(
+        "postgresql://%s:%s@%s:%s/%s?connect_timeout=%d&tcp_user_timeout=%lld&keepalives_idle=%d"
+        "&keepalives_interval=1%s",
+        login->user, login->password, route->hosts, login->port, login->database,
+        route->connect_s != 0 ? route->connect_s : connect_s, (long long)route->timeout_ms,
+        quick ? 1 : 2, route->options);
+    if (!text_equal(json_string_value(uri), json_string_at(data, route->key)))
+        json_object_set(updates, route->key, uri);
+}
+
+/* A host of the user's own may be a proxy that ends TLS, so it gets no channel binding. */
+static void update_members_libpq_uris(json_t *updates, const json_t *data, const char *host,
+                                      const struct login *login,
+                                      const struct login_defaults *defaults)
 {
     const char *present = json_string_at(data, LIBPQ_KEY);
     struct login_facts facts = defaults->facts;
-    bool direct_address = is_default_host(host, defaults);
-    if (present == NULL && (facts.timeout_ms == 0 || (direct_address && !facts.address_known)))
+    bool own_host = !is_default_host(host, defaults);
+    if (present == NULL && (facts.timeout_ms == 0 || (!own_host && !facts.address_known)))
         return;
     facts = complete_facts(facts, present == NULL || is_new_or_exported(data) ? "" : present);
-    bool quick = facts.timeout_ms <= CLIENT_TIMEOUT_MIN_MS;
-    direct_address &= text_is_address(facts.address);
-    auto_json json_t *uri = json_sprintf(
-        "postgresql://%s:%s@%s:%s/%s?connect_timeout=%d&tcp_user_timeout=%lld&keepalives_idle=%d"
-        "&keepalives_interval=1%s%s",
-        login->user, login->password, host, login->port, login->database, quick ? 2 : 3,
-        (long long)facts.timeout_ms, quick ? 1 : 2, direct_address ? "&hostaddr=" : "",
-        direct_address ? facts.address : "");
-    if (!text_equal(json_string_value(uri), present))
-        json_object_set(updates, LIBPQ_KEY, uri);
+    const char *binding = facts.binds_channel && !own_host ? BINDING : "";
+    auto_text struct text options = text_newf(LIMIT_PATH, "%s", binding);
+    if (!own_host && text_is_address(facts.address))
+        text_addf(&options, ADDRESS "%s", facts.address);
+    update_libpq_uri(
+        updates, data,
+        &(struct libpq_route){ LIBPQ_KEY, host, facts.timeout_ms, 0, text_str(&options) }, login);
+    const char *reads = json_string_or_empty(data, "read-libpq-uri");
+    if (facts.reads == LOGIN_READS_UNKNOWN && reads[0] == '\0')
+        return;
+    struct login_defaults known = *defaults;
+    if (facts.reads == LOGIN_READS_UNKNOWN && strchr(reads, ',') == NULL)
+        known.facts.reads = LOGIN_READS_SERVICE;
+    auto_text struct text hosts = read_hosts(host, login->port, &known);
+    text_clear(&options);
+    text_addf(&options, "%s%s", READ_OPTIONS, binding);
+    update_libpq_uri(updates, data,
+                     &(struct libpq_route){ "read-libpq-uri", text_str(&hosts), facts.timeout_ms, 0,
+                                            text_str(&options) },
+                     login);
+}
+
+void login_secret_report_move(struct warnings *warnings, const char *name, const json_t *data,
+                              const json_t *updates)
+{
+    const char *former = strstr(json_string_or_empty(data, LIBPQ_KEY), ADDRESS);
+    const char *next = json_string_at(updates, LIBPQ_KEY);
+    if (former != NULL && next != NULL && !text_equal(former, strstr(next, ADDRESS)))
+        warnings_report(
+            warnings, "ServiceAddressChanged",
+            "Secret %s: the primary's Service no longer has the address %s. Restart the "
+            "applications that use " LIBPQ_KEY ", and update any hostAliases",
+            name, former + strlen(ADDRESS));
 }
 
 static size_t count_keys(const json_t *data, const char *const *keys)
@@ -238,12 +291,17 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
         return updates;
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
     update_uris(updates, data, &direct, host, &login);
-    update_libpq_uri(updates, data, host, &login, defaults);
+    update_members_libpq_uris(updates, data, host, &login, defaults);
     update_read_uris(updates, data, host, &login, defaults);
     if (!defaults->pooler)
         return updates;
     host = value_or_default(updates, data, "pooler-host",
                             json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
     update_uris(updates, data, &pooled, host, &login);
+    int64_t timeout_ms = (int64_t)(defaults->pooler_hold_s + POOLER_MARGIN_S) * 1000;
+    update_libpq_uri(
+        updates, data,
+        &(struct libpq_route){ "pooler-libpq-uri", host, timeout_ms, POOLER_CONNECT_S, "" },
+        &login);
     return updates;
 }

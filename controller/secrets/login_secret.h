@@ -1,7 +1,8 @@
 #pragma once
 /* The content of a Secret with which an application logs in: host, port, user, password, dbname,
- * uri, libpq-uri, jdbc-uri, read-uri, read-jdbc-uri and ca.crt. */
+ * ca.crt, and uri, libpq-uri and jdbc-uri, which also exist with the prefixes read- and pooler-. */
 #include "controller/core/view.h"
+#include "controller/status/warnings.h"
 #include "json/json.h"
 
 #define LOGIN_READS_HOST "%s-reads.%s.svc" /* the release and its namespace */
@@ -17,6 +18,7 @@ struct login_facts {
         LOGIN_READS_SERVICE,   /* <release>-reads */
         LOGIN_READS_TWO_HOSTS, /* <release>-replicas, and then <release>-primary */
     } reads;
+    bool binds_channel; /* see core/channel_binding.h; known with timeout_ms */
 };
 
 struct login_defaults {
@@ -25,8 +27,9 @@ struct login_defaults {
     const char *user, *dbname;
     const char *password; /* replaces the Secret's; NULL: keep it, or generate one */
     const char *ca;       /* replaces the Secret's; NULL: keep what is there */
-    bool pooler;          /* adds pooler-host, pooler-uri and pooler-jdbc-uri */
+    bool pooler;          /* adds pooler-host and its URIs */
     struct login_facts facts;
+    int pooler_hold_s; /* how long the pooler may hold a client */
 };
 
 /* Generates a password of 32 random letters and digits. Returns a new reference. */
@@ -36,5 +39,8 @@ json_t *login_secret_generate_password(void);
 bool login_secret_is_recognized(const json_t *data, const char *release, const char *user);
 /* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty.
  * Existing values stay, except that the password in the URIs follows the key `password`,
- * ca.crt follows the servers', and libpq-uri follows the other keys and the facts. */
+ * ca.crt follows the servers', and the libpq URIs follow the other keys and the facts. */
 json_t *login_secret_updates(const json_t *data, const struct login_defaults *defaults);
+/* Warns if `updates` change the Service's address, which running applications still have. */
+void login_secret_report_move(struct warnings *warnings, const char *name, const json_t *data,
+                              const json_t *updates);

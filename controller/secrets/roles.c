@@ -131,6 +131,7 @@ static json_t *password_secret_updates(void *arg, const json_t *data)
                                              .ns = roles->spec.ns,
                                              .port = roles->spec.options->postgres_port,
                                              .pooler = roles->spec.options->pooler,
+                                             .pooler_hold_s = roles->spec.options->pooler_hold_s,
                                              .ca = roles->ca,
                                              .facts = *roles->spec.logins,
                                              .user = json_string_at(reference, "user"),
@@ -138,6 +139,8 @@ static json_t *password_secret_updates(void *arg, const json_t *data)
     if (defaults.user == NULL || defaults.dbname == NULL)
         return NULL;
     auto_json json_t *updates = login_secret_updates(data, &defaults);
+    login_secret_report_move(roles->spec.warnings, json_string_at(reference, "name"), data,
+                             updates);
     if (json_object_size(updates) > 0)
         log_info("roles: writing the Secret %s", json_string_at(reference, "name"));
     return json_incref(updates);

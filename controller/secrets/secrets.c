@@ -150,15 +150,20 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     auto_free char *password =
         credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
     const char *ca = json_string_at(secrets->data[KIND_SERVER], "ca.crt");
-    return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
-                                                                .ca = ca,
-                                                                .facts = *secrets->spec.logins,
-                                                                .ns = secrets->spec.ns,
-                                                                .port = options->postgres_port,
-                                                                .pooler = options->pooler,
-                                                                .user = options->app_user,
-                                                                .dbname = options->app_database,
-                                                                .password = password });
+    json_t *updates = login_secret_updates(
+        data, &(struct login_defaults){ .release = options->release,
+                                        .ca = ca,
+                                        .facts = *secrets->spec.logins,
+                                        .ns = secrets->spec.ns,
+                                        .port = options->postgres_port,
+                                        .pooler = options->pooler,
+                                        .pooler_hold_s = options->pooler_hold_s,
+                                        .user = options->app_user,
+                                        .dbname = options->app_database,
+                                        .password = password });
+    auto_text struct text name = text_newf(LIMIT_KUBE_NAME, "%s-app", options->release);
+    login_secret_report_move(secrets->spec.warnings, text_str(&name), data, updates);
+    return updates;
 }
 
 /* A deleted Secret gets its password back, because poolers and members would see a new one at

@@ -103,6 +103,7 @@ spec:
             {{- end }}
             {{- if include "pgvigil.pooler" . }}
             - {name: PGVIGIL_POOLER, value: "true"}
+            - {name: PGVIGIL_POOLER_HOLD_TIMEOUT, value: {{ .Values.pooler.holdTimeout | default 30 | int | quote }}}
             {{- end }}
             - {name: PGVIGIL_WATCH_NODES, value: {{ .Values.controller.watchNodes | quote }}}
             {{- if .Values.controller.acceptSlotLoss }}

@@ -26,7 +26,9 @@ kind: Service
 metadata:
   name: {{ include "pgvigil.fullname" . }}-primary
   labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" (default dict .Values.service.labels)) | nindent 4 }}
-  {{- with .Values.service.annotations }}
+  {{- /* Applications have its address in libpq-uri. A load balancer costs money, and a kept slice would go stale. */}}
+  {{- $kept := ternary (dict "helm.sh/resource-policy" "keep") dict (and (eq .Values.service.type "ClusterIP") (eq .Values.routing "label")) }}
+  {{- with merge (deepCopy (.Values.service.annotations | default dict)) $kept }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
 spec:

@@ -137,17 +137,20 @@ def drain(context):
 
 @case("uninstall", short=True)
 def uninstall(context):
-    """Uninstalled under load and installed again on the same volumes: it comes back with every acknowledged row."""
+    """Uninstalled under load and installed again on the same volumes: it comes back with every acknowledged row.
+
+    The writer knows only the Service's address, and goes on by itself."""
     release, _ = context.up()
     writer = context.load()
     writer.wait_writes(30, after=writer.now())
     claims = {c["metadata"]["name"] for c in release.get("pvc")["items"]}
     release.uninstall()
     wait_for("the pods to be gone", lambda: not release.pods(), 120)
-    writer.stop()
     assert claims == {c["metadata"]["name"] for c in release.get("pvc")["items"]}, "the volumes did not stay"
     release.install(**release.values)
     primary = release.wait_healthy(180)
+    writer.wait_writes(60, after=writer.now())
+    writer.stop()
     lost = writer.missing(primary)
     assert not lost, f"{len(lost)} acknowledged rows are missing on {primary}: {lost[:5]}"
     context.end_load()

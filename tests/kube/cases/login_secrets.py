@@ -8,6 +8,7 @@ from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
 from kubelab.credentials import user_of
 from kubelab.manual import Shell
+from kubelab.rollouts import wait_event
 from kubelab.tls import wait_rollout
 from lab import released
 
@@ -48,15 +49,19 @@ def libpq_uri(context):
     """It follows the settings and a reinstallation. An export has no address, and 1.1.0 gets keys that it serves."""
     release, _ = context.up()
     context.installed = None
-    wait_uris(release, "libpq-uri", f"=5500&keepalives_idle=2&keepalives_interval=1&hostaddr={address(release)}")
+    wait_uris(release, "libpq-uri", f"=5500&keepalives_idle=2&keepalives_interval=1&channel_binding=require"
+                                    f"&hostaddr={address(release)}")
+    wait_uris(release, "read-libpq-uri", "@db-reads.")
     wait_uris(release, "read-uri", "@db-reads.")
     release.upgrade(ttl="quick")
     wait_uris(release, "libpq-uri", "tcp_user_timeout=2500")
 
     context.end_watch()
     release.uninstall()
+    release.kubectl("delete", "service", "db-primary")
     release.install(**release.values | {"ttl": "default"})
     wait_uris(release, "libpq-uri", f"hostaddr={address(release)}")
+    wait_event(release, "ServiceAddressChanged", "Secret db-app")
 
     release.wait_healthy()
     with tempfile.TemporaryDirectory() as folder:

@@ -16,7 +16,7 @@ def earlier_keys(release, name):
     data = release.get("secret", name)["data"]
     changed = ("tls.crt", "tls.key") if name.endswith("-server") else ()
     if "uri" in data:
-        changed = (*READ_KEYS, "libpq-uri", "ca.crt")
+        changed = (*READ_KEYS, "libpq-uri", "read-libpq-uri", "pooler-libpq-uri", "ca.crt")
     return {key: value for key, value in data.items() if key not in changed}
 
 

@@ -68,13 +68,18 @@ START_TEST(an_existing_secret_gets_the_pooler_uris)
     struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "old" };
     auto_json json_t *data = login_secret_updates(NULL, &defaults);
     defaults.pooler = true;
+    defaults.pooler_hold_s = 30;
+    defaults.facts.binds_channel = true;
     auto_json json_t *news = login_secret_updates(data, &defaults);
-    ck_assert_uint_eq(json_object_size(news), 3);
+    ck_assert_uint_eq(json_object_size(news), 4);
     json_object_update(data, news);
     defaults.password = "new";
     auto_json json_t *rotated = login_secret_updates(data, &defaults);
     ck_assert_str_eq(json_string_value(json_object_get(rotated, "pooler-uri")),
                      "postgresql://app:new@db-pooler.ns.svc:5432/app");
+    ck_assert_str_eq(json_string_or_empty(rotated, "pooler-libpq-uri"),
+                     "postgresql://app:new@db-pooler.ns.svc:5432/app?connect_timeout=7"
+                     "&tcp_user_timeout=35000&keepalives_idle=2&keepalives_interval=1");
 }
 END_TEST
 
@@ -110,7 +115,7 @@ START_TEST(new_keys_wait_for_their_facts)
                                "postgresql://app:p@db-reads.ns.svc:5432/app?"));
     ck_assert_ptr_nonnull(strstr(json_string_at(data, "read-jdbc-uri"), "read_only%3Don"));
     defaults.facts = known;
-    ck_assert_uint_eq(update(data, &defaults), 1);
+    ck_assert_uint_eq(update(data, &defaults), 2);
     ck_assert_str_eq(json_string_at(data, "libpq-uri"), PRIMARY TIMEOUTS "&hostaddr=10.0.0.1");
 }
 END_TEST
@@ -120,7 +125,7 @@ START_TEST(libpq_uri_follows_the_facts_and_stays_while_they_are_unknown)
     struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "p", .facts = known };
     auto_json json_t *data = login_secret_updates(NULL, &defaults);
     defaults.facts = (struct login_facts){ true, "fd00::1", 2500, LOGIN_READS_TWO_HOSTS };
-    ck_assert_uint_eq(update(data, &defaults), 1);
+    ck_assert_uint_eq(update(data, &defaults), 2);
     ck_assert_str_eq(
         json_string_at(data, "libpq-uri"), PRIMARY
         "?connect_timeout=2&tcp_user_timeout=2500&keepalives_idle=1&keepalives_interval=1&hostaddr=fd00::1");
@@ -130,8 +135,45 @@ START_TEST(libpq_uri_follows_the_facts_and_stays_while_they_are_unknown)
     defaults.facts.address[0] = '\0';
     defaults.password = NULL;
     json_object_set_new(data, "password", json_string("in\nvalid"));
-    ck_assert_uint_eq(update(data, &defaults), 1);
+    ck_assert_uint_eq(update(data, &defaults), 2);
     ck_assert_str_eq(json_string_at(data, "libpq-uri"), PRIMARY TIMEOUTS);
+}
+END_TEST
+
+START_TEST(only_the_members_services_get_channel_binding)
+{
+    struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "p", .facts = known };
+    defaults.facts.binds_channel = true;
+    auto_json json_t *data = login_secret_updates(NULL, &defaults);
+    ck_assert_str_eq(json_string_at(data, "libpq-uri"),
+                     PRIMARY TIMEOUTS "&channel_binding=require&hostaddr=10.0.0.1");
+    ck_assert_str_eq(json_string_or_empty(data, "read-libpq-uri"),
+                     "postgresql://app:p@db-reads.ns.svc:5432/app" TIMEOUTS
+                     "&options=-c%20default_transaction_read_only%3Don&channel_binding=require");
+    struct login_defaults starting = defaults;
+    starting.facts = (struct login_facts){ 0 };
+    ck_assert_uint_eq(update(data, &starting), 0);
+    json_object_set_new(data, "host", json_string("proxy.example.org"));
+    (void)update(data, &defaults);
+    auto_text struct text all = json_to_text(data, LIMIT_FILE);
+    ck_assert_ptr_null(strstr(text_str(&all), "channel_binding"));
+}
+END_TEST
+
+START_TEST(only_another_address_is_reported)
+{
+    struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "p", .facts = known };
+    static struct warnings warnings = { .topic = "secrets" };
+    auto_json json_t *data = login_secret_updates(NULL, &defaults);
+    login_secret_report_move(&warnings, "db-app", NULL, data);
+    defaults.password = "another";
+    auto_json json_t *rotated = login_secret_updates(data, &defaults);
+    login_secret_report_move(&warnings, "db-app", data, rotated);
+    ck_assert_str_eq(warnings.reported[0].text, "");
+    defaults.facts.address[0] = '2';
+    auto_json json_t *moved = login_secret_updates(data, &defaults);
+    login_secret_report_move(&warnings, "db-app", data, moved);
+    ck_assert_ptr_nonnull(strstr(warnings.reported[0].text, "Secret db-app"));
 }
 END_TEST
 
@@ -163,6 +205,8 @@ int main(void)
     tcase_add_test(tcase, new_keys_wait_for_their_facts);
     tcase_add_test(tcase, libpq_uri_follows_the_facts_and_stays_while_they_are_unknown);
     tcase_add_test(tcase, an_export_never_leads_to_the_original);
+    tcase_add_test(tcase, only_the_members_services_get_channel_binding);
+    tcase_add_test(tcase, only_another_address_is_reported);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
