@@ -59,6 +59,7 @@ nav:
   - Configure:
       - configure/settings.md
       - configure/drivers.md
+      - configure/proxy.md
       - configure/reads.md
       - configure/roles.md
       - configure/passwords.md

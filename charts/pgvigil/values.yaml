@@ -531,7 +531,7 @@ podSecurityContext: {runAsUser: 999, runAsGroup: 999, fsGroup: 999}
 networkPolicy:
   # Create NetworkPolicies.
   enabled: true
-  # Peers that may connect to PostgreSQL. Empty: any.
+  # Peers that may connect to PostgreSQL, and to port 8008 for health checks. Empty: any may connect to PostgreSQL.
   clients: null
   # Peers outside the release that may connect to port 8008 (metrics and status). Empty: any.
   monitoring: []

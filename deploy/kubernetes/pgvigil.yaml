@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "edb6969432216d8d"
+    pgvigil/revision: "9c035e4b09d6d81d"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -474,6 +474,94 @@ data:
   singleInstance: "false"
 
 ---
+# Source: pgvigil/templates/proxy.yaml
+# For an HAProxy container in an application's pod (docs/configure/proxy.md). The release itself runs none.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: db-proxy
+  labels: 
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/instance: db
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/version: "1.3.0"
+    helm.sh/chart: pgvigil-1.3.0
+data:
+  haproxy.cfg: |
+    global
+      maxconn 1000
+      nbthread 1
+
+    # A member keeps its last address while DNS fails.
+    resolvers dns
+      parse-resolv-conf
+      timeout resolve 2s
+      hold nx 20d
+      hold other 20d
+      hold refused 20d
+      hold timeout 20d
+      hold obsolete 20d
+
+    defaults
+      mode tcp
+      retries 0
+      timeout connect 2s
+      timeout check 3s
+      timeout client 24d
+      timeout server 24d
+      default-server resolvers dns init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip rise 1
+
+    # Chooses the server for new connections.
+    backend leader
+      option httpchk GET /primary
+      http-check expect status 200
+      server db-0 db-0.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-0.db.default.svc.cluster.local
+      server db-1 db-1.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-1.db.default.svc.cluster.local
+      server db-2 db-2.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-2.db.default.svc.cluster.local
+      server db-3 db-3.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-3.db.default.svc.cluster.local
+      server db-4 db-4.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-4.db.default.svc.cluster.local
+      server db-5 db-5.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-5.db.default.svc.cluster.local
+      server db-6 db-6.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-6.db.default.svc.cluster.local
+      server db-7 db-7.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-7.db.default.svc.cluster.local
+      server db-8 db-8.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-8.db.default.svc.cluster.local
+
+    # Finds a member that has been silent for 5 s. A failed check takes 0.7 s.
+    backend alive
+      timeout connect 200ms
+      server db-0 db-0.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-1 db-1.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-2 db-2.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-3 db-3.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-4 db-4.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-5 db-5.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-6 db-6.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-7 db-7.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      server db-8 db-8.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+
+    # Only that silence closes sessions.
+    listen primary
+      bind 127.0.0.1:5432
+      tcp-request connection reject unless { nbsrv(leader) eq 1 }
+      use-server db-0 if { srv_is_up(leader/db-0) }
+      server db-0 db-0.db.default.svc.cluster.local:5432 weight 0 track alive/db-0 on-marked-down shutdown-sessions
+      use-server db-1 if { srv_is_up(leader/db-1) }
+      server db-1 db-1.db.default.svc.cluster.local:5432 weight 0 track alive/db-1 on-marked-down shutdown-sessions
+      use-server db-2 if { srv_is_up(leader/db-2) }
+      server db-2 db-2.db.default.svc.cluster.local:5432 weight 0 track alive/db-2 on-marked-down shutdown-sessions
+      use-server db-3 if { srv_is_up(leader/db-3) }
+      server db-3 db-3.db.default.svc.cluster.local:5432 weight 0 track alive/db-3 on-marked-down shutdown-sessions
+      use-server db-4 if { srv_is_up(leader/db-4) }
+      server db-4 db-4.db.default.svc.cluster.local:5432 weight 0 track alive/db-4 on-marked-down shutdown-sessions
+      use-server db-5 if { srv_is_up(leader/db-5) }
+      server db-5 db-5.db.default.svc.cluster.local:5432 weight 0 track alive/db-5 on-marked-down shutdown-sessions
+      use-server db-6 if { srv_is_up(leader/db-6) }
+      server db-6 db-6.db.default.svc.cluster.local:5432 weight 0 track alive/db-6 on-marked-down shutdown-sessions
+      use-server db-7 if { srv_is_up(leader/db-7) }
+      server db-7 db-7.db.default.svc.cluster.local:5432 weight 0 track alive/db-7 on-marked-down shutdown-sessions
+      use-server db-8 if { srv_is_up(leader/db-8) }
+      server db-8 db-8.db.default.svc.cluster.local:5432 weight 0 track alive/db-8 on-marked-down shutdown-sessions
+
+---
 # Source: pgvigil/templates/roles.yaml
 # The controller adds the passwords and writes the result to the Secret of the same name.
 apiVersion: v1
@@ -487,7 +575,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"edb6969432216d8d\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"9c035e4b09d6d81d\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -629,6 +717,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/version: 1.3.0
     helm.sh/chart: pgvigil-1.3.0
+  annotations: 
+    helm.sh/resource-policy: keep
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -877,7 +967,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout edb6969432216d8d --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 9c035e4b09d6d81d --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
@@ -939,7 +1029,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "edb6969432216d8d"
+    pgvigil/revision: "9c035e4b09d6d81d"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1071,7 +1161,7 @@ spec:
             failureThreshold: 6
             terminationGracePeriodSeconds: 5
           readinessProbe:
-            httpGet: {path: /readiness, port: rest, scheme: HTTP}
+            httpGet: {path: "/readiness?mode=sustained", port: rest, scheme: HTTP}
             periodSeconds: 1
             timeoutSeconds: 1
             failureThreshold: 2
@@ -1126,7 +1216,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "edb6969432216d8d"
+    pgvigil/revision: "9c035e4b09d6d81d"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1263,7 +1353,7 @@ spec:
             failureThreshold: 6
             terminationGracePeriodSeconds: 5
           readinessProbe:
-            httpGet: {path: /readiness, port: rest, scheme: HTTP}
+            httpGet: {path: "/readiness?mode=sustained", port: rest, scheme: HTTP}
             periodSeconds: 1
             timeoutSeconds: 1
             failureThreshold: 2

@@ -27,7 +27,7 @@ ENTRYPOINT ["/pause", "-P"]
 
 FROM kube-base AS kube-client
 RUN apt-get update \
-    && apt-get install -y python3 python3-psycopg2 postgresql-client-17 ca-certificates \
+    && apt-get install -y python3 python3-psycopg2 postgresql-client-17 ca-certificates haproxy \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 USER 65532:65532
 CMD ["sleep", "infinity"]

@@ -65,6 +65,12 @@ spec:
       {{- with .Values.networkPolicy.clients }}
       from: {{ toYaml (concat . (($.Values.standbyCluster).peers | default list)) | nindent 8 }}
       {{- end }}
+    {{- if and .Values.networkPolicy.monitoring .Values.networkPolicy.clients }}
+    # The health checks of a proxy in a client's pod.
+    - ports:
+        - {port: 8008}
+      from: {{ toYaml .Values.networkPolicy.clients | nindent 8 }}
+    {{- end }}
     {{- include "pgvigil.monitoringRule" . | nindent 4 }}
     {{- if .Values.monitoring.postgres }}
     - ports:

@@ -1,4 +1,5 @@
 """Clients behind the real HAProxy with deploy/haproxy/haproxy.cfg."""
+import contextlib
 import os
 import re
 import signal
@@ -10,6 +11,7 @@ import psycopg2
 from lab.cluster import PASSWORDS, wait_for
 from lab.writer import Writer
 from scenarios import evidence
+from scenarios.members import freeze_supervisor_and_kill, thaw_supervisor
 
 from . import case, now, within
 
@@ -21,15 +23,15 @@ class Proxy:
     name = "haproxy"
     pg_port = 5432
 
-    def __init__(self, cluster, lane):
+    def __init__(self, cluster, ip):
         self.cluster = cluster
-        self.ip = f"127.77.{lane}.1"
+        self.ip = ip
         self.data = [self]
         with open(TEMPLATE) as f:
             text = f.read()
         text = text.replace("bind *:5000", f"bind {self.ip}:5432").replace("bind *:5001", f"bind {self.ip}:5433")
         for node in cluster.data:
-            text = re.sub(rf"(server {node.name}) \S+:5432", rf"\1 {node.ip}:5432", text)
+            text = re.sub(rf"(server {node.name}) [\d.]+:", rf"\1 {node.ip}:", text)
         with tempfile.NamedTemporaryFile("w", suffix=".cfg", delete=False) as f:
             f.write(text)
         self.file = f.name
@@ -50,10 +52,20 @@ class Proxy:
     def leader(self):
         return self.cluster.leader()
 
+    def connect(self, port):
+        return psycopg2.connect(host=self.ip, port=port, user="postgres", password=PASSWORDS["postgres"],
+                                dbname="postgres", connect_timeout=2)
+
+    def admits(self, port):
+        try:
+            self.connect(port).close()
+        except psycopg2.OperationalError:
+            return False
+        return True
+
     def reads(self):
         """Whether the second port leads to a standby."""
-        connection = psycopg2.connect(host=self.ip, port=5433, user="postgres", password=PASSWORDS["postgres"],
-                                      dbname="postgres", connect_timeout=2)
+        connection = self.connect(5433)
         try:
             with connection.cursor() as cursor:
                 cursor.execute("select pg_is_in_recovery()")
@@ -64,14 +76,23 @@ class Proxy:
 
 @case("haproxy", short=True)
 def haproxy(context):
-    """Writes through HAProxy during a switchover and after the primary's postmaster is killed."""
+    """Writes through HAProxy during a restart of the sidecar, a switchover and a crash of the primary."""
     cluster = context.up()
-    proxy = Proxy(cluster, context.lane)
+    proxy = Proxy(cluster, f"127.77.{context.lane}.1")
     context.more.append(proxy.close)
     writer = context.writer = Writer(proxy, lanes=3).start()
     writer.wait_writes(30)
     wait_for("the second port leads to a standby", proxy.reads, 10)
     old = cluster.leader()
+    with contextlib.closing(proxy.connect(5432)) as writing, contextlib.closing(proxy.connect(5433)) as reading:
+        for node in cluster.data:
+            freeze_supervisor_and_kill(node)
+            wait_for("HAProxy to refuse new connections", lambda n=node: not proxy.admits(5432 if n is old else 5433), 10)
+            thaw_supervisor(node)
+            wait_for("HAProxy to admit them again", lambda: proxy.admits(5432) and proxy.admits(5433), 20)
+        for connection in (writing, reading):
+            connection.cursor().execute("select")
+    assert cluster.wait_healthy() is old
     candidate = next(n for n in cluster.data if n is not old)
     began = now()
     status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": candidate.name}, timeout=30)

@@ -1,11 +1,13 @@
 """Writes through a Service and notes every commit that was acknowledged, until /tmp/stop is there.
 
-    writer.py HOST LANES [plain]
+    writer.py HOST LANES [plain|pool]
 
-plain: without timeouts or TCP settings.
+plain: without timeouts or TCP settings. pool: it also takes any server, and keeps a connection on which a statement is
+refused, as an application's pool does with the Secret's `uri`.
 
 /tmp/acks gets one line each: A time lane number (acknowledged) · W time lane number (with a warning: not
-acknowledged by a standby) · C time lane address (connected to) · E time lane message. Times are the clock's. The
+acknowledged by a standby) · C time lane address (connected to) · O time lane number (refused by a
+standby) · E time lane message. Times are the clock's. The
 name is asked for once, as by a client that remembers: what is tried is the Service, not the cluster's DNS."""
 import os
 import socket
@@ -14,10 +16,12 @@ import threading
 import time
 
 import psycopg2
+import psycopg2.errors
 
 HOST, LANES = sys.argv[1], int(sys.argv[2])
 TIMEOUTS = {} if sys.argv[3:] else {"connect_timeout": 2, "tcp_user_timeout": 2000, "keepalives_idle": 1,
                                     "keepalives_interval": 1, "keepalives_count": 2}
+POOL = sys.argv[3:] == ["pool"]
 PAUSE, AGAIN = 0.01, 0.02  # seconds: between two commits, between two connections
 log = open("/tmp/acks", "a", buffering=1, encoding="utf-8")
 
@@ -37,8 +41,8 @@ def note(kind, lane, what):
 
 def connect():
     connection = psycopg2.connect(
-        host=HOST, hostaddr=ADDRESS, dbname=os.environ.get("PGDATABASE", "postgres"), target_session_attrs="read-write",
-        **TIMEOUTS)
+        host=HOST, hostaddr=ADDRESS, dbname=os.environ.get("PGDATABASE", "postgres"),
+        target_session_attrs="any" if POOL else "read-write", **TIMEOUTS)
     connection.autocommit = True
     return connection
 
@@ -54,7 +58,14 @@ def write(lane):
                 note("C", lane, cursor.fetchone()[0])
                 while not os.path.exists("/tmp/stop"):
                     number += 1
-                    cursor.execute("insert into load values (%s, %s)", (lane, number))
+                    try:
+                        cursor.execute("insert into load values (%s, %s)", (lane, number))
+                    except psycopg2.errors.ReadOnlySqlTransaction:
+                        if not POOL:
+                            raise
+                        note("O", lane, number)
+                        time.sleep(10 * PAUSE)
+                        continue
                     note("W" if connection.notices else "A", lane, number)
                     del connection.notices[:]
                     time.sleep(PAUSE)

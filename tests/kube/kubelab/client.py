@@ -17,7 +17,8 @@ class Client:
         self.release, self.node, self.programs, self.password = release, node, programs, password
         self.name = f"client-{int(time.time() * 10) % 1000000}"
 
-    def start(self):
+    def start(self, more=None):
+        """`more` has lists that are appended to those of the pod's spec."""
         release = self.release
         scripts = {}
         for name in sorted(n for n in os.listdir(SCRIPTS) if n.endswith(".py")):
@@ -32,6 +33,8 @@ class Client:
             "containers": [self._container(name, argv) for name, argv in self.programs.items()],
             "volumes": [{"name": "script", "configMap": {"name": "client"}}, {"name": "tmp", "emptyDir": {}},
                         {"name": "tls", "secret": {"secretName": f"{release.name}-client", "optional": True}}]}
+        for key, items in (more or {}).items():
+            spec[key] = spec.get(key, []) + items
         if self.node:
             spec["nodeName"] = self.node
         release.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": self.name}, "spec": spec})
@@ -68,14 +71,15 @@ class Writer(Client):
     """Writes through the primary's Service (client/writer.py); with `watch` it also notes when members take over
     (client/takeovers.py)."""
 
-    def __init__(self, release, node=None, lanes=2, watch=()):
-        programs = {"writer": ["writer.py", f"{release.name}-primary", lanes]}
+    def __init__(self, release, node=None, lanes=2, watch=(), pool=None):
+        """pool: the host for a writer that behaves like an application's pool."""
+        programs = {"writer": ["writer.py", pool, lanes, "pool"] if pool else ["writer.py", f"{release.name}-primary", lanes]}
         if watch:
             programs["takeovers"] = ["takeovers.py", release.name, *watch]
         super().__init__(release, node, programs)
 
-    def start(self):
-        super().start()
+    def start(self, more=None):
+        super().start(more)
         self.wait_writes(60)
         return self
 
