@@ -169,7 +169,7 @@ def routes(context):
     cluster, first, second = up(context)
     floating, config = f"{cluster.subnet}.77", HAPROXY.read_text()
     for node in cluster.data:
-        config = re.sub(rf"(server {node.name}) \S+:5432", rf"\1 {node.ip}:5432", config)
+        config = re.sub(rf"(server {node.name}) [\d.]+:", rf"\1 {node.ip}:", config)
         run_beside(context, node, "vip-manager", "--interface=eth0", f"--ip={floating}", "--netmask=24",
                    "--interval=200", "--dcs-type=etcd",
                    "--dcs-endpoints", ",".join(f"http://{v.ip}:2379" for v in cluster.voters),

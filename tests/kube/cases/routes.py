@@ -129,21 +129,21 @@ def proxy_of_the_manual(release):
     more = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)[0].replace("NAMESPACE", release.namespace))
     more["initContainers"][0].update(image=IMAGE, securityContext={"allowPrivilegeEscalation": False,
                                                                    "capabilities": {"drop": ["ALL"]}})
-    more["volumes"].append({"name": "ca", "secret": {"secretName": "db-app", "items": [{"key": "ca.crt", "path": "ca.crt"}]}})
     return more
 
 
 @case("proxy-in-the-pod", own=True)
 def proxy(context):
-    """A client without timeouts keeps its sessions while a sidecar restarts or DNS is away, and outlives a lost node."""
-    release, primary = context.up()
+    """A client without timeouts outlives a rollout and a lost node. A sidecar's restart and a DNS outage end no session."""
+    release, _ = context.up()
     context.installed = None
     host = f"db-primary.{release.namespace}.svc"
     writer = context.writer = Writer(release, release.free_node(), pool=host).start(proxy_of_the_manual(release))
     assert writer.exec("psql", "-Atc", "select 1", f"host={host} sslmode=verify-full sslrootcert=/tls/ca.crt") == "1"
     began = writer.now()
     with changing_service(release):
-        switch_over(release, primary)
+        release.upgrade(**{"podAnnotations.roll": "once"})
+        wait_rollout(release)
         wait_every_lane(writer, 2)
         primary = release.wait_healthy()
         switched = writer.gap(began)
@@ -172,4 +172,4 @@ def proxy(context):
             assert not writer.missing(survivor)
         finally:
             docker("start", context.machine.container(node))
-    return within(f"write gaps: switchover {switched[1] - switched[0]:.1f} s, lost node", lost[1] - lost[0], 7.5)
+    return within(f"write gaps: rollout {switched[1] - switched[0]:.1f} s, lost node", lost[1] - lost[0], 7.5)
