@@ -16,7 +16,8 @@ void controller_logins_set_service(struct controller *controller, const json_t *
     const char *address = json_text_at_path(service, "spec.clusterIP");
     if (!text_is_address(address))
         address = "";
-    if (service == NULL || (facts->address_known && text_equal(facts->address, address)))
+    /* A deleted Service frees its address for a stranger. One that was never seen may be yet to come. */
+    if (facts->address_known ? text_equal(facts->address, address) : service == NULL)
         return;
     facts->address_known = true;
     (void)text_copy(facts->address, sizeof(facts->address), address);

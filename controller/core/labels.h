@@ -11,7 +11,7 @@
  * because a Service without endpoints can leave a connection unanswered.
  *
  * The patch that removes the primary label marks the pod as demoted, so that any controller can later
- * have it end the sessions that reached it as a standby. It gets no readers until then. */
+ * have it end the sessions that reached it as a standby. It gets no label for reads until then. */
 #include "controller/core/view.h"
 
 struct label_names {

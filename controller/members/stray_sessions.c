@@ -11,6 +11,7 @@ enum {
     PROXY_MS = 3000, /* for kube-proxy to follow the label on every node */
     REQUEST_MS = 4000,
     RETRY_MS = 1000,
+    ROTATION_MS = 180000, /* for a kubelet to deliver a changed Secret */
 };
 
 struct stray_sessions {
@@ -29,13 +30,16 @@ static void note_ended(struct stray_sessions *strays, const char *uid)
             strays->spec.pods->pod[i].strays_ended = true;
 }
 
-/* A repetition cannot overcome a refusal, and a member of release 1.2.0 lacks the route. */
+/* A member of release 1.2.0 lacks the route. A refused password may be in rotation, but one that stays
+ * wrong must not keep readers from that member. */
 static void on_response(void *arg, const struct http_result *result)
 {
     struct stray_sessions *strays = arg;
     struct err err;
     enum err_code code = rest_response_to_err_code(result, &err);
-    bool final = code == ERR_OK || (result->code == ERR_OK && result->status != 503);
+    bool stays_refused = code == ERR_REFUSED &&
+                         mono_diff(loop_now(strays->spec.loop), strays->moved_at) > ROTATION_MS;
+    bool final = code == ERR_OK || (result->code == ERR_OK && result->status == 501) || stays_refused;
     if (code != ERR_OK)
         log_warn("label: could not end the sessions on a former primary: %s; %s", err.text,
                  final ? "restart the applications that get \"read-only transaction\""

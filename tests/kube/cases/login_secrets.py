@@ -56,12 +56,13 @@ def libpq_uri(context):
     release.upgrade(ttl="quick")
     wait_uris(release, "libpq-uri", "tcp_user_timeout=2500")
 
+    release.kubectl("delete", "service", "db-primary")
+    wait_event(release, "ServiceAddressChanged", "Secret db-app")
+    wait_for("a URI without the address", lambda: "hostaddr" not in release.secret("db-app", "libpq-uri"), 60, 1)
     context.end_watch()
     release.uninstall()
-    release.kubectl("delete", "service", "db-primary")
     release.install(**release.values | {"ttl": "default"})
     wait_uris(release, "libpq-uri", f"hostaddr={address(release)}")
-    wait_event(release, "ServiceAddressChanged", "Secret db-app")
 
     release.wait_healthy()
     with tempfile.TemporaryDirectory() as folder:
