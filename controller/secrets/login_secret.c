@@ -230,7 +230,7 @@ void login_secret_report_move(struct warnings *warnings, const char *name, const
     if (former != NULL && next != NULL && !text_equal(former, strstr(next, ADDRESS)))
         warnings_report(
             warnings, "ServiceAddressChanged",
-            "Secret %s: the primary's Service no longer has the address %s. Restart the "
+            "Secret %s: the primary's Service no longer has the address %s. Recreate it if it is gone, restart the "
             "applications that use " LIBPQ_KEY ", and update any hostAliases",
             name, former + strlen(ADDRESS));
 }

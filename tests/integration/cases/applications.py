@@ -43,7 +43,7 @@ def set_up(context, authority):
     pooler.start()
     pooler.wait_ready()
     proxy.exec("sh", "-c", "cat >/tmp/haproxy.cfg && haproxy -D -f /tmp/haproxy.cfg",
-               stdin=HAPROXY.read_text().replace("10.0.0", cluster.subnet))
+               stdin=HAPROXY.read_text().replace("10.0.0", cluster.subnet), user="root")
     uris = [f"postgresql://app:trial@{address}/app?{TLS}" for address in (f"{proxy.ip}:5000", f"{pooler.ip}:6432")]
     wait_for("HAProxy to drop the standby", lambda: all(
         proxy.exec("psql", uris[0].partition("?")[0], "-Atc", "show in_hot_standby") == "off" for _ in range(2)), 30)
