@@ -44,7 +44,7 @@ static void write_metrics(const struct controller *controller, struct text *to)
                "1 if the pods are listed and watched.",
                kube_watch_is_current(controller->pods_watch));
     add_metric(to, "pgvigil_controller_store_current", "gauge",
-               "1 if the controller has heard from etcd within the last second.",
+               "1 if the controller has heard from etcd within the last 2 s.",
                controller->dcs_known);
     add_metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
                count_pods_with_label(controller, names->primary));

@@ -13,6 +13,8 @@ struct election_times election_times(int64_t ttl_ms)
         .duration_ms = duration_ms,
         .deadline_ms = duration_ms * 3 / 4,
         .retry_ms = duration_ms / 4,
+        /* At least a second before the deadline. */
+        .renew_ms = duration_ms >= 4 * SECOND_MS ? duration_ms / 2 : duration_ms / 4,
     };
 }
 

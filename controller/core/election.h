@@ -1,7 +1,7 @@
 #pragma once
 /* Leader election between the two controllers, using a coordination.k8s.io Lease. No I/O.
  *
- * Once per retry interval, the holder renews the Lease and the other controller reads it. The other
+ * The holder renews the Lease regularly, and the other controller reads it once per retry interval. It
  * takes over when the Lease has been unchanged for its duration, measured on the local clock,
  * because another node's clock is not trusted. The holder writes only until `deadline_ms` after it
  * sent its last successful renewal, which is before the other may take over. */
@@ -11,6 +11,7 @@ struct election_times {
     int64_t duration_ms; /* a whole number of seconds, as the Lease requires */
     int64_t deadline_ms;
     int64_t retry_ms;
+    int64_t renew_ms; /* after a renewal that has succeeded */
 };
 /* Derives the Lease's duration, renewal deadline and retry interval from the cluster's ttl. They
  * are 4, 3 and 1 s for a ttl of 10 s, and at least 2, 1.5 and 0.5 s. */

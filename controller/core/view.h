@@ -84,7 +84,7 @@ struct pods {
 };
 
 struct cluster_view {
-    bool known;                   /* etcd has a quorum and has responded within the last second */
+    bool known;                   /* etcd has a quorum and has responded within the last 2 s */
     char leader[LIMIT_NAME];      /* holder of the leader key, or "" */
     char last_leader[LIMIT_NAME]; /* from the holder record, which outlasts the leader key */
     struct sync_state sync;

@@ -19,9 +19,10 @@
 
 enum {
     FEEDS = 2,
-    CHECK_MS = 400, /* together with ANSWER_MS, detects a lost watch within a second */
+    CHECK_MS =
+        1400, /* each check costs etcd a round of raft; the other feed covers for a lost one */
     ANSWER_MS = 500,
-    CURRENT_MS = 1000,
+    CURRENT_MS = 2000,
     WRITE_MS = 5000,
     TTL_DEFAULT_S = 30,
 };

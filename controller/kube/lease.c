@@ -166,8 +166,10 @@ static void on_lease_written(void *arg, const struct http_result *result)
         return;
     }
     cache_lease(lease, record);
-    if (lease->writing_self && !lease->resigned)
-        extend_lease_ownership(lease);
+    if (!lease->writing_self || lease->resigned)
+        return;
+    source_arm_at(lease->timer, mono_add(lease->sent, lease->times.renew_ms));
+    extend_lease_ownership(lease);
 }
 
 static void write_lease(struct kube_lease *lease, const char *holder)

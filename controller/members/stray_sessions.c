@@ -39,7 +39,8 @@ static void on_response(void *arg, const struct http_result *result)
     enum err_code code = rest_response_to_err_code(result, &err);
     bool stays_refused = code == ERR_REFUSED &&
                          mono_diff(loop_now(strays->spec.loop), strays->moved_at) > ROTATION_MS;
-    bool final = code == ERR_OK || (result->code == ERR_OK && result->status == 501) || stays_refused;
+    bool final =
+        code == ERR_OK || (result->code == ERR_OK && result->status == 501) || stays_refused;
     if (code != ERR_OK)
         log_warn("label: could not end the sessions on a former primary: %s; %s", err.text,
                  final ? "restart the applications that get \"read-only transaction\""

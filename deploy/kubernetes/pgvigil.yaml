@@ -500,7 +500,6 @@ data:
       hold other 20d
       hold refused 20d
       hold timeout 20d
-      hold obsolete 20d
 
     defaults
       mode tcp
@@ -511,9 +510,10 @@ data:
       timeout server 24d
       default-server resolvers dns init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip rise 1
 
-    # Chooses the server for new connections.
+    # Chooses the server for new connections. Addresses are reused, so each check names its member.
     backend leader
-      option httpchk GET /primary
+      option httpchk
+      http-check send meth GET uri /primary hdr Pgvigil-Member %[srv_name] hdr Pgvigil-Scope db
       http-check expect status 200
       server db-0 db-0.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-0.db.default.svc.cluster.local
       server db-1 db-1.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-1.db.default.svc.cluster.local
@@ -525,18 +525,18 @@ data:
       server db-7 db-7.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-7.db.default.svc.cluster.local
       server db-8 db-8.db.default.svc.cluster.local:8008 check inter 1s fastinter 100ms downinter 500ms fall 2 check-ssl verify required ca-file /db/ca.crt verifyhost db-8.db.default.svc.cluster.local
 
-    # Finds a member that has been silent for 5 s. A failed check takes 0.7 s.
+    # Finds a member that has been silent for about 5 s. A failed check takes 0.5 to 0.6 s.
     backend alive
-      timeout connect 200ms
-      server db-0 db-0.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-1 db-1.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-2 db-2.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-3 db-3.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-4 db-4.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-5 db-5.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-6 db-6.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-7 db-7.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
-      server db-8 db-8.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 8
+      timeout connect 100ms
+      server db-0 db-0.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-1 db-1.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-2 db-2.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-3 db-3.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-4 db-4.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-5 db-5.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-6 db-6.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-7 db-7.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
+      server db-8 db-8.db.default.svc.cluster.local:8008 check inter 1s fastinter 500ms downinter 500ms fall 10
 
     # Only that silence closes sessions.
     listen primary

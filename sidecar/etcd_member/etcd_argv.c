@@ -98,7 +98,7 @@ static void add_tls_args(struct etcd_argv *argv, const struct config_managed_etc
 static void add_tuning_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec)
 {
     bool quick = spec->ttl_ms < QUICK_TTL_MS;
-    add_arg(argv, "--heartbeat-interval=%d", quick ? 50 : 100);
+    add_arg(argv, "--heartbeat-interval=%d", quick ? 50 : 200);
     add_arg(argv, "--election-timeout=%d", quick ? 500 : 1000);
     add_arg(argv, "--auto-compaction-mode=periodic");
     add_arg(argv, "--auto-compaction-retention=10m");

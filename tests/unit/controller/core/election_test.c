@@ -23,6 +23,7 @@ START_TEST(times_follow_the_ttl)
         ck_assert_int_eq(times.duration_ms, rows[i].duration);
         ck_assert_int_eq(times.deadline_ms, rows[i].deadline);
         ck_assert_int_eq(times.retry_ms, rows[i].retry);
+        ck_assert_int_le(times.renew_ms, times.deadline_ms - 1000);
     }
     for (int64_t ttl_ms = 4000; ttl_ms <= 60000; ttl_ms += 500)
         ck_assert_int_le(election_times(ttl_ms).duration_ms, ttl_ms / 2);

@@ -92,7 +92,7 @@ START_TEST(pace)
     ck_assert(!mentions(&argv, "fsync"));
     etcd_argv_done(&argv);
     argv = build(ETCD_BEGIN_EXISTING, 6000);
-    ck_assert(has(&argv, "--heartbeat-interval=100"));
+    ck_assert(has(&argv, "--heartbeat-interval=200"));
     ck_assert(has(&argv, "--election-timeout=1000"));
     etcd_argv_done(&argv);
 }
