@@ -26,7 +26,7 @@ FAULTS = {"switchover": rows_gap.switchover, "crash": rows_gap.postmaster_killed
 MANAGERS = {"": "pgvigil", "patroni-": "Patroni", "bare-": "PostgreSQL alone"}   # by the prefix of their rows
 MEASURES = {"gap": "write gap", "multihost": "write gap with a multi-host URL", "sync": "until a synchronous standby"}
 # The goals: at most one in so many of Patroni's time.
-SHARES = {("crash", "sync"): 5, ("crash", "gap"): 2, ("lost", "sync"): 2, ("lost", "gap"): 4,
+SHARES = {("crash", "sync"): 5, ("crash", "gap"): 2.5, ("lost", "sync"): 2, ("lost", "gap"): 4,
           ("switchover", "sync"): 2, ("switchover", "gap"): 3}
 AWAY_S = 10                        # from the promotion until a lost node returns
 
