@@ -99,7 +99,7 @@ static void on_connection(void *arg, int events)
         auto_close int fd = accept4(server->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0)
             return;
-        if (!connections_make_room(server))
+        if (!turns_make_room(server))
             continue;
         set_tcp_options(fd);
         /* libwebsockets owns the descriptor from here on, even if it fails. */

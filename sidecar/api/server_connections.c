@@ -44,10 +44,24 @@ void connection_mark_idle(struct connection *connection)
     TAILQ_INSERT_TAIL(&connection->server->connections, connection, link);
 }
 
+void connection_begin_waiting(struct connection *connection)
+{
+    connection->state = CONNECTION_WAITING;
+    TAILQ_INSERT_TAIL(&connection->server->waiting, connection, in_waiting);
+    if (connection->server->turn != NULL) /* otherwise the server is being freed */
+        source_trigger(connection->server->turn);
+}
+
+void connection_end_waiting(struct connection *connection)
+{
+    TAILQ_REMOVE(&connection->server->waiting, connection, in_waiting);
+    connection->state = CONNECTION_RECEIVING;
+}
+
 void connection_close(struct connection *connection)
 {
     if (connection->state == CONNECTION_WAITING)
-        turns_remove(connection);
+        connection_end_waiting(connection);
     lws_set_opaque_user_data(connection->wsi, NULL);
     TAILQ_REMOVE(&connection->server->connections, connection, link);
     connection->server->n_connections--;
@@ -83,11 +97,9 @@ static struct connection *find_oldest_matching(const struct api_server *server, 
     return n > 0 ? connection : NULL;
 }
 
-bool connections_make_room(struct api_server *server)
+struct connection *connections_find_victim(const struct api_server *server)
 {
     size_t n = server->n_connections;
-    if (n < LIMIT_API_CONNECTIONS)
-        return true;
     /* Spare the newest idle connections at first: they are about to send a request, such as a
      * probe. */
     struct connection *victim = find_oldest_matching(server, n / 2, is_dispensable);
@@ -95,19 +107,16 @@ bool connections_make_room(struct api_server *server)
         victim = find_oldest_matching(server, n, awaits_request_body);
     if (victim == NULL)
         victim = find_oldest_matching(server, n, is_idle);
-    if (victim == NULL)
-        return false;
-    if (victim->state == CONNECTION_WAITING) { /* its request is answered first */
-        server_stream_resume(victim);
-        if (server->n_connections < n || !is_idle(victim))
-            return server->n_connections < n;
-    }
+    return victim;
+}
+
+void connection_evict(struct connection *victim)
+{
     struct lws *wsi = victim->wsi;
     log_debug("rest: limit of %d connections reached; closing the longest idle connection",
               LIMIT_API_CONNECTIONS);
     connection_close(victim);
     lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
-    return true;
 }
 
 /* True if the client has closed the connection and its request is over a second old. A client that

@@ -93,10 +93,9 @@ void server_stream_resume(struct connection *connection);
 
 /* server_turns.c */
 void turns_start(struct api_server *server);
-/* A request for the short lease or a failsafe acknowledgement, which never waits for a turn. */
-bool request_extends_lease(const struct request_head *head);
-void turns_add(struct connection *connection);
-void turns_remove(struct connection *connection);
+/* Returns true if another connection can be accepted. At the limit, it closes one, after answering a
+ * request that waits on it. Returns false if all connections are being served. */
+bool turns_make_room(struct api_server *server);
 
 /* server_http.c. Each of these may leave the response in exchange->out. */
 /* Takes `head` over. Returns NULL if the connection must be closed without a response. */
@@ -118,13 +117,14 @@ void pending_free(struct api_pending *pending);
 void connection_open(struct lws *wsi);
 /* Moves the connection to the end of the eviction order, after an exchange has ended. */
 void connection_mark_idle(struct connection *connection);
+void connection_begin_waiting(struct connection *connection);
+void connection_end_waiting(struct connection *connection);
 void connection_close(struct connection *connection);
 /* True if the request has waited to be read and its client has closed the connection meanwhile. */
 bool connection_is_abandoned(struct lws *wsi);
-/* Returns true if another connection can be accepted. At the limit, it closes the connection that
- * has been idle, or has waited for a request body, the longest. Returns false if all connections
- * are being served. */
-bool connections_make_room(struct api_server *server);
+/* Returns the connection that has been idle, or has waited for a request body, the longest, or NULL. */
+struct connection *connections_find_victim(const struct api_server *server);
+void connection_evict(struct connection *victim);
 
 /* server_settings.c */
 struct api_settings server_settings_copy(const struct api_settings *settings);

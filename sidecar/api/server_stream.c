@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "cluster/rest.h"
 #include "server_internal.h"
 
 enum { IDLE_TIMEOUT_S = 60, PENDING_TIMEOUT_S = 3600, WRITE_TIMEOUT_S = 30 };
@@ -58,6 +59,13 @@ static bool send_continue(const struct connection *connection)
     return lws_write(connection->wsi, padded + LWS_PRE, strlen(response), LWS_WRITE_RAW) >= 0;
 }
 
+/* Such a request never waits for a turn. */
+static bool request_extends_lease(const struct request_head *head)
+{
+    return strcmp(head->method, "POST") == 0 &&
+           (strcmp(head->path, REST_SHORT_LEASE) == 0 || strcmp(head->path, REST_FAILSAFE) == 0);
+}
+
 /* Begins an exchange once the request's head has arrived, and its turn has come. */
 static bool read_head(struct connection *connection, bool has_turn)
 {
@@ -73,7 +81,7 @@ static bool read_head(struct connection *connection, bool has_turn)
     bool extends_lease = request_extends_lease(&head);
     if (!has_turn && !extends_lease) {
         request_head_done(&head);
-        turns_add(connection);
+        connection_begin_waiting(connection);
         wait_up_to(connection, IDLE_TIMEOUT_S, false);
         return true;
     }
@@ -116,7 +124,7 @@ static bool process_input(struct connection *connection, bool has_turn)
 
 void server_stream_resume(struct connection *connection)
 {
-    turns_remove(connection);
+    connection_end_waiting(connection);
     if (!process_input(connection, true))
         lws_set_timeout(connection->wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
 }

@@ -1,9 +1,6 @@
 /* Bounds the REST work in one turn of the loop, because a renewal needs several turns. Requests wait
  * here in their order of arrival, and are answered after the turn's other descriptors and timers. */
-#include <string.h>
-
 #include "base/clock.h"
-#include "cluster/rest.h"
 #include "server_internal.h"
 
 /* Elapsed time, so that a sidecar which gets little CPU time answers fewer requests in a turn. */
@@ -28,22 +25,20 @@ void turns_start(struct api_server *server)
     server->turn = loop_defer(server->spec.loop, answer_waiting, server);
 }
 
-bool request_extends_lease(const struct request_head *head)
+bool turns_make_room(struct api_server *server)
 {
-    return strcmp(head->method, "POST") == 0 &&
-           (strcmp(head->path, REST_SHORT_LEASE) == 0 || strcmp(head->path, REST_FAILSAFE) == 0);
-}
-
-void turns_add(struct connection *connection)
-{
-    connection->state = CONNECTION_WAITING;
-    TAILQ_INSERT_TAIL(&connection->server->waiting, connection, in_waiting);
-    if (connection->server->turn != NULL) /* otherwise the server is being freed */
-        source_trigger(connection->server->turn);
-}
-
-void turns_remove(struct connection *connection)
-{
-    TAILQ_REMOVE(&connection->server->waiting, connection, in_waiting);
-    connection->state = CONNECTION_RECEIVING;
+    if (server->n_connections < LIMIT_API_CONNECTIONS)
+        return true;
+    struct connection *victim = connections_find_victim(server);
+    if (victim == NULL)
+        return false;
+    if (victim->state == CONNECTION_WAITING) {
+        server_stream_resume(victim);
+        if (server->n_connections < LIMIT_API_CONNECTIONS)
+            return true;
+        if (victim->exchange != NULL && victim->exchange->pending != NULL)
+            return false;
+    }
+    connection_evict(victim);
+    return true;
 }
