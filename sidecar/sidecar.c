@@ -219,10 +219,13 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     struct view *view = &sidecar->view;
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
     lag_note_primary(&sidecar->lag, view, facts->latest_end);
-    member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
-                       lag_is_sustained(&sidecar->lag, view),
-                       control_local_scheduled_restart(sidecar->control_local),
-                       backups_newest_label(sidecar->backups), sidecar->reach);
+    const struct member_notes notes = {
+        .lags = lag_is_sustained(&sidecar->lag, view),
+        .scheduled = control_local_scheduled_restart(sidecar->control_local),
+        .backup = backups_newest_label(sidecar->backups),
+        .reach = sidecar->reach,
+    };
+    member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts, &notes);
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position,

@@ -119,9 +119,8 @@ static bool may_pace_positions(const struct view *view)
 }
 
 void member_key_publish(struct publish *publish, const struct config *config,
-                        const struct machine *machine, const struct pg_facts *facts, bool lags,
-                        const char *scheduled, const char *backup,
-                        const struct primary_reach *reach)
+                        const struct machine *machine, const struct pg_facts *facts,
+                        const struct member_notes *notes)
 {
     struct member member = member_key_self(config);
     member.state = facts->state;
@@ -131,14 +130,14 @@ void member_key_publish(struct publish *publish, const struct config *config,
     memcpy(member.lacks_slot, facts->lacks_slot, sizeof(member.lacks_slot));
     memcpy(member.saves_slot, facts->saves_slot, sizeof(member.saves_slot));
     member.log_blocked = machine->view->guard.log_blocked;
-    (void)text_copy(member.backup, sizeof(member.backup), backup);
+    (void)text_copy(member.backup, sizeof(member.backup), notes->backup);
     member.warming = facts->warming;
     machine_fill_member(machine, &member);
-    auto_json json_t *extras = member_key_extras(config, facts, scheduled);
+    auto_json json_t *extras = member_key_extras(config, facts, notes->scheduled);
     add_timeline_fork_point(machine->view, extras);
-    primary_reach_add_finding(reach, extras);
+    primary_reach_add_finding(notes->reach, extras);
     json_object_set_new(extras, "pgvigil_format", json_integer(FORMAT_VERSION));
-    if (lags)
+    if (notes->lags)
         json_object_set_new(extras, MEMBER_LAGS, json_true());
     if (facts->queryable && facts->settings_revision != 0)
         json_object_set_new(extras, "pgvigil_settings", json_integer(facts->settings_revision));

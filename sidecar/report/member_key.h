@@ -11,11 +11,19 @@
 
 /* Returns this member's name, conn_url and api_url; the other fields are zero. */
 struct member member_key_self(const struct config *config);
-/* Publishes members/<name>. `scheduled` is the JSON of a scheduled restart, or NULL. */
+
+/* What other components add to the key. */
+struct member_notes {
+    bool lags;
+    const char *scheduled; /* the JSON of a scheduled restart, or NULL */
+    const char *backup;
+    const struct primary_reach *reach;
+};
+
+/* Publishes members/<name>. */
 void member_key_publish(struct publish *publish, const struct config *config,
-                        const struct machine *machine, const struct pg_facts *facts, bool lags,
-                        const char *scheduled, const char *backup,
-                        const struct primary_reach *reach);
+                        const struct machine *machine, const struct pg_facts *facts,
+                        const struct member_notes *notes);
 void member_key_publish_witness(struct publish *publish, const struct config *config,
                                 const struct primary_reach *reach);
 
