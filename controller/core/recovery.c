@@ -28,6 +28,13 @@ static bool member_is_in_state(const struct rollout_view *view, const char *name
     return view->cluster->known && member != NULL && member->state == state;
 }
 
+/* No voter becomes ready without a quorum, which may need the replacement of a second one. */
+static bool only_lacks_quorum(const struct rollout_view *view, const struct pod *pod)
+{
+    return !view->cluster->known && view->witness_outdated && quorum_pod_is_etcd_member(view, pod) &&
+           pod->has_running_container && pod->fault.container[0] == '\0';
+}
+
 static struct data_pods count_data_pods(const struct rollout_view *view)
 {
     struct data_pods count = { 0 };
@@ -39,7 +46,8 @@ static struct data_pods count_data_pods(const struct rollout_view *view)
         count.ever_ready += pod->was_ready;
         count.labelled += pod->label[0] != '\0';
         count.unproven += strcmp(pod->revision, view->revision) == 0 && !pod->was_ready &&
-                          !member_is_in_state(view, pod->name, MEMBER_RUNNING);
+                          !member_is_in_state(view, pod->name, MEMBER_RUNNING) &&
+                          !only_lacks_quorum(view, pod);
     }
     return count;
 }
