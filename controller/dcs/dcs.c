@@ -139,6 +139,11 @@ static void read_config(struct etcd_table *table, struct cluster_view *view)
     struct json_reader reader = { .object = config, .name = KEY_CONFIG };
     int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
     int64_t short_lease_s = read_int_setting(config, "short_lease", "s", -1);
+    const json_t *mode = json_object_get(config, "synchronous_mode");
+    bool synchronous = mode != NULL; /* "quorum" is no boolean */
+    (void)option_read_bool(mode, &synchronous);
+    if (!synchronous) /* only a synchronous standby grants one */
+        short_lease_s = 0;
     (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
     read_client_access(config, view);
     const json_t *strict = json_object_get(config, "synchronous_mode_strict");

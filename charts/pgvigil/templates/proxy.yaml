@@ -2,7 +2,7 @@
 {{- $settings := include "pgvigil.settings" . | fromYaml }}
 {{- $ttl := regexFind "^[0-9]+" (toString $settings.ttl) | int }}
 {{- $short := regexFind "^[0-9]+s?$" (toString $settings.short_lease) | trimSuffix "s" | default (ternary (div $ttl 2) 0 (and (ge $ttl 4) (lt $ttl 20))) | int }}
-{{- $silence := ternary $ttl $short (or (eq $short 0) (not (empty .Values.singleInstance))) }}
+{{- $silence := ternary $ttl $short (or (eq $short 0) (not $settings.synchronous_mode) (not (empty .Values.singleInstance))) }}
 {{- $pods := include "pgvigil.possibleDataPods" . | fromJsonArray }}
 {{- $domain := include "pgvigil.domain" . }}
 # For an HAProxy container in an application's pod (docs/configure/proxy.md). The release itself runs none.
