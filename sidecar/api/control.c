@@ -303,10 +303,14 @@ static size_t count_other_members(const struct api_state *state, bool in_sync)
 static struct reply refuse_outside_sync(const struct api_state *state, const char *words)
 {
     const struct dcs_view *dcs = &state->view->dcs;
-    for (size_t i = 0; i < dcs->sync.standbys.n; i++)
-        if (member_exists(state, dcs->sync.standbys.name[i]))
-            return reply_textf(412, "%s. Choose %s, which loses no commit", words,
-                               dcs->sync.standbys.name[i]);
+    for (size_t i = 0; i < dcs->sync.standbys.n; i++) {
+        const char *name = dcs->sync.standbys.name[i];
+        const struct peer *peer = view_peer(state->view, name);
+        const struct tags *tags = peer != NULL ? &peer->member.tags : &state->view->tags;
+        if (member_exists(state, name) && !tags->nofailover &&
+            (peer == NULL || view_peer_is_running(peer)))
+            return reply_textf(412, "%s. Choose %s, which loses no commit", words, name);
+    }
     if (!dcs->leader_exists)
         return reply_text(412, words);
     return reply_textf(

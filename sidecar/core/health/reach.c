@@ -89,13 +89,26 @@ static void describe_evidence(const struct reach_reports *reports, char ret_text
 static const char *member_with_all_commits(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
-    for (size_t i = 0; sync->quorum == 0 && !view->policy.pause && i < sync->standbys.n; i++) {
+    for (size_t i = 0; sync->quorum == 0 && i < sync->standbys.n; i++) {
         const struct peer *peer = view_peer(view, sync->standbys.name[i]);
         if (peer != NULL && peer->has_key && view_peer_is_running(peer) &&
             !peer->member.tags.nofailover)
             return peer->member.name;
     }
     return NULL;
+}
+
+/* A failover to a named member asks no rival for its position. */
+static const char *member_with_most_wal(const struct view *view)
+{
+    const struct member *best = NULL;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (peer->has_key && view_peer_is_running(peer) && !peer->member.tags.nofailover &&
+            (best == NULL || peer->member.xlog_location > best->xlog_location))
+            best = &peer->member;
+    }
+    return best != NULL ? best->name : NULL;
 }
 
 #define REPAIR "%s. Repair the firewall or network, which loses nothing. "
@@ -110,16 +123,24 @@ void reach_raise_alarm(struct alarms *alarms, const struct view *view,
     describe_evidence(reports, evidence);
     /* Otherwise the primary is about to remove that standby, and to commit without it. */
     const char *successor = view->policy.sync_strict ? member_with_all_commits(view) : NULL;
-    if (successor != NULL)
+    const char *candidate = member_with_most_wal(view);
+    if (successor != NULL && view->policy.pause)
+        alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE,
+                    REPAIR "Or run \"pgvigilctl stop %s\" and then \"pgvigilctl failover --candidate "
+                           "%s\", which has every acknowledged commit",
+                    evidence, view->self, successor);
+    else if (successor != NULL)
         alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE,
                     REPAIR "Or run \"pgvigilctl stop %s\": %s has every acknowledged commit, and "
                            "then takes over. Commits resume once it has a standby, as after "
                            "\"pgvigilctl start %s\"",
                     evidence, view->self, successor, view->self);
+    else if (candidate == NULL)
+        alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE, REPAIR "No standby can take over", evidence);
     else
         alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE,
                     REPAIR "There is no other way out without risk, because no standby is known "
                            "to have every commit. To accept a loss, run \"pgvigilctl stop %s\" and "
                            "then \"pgvigilctl failover --candidate %s\"",
-                    evidence, view->self, reports->standbys.name[0]);
+                    evidence, view->self, candidate);
 }

@@ -261,7 +261,7 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
         alarm_raise(
             alarms, ALARM_REPLAY_STALLED,
             "replay has stopped at %s, and this member's volume is full or nearly so. Enlarge "
-            "it or free space, but never in pg_wal; replay then resumes by itself",
+            "it or free space, but never in pg_wal. If replay does not resume then, see the server log",
             at);
     else if (serves && view->memory.replay.left_behind && streams_from_standby(view))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,

@@ -63,7 +63,7 @@ static void raise_alarm(const struct sync_delay *delay, const struct view *view,
                     "To let %s replace it, run \"pgvigilctl stop %s\", and after the "
                     "repair \"pgvigilctl start %s\"",
                     name, ms, replacement, name, name);
-    else if (view->policy.sync_on && !view->policy.sync_strict)
+    else if (view->policy.sync_on && (!view->policy.sync_strict || view->dcs.sync.standbys.n > 1))
         alarm_raise(alarms, ALARM_SYNC_SLOW,
                     DELAYS_COMMITS "No other standby can replace it. To continue with one copy "
                                    "fewer, run \"pgvigilctl stop %s\"",

@@ -86,8 +86,15 @@ START_TEST(the_alarm_has_the_evidence_and_a_way_out)
     HAS(alarm_for(&reports), "To accept a loss");
     view.policy.sync_strict = true;
     HAS(alarm_for(&reports), "\"pgvigilctl stop a\": b has every acknowledged commit");
+    view.policy.pause = true;
+    HAS(alarm_for(&reports), "--candidate b\", which has every acknowledged commit");
     view.dcs.sync.standbys.n = 0;
     HAS(alarm_for(&reports), "To accept a loss");
+    struct member *ahead = &view_add_peer(&view, "c")->member;
+    ahead->xlog_location = view_peer(&view, "b")->member.xlog_location + 1;
+    HAS(alarm_for(&reports), "--candidate c");
+    ahead->tags.nofailover = view_edit_peer(&view, "b")->member.tags.nofailover = true;
+    HAS(alarm_for(&reports), "No standby can take over");
     reports.witness[0] = '\0';
     HAS(alarm_for(&reports), "at either end");
     reports.any_connects = true;

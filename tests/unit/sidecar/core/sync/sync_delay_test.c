@@ -47,6 +47,8 @@ START_TEST(a_slow_standby_is_named_with_the_command_that_fits)
     HAS(alarm, "with one copy fewer, run \"pgvigilctl stop b\"");
     view.policy.sync_strict = true;
     ck_assert_ptr_null(strstr(pass(1, 1000, 500), "pgvigilctl"));
+    view.dcs.sync.standbys = view_names("b", "d");
+    HAS(pass(1, 1000, 500), "with one copy fewer");
     add_sound_standby();
     pass(1, 1000, 500);
     HAS(alarm, "To let c replace it, run \"pgvigilctl stop b\"");
