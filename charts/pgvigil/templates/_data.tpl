@@ -176,7 +176,10 @@ spec:
       imagePullPolicy: {{ include "pgvigil.pullPolicy" (dict "root" . "image" .Values.postgres.image) }}
       command: [/run/pgvigil/guard, --socket, /run/pgvigil/postgres.sock, --lock, /var/lib/postgresql/data/pgvigil/lock, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}]
       env:
+        {{- /* Server-side apply refuses a name that occurs twice. */}}
+        {{- if not (contains "\"name\":\"PGVIGIL_WORKLOAD_NICE\"" (toJson .Values.postgres.extraEnv)) }}
         - {name: PGVIGIL_WORKLOAD_NICE, value: "10"}
+        {{- end }}
         {{- with .Values.postgres.extraEnv }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
