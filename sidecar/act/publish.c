@@ -46,9 +46,10 @@ struct pub_key {
     bool under_lease;
     struct mono not_before;
     struct mono sent_at, rests_until; /* see rest_after_write */
-    struct dcs_txn *txn;              /* NULL: no write in progress */
-    int64_t lease;                    /* the lease used by the write in progress */
-    struct write_doubt doubt;         /* only for TOPIC_FAILSAFE */
+    int64_t took_ms;
+    struct dcs_txn *txn;      /* NULL: no write in progress */
+    int64_t lease;            /* the lease used by the write in progress */
+    struct write_doubt doubt; /* only for TOPIC_FAILSAFE */
 };
 
 struct publish {
@@ -114,11 +115,14 @@ static void postpone_write(struct pub_key *pub_key, struct mono at)
 
 /* Each write costs etcd three flushes, during two of which it applies nothing. With slow disks, the
  * positions alone would keep it so busy that no renewal finishes. So after a write, a new position
- * waits for a multiple of the time that the write took. */
+ * waits for a multiple of the time that the quicker of the last two took. One slow write is no reason,
+ * because an asynchronous failover measures the lag against /status. */
 static void rest_after_write(struct pub_key *pub_key)
 {
     struct mono now = clock_mono();
-    int64_t rest_ms = REST_FACTOR * mono_diff(now, pub_key->sent_at);
+    int64_t took_ms = mono_diff(now, pub_key->sent_at);
+    int64_t rest_ms = REST_FACTOR * (took_ms < pub_key->took_ms ? took_ms : pub_key->took_ms);
+    pub_key->took_ms = took_ms;
     int64_t most_ms = lease_keeper_lease(pub_key->publish->spec.keeper)->ttl_ms / 2;
     pub_key->rests_until = mono_add(now, rest_ms < most_ms ? rest_ms : most_ms);
 }

@@ -130,17 +130,23 @@ START_TEST(status_is_the_leaders)
 }
 END_TEST
 
-START_TEST(positions_rest_after_a_slow_write)
+START_TEST(positions_rest_after_two_slow_writes)
 {
-    static const char first[] = "{\"xlog_location\":1}", second[] = "{\"xlog_location\":2}";
+    static const char second[] = "{\"xlog_location\":2}";
     ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
-    etcd_server_signal(&servers, 0, SIGSTOP);
-    publish_member_paced(a.publish, first);
-    publish_status(a.publish, 1, "");
-    run_for(loop, 400);
-    etcd_server_signal(&servers, 0, SIGCONT);
-    struct mono resumed = clock_mono();
-    wait_for_key((struct expected){ "status", "{\"optime\":1}" });
+    struct mono resumed = { 0 };
+    for (int slow = 0; slow < 2; slow++) {
+        run_for(loop, 1100); /* the least interval between two positions */
+        etcd_server_signal(&servers, 0, SIGSTOP);
+        publish_member_paced(a.publish,
+                             slow == 0 ? "{\"xlog_location\":9}" : "{\"xlog_location\":1}");
+        publish_status(a.publish, slow == 0 ? 9 : 1, "");
+        run_for(loop, 400);
+        etcd_server_signal(&servers, 0, SIGCONT);
+        resumed = clock_mono();
+        wait_for_key(
+            (struct expected){ "status", slow == 0 ? "{\"optime\":9}" : "{\"optime\":1}" });
+    }
     publish_status(a.publish, 2, "");
     if (_i == 0)
         wait_for_key((struct expected){ "status", "{\"optime\":2}" });
@@ -278,7 +284,7 @@ int main(void)
     TCase *slow = suite_add_slow(suite, "two nodes, what takes longer", TEST_S);
     tcase_add_checked_fixture(slow, setup, teardown);
     tcase_add_test(slow, status_is_the_leaders);
-    tcase_add_loop_test(slow, positions_rest_after_a_slow_write, 0, 2);
+    tcase_add_loop_test(slow, positions_rest_after_two_slow_writes, 0, 2);
     tcase_add_test(slow, events_make_one_ring);
     tcase_add_test(slow, failsafe_is_committed_or_in_doubt);
     tcase_add_test(slow, a_doubt_about_failsafe_ends);
