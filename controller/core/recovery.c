@@ -31,8 +31,9 @@ static bool member_is_in_state(const struct rollout_view *view, const char *name
 /* No voter becomes ready without a quorum, which may need the replacement of a second one. */
 static bool only_lacks_quorum(const struct rollout_view *view, const struct pod *pod)
 {
-    return !view->cluster->known && view->witness_outdated && quorum_pod_is_etcd_member(view, pod) &&
-           pod->has_running_container && pod->fault.container[0] == '\0';
+    return !view->cluster->known && view->witness_outdated &&
+           quorum_pod_is_etcd_member(view, pod) && pod->has_running_container &&
+           pod->fault.container[0] == '\0';
 }
 
 static struct data_pods count_data_pods(const struct rollout_view *view)

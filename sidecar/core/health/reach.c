@@ -126,8 +126,9 @@ void reach_raise_alarm(struct alarms *alarms, const struct view *view,
     const char *candidate = member_with_most_wal(view);
     if (successor != NULL && view->policy.pause)
         alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE,
-                    REPAIR "Or run \"pgvigilctl stop %s\" and then \"pgvigilctl failover --candidate "
-                           "%s\", which has every acknowledged commit",
+                    REPAIR
+                    "Or run \"pgvigilctl stop %s\" and then \"pgvigilctl failover --candidate "
+                    "%s\", which has every acknowledged commit",
                     evidence, view->self, successor);
     else if (successor != NULL)
         alarm_raise(alarms, ALARM_PRIMARY_UNREACHABLE,

@@ -168,6 +168,7 @@ def proxy(context):
             context.machine.cut(node)
             docker("kill", context.machine.container(node))
             wait_every_lane(writer, 2)
+            writer.stop()
             lost = writer.gap(since)
             assert not writer.missing(survivor)
         finally:

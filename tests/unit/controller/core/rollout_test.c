@@ -442,7 +442,8 @@ START_TEST(rollback_repairs_etcd_in_failsafe_mode)
     (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
     pods.pod[1].was_ready = false;
     ck_assert_str_eq(replaced(), "db-0");
-    (void)text_copy(pods.pod[1].fault.container, LIMIT_LABEL, "etcd"); /* this revision is no better */
+    (void)text_copy(pods.pod[1].fault.container, LIMIT_LABEL,
+                    "etcd"); /* this revision is no better */
     ck_assert_str_eq(replaced(), "none");
 }
 END_TEST
