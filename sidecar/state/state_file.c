@@ -61,6 +61,7 @@ static enum err_code parse_state(const struct text *text, struct dcs_memory *ret
             code = err_set(err, ERR_PROTOCOL, "state.json: etcd_cluster_id: not a number");
     }
     parse_members(json_object_get(json, "members"), &memory.members);
+    memory.stalled_at = (lsn_t)json_int_at(json, "stalled_at");
     json_decref(json);
     if (code == ERR_OK)
         *ret = memory;
@@ -86,6 +87,8 @@ static void format_state(struct text *to, const struct dcs_memory *memory)
                             json_string(memory->members.member[i].api_url));
     auto_json json_t *json = json_pack("{s:s,s:I,s:O}", "etcd_cluster_id", id, "sync_revision",
                                        (json_int_t)memory->sync_revision, "members", members);
+    if (memory->stalled_at != LSN_NONE)
+        json_object_set_new(json, "stalled_at", json_integer((json_int_t)memory->stalled_at));
     json_write(to, json);
     text_add(to, "\n");
 }

@@ -12,6 +12,23 @@ void state_record_loaded(struct record *record, const struct dcs_memory *file)
         record->known = *file;
 }
 
+void state_record_recall_stall(const struct record *record, struct view *view)
+{
+    if (record->known.stalled_at != LSN_NONE)
+        view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NO_WAL,
+                                                      .stalled_at = record->known.stalled_at,
+                                                      .left_behind = true };
+}
+
+/* A diverged standby can go on replaying all the WAL that it has. */
+static lsn_t lasting_stall(const struct view *view)
+{
+    const struct replay_memory *replay = &view->memory.replay;
+    if (replay->stall == REPLAY_STALL_DIVERGED)
+        return view->pg.position > replay->stalled_at ? view->pg.position : replay->stalled_at;
+    return replay->left_behind ? replay->stalled_at : LSN_NONE;
+}
+
 void state_record_write_ended(struct record *record, struct mono now, bool succeeded)
 {
     record->busy = false;
@@ -74,7 +91,8 @@ static bool begin_state_file_write(struct record *record, const struct view *vie
     record->busy = true;
     record->writing = (struct dcs_memory){ .exists = true,
                                            .etcd_cluster_id = dcs.cluster_id,
-                                           .sync_revision = dcs.sync_revision };
+                                           .sync_revision = dcs.sync_revision,
+                                           .stalled_at = lasting_stall(view) };
     known_members_add_live_peers(&view->dcs, &record->writing.members);
     for (size_t i = 0; i < known->members.n; i++) {
         const struct known_member *member = &known->members.member[i];
@@ -100,7 +118,8 @@ bool state_record_check_etcd_identity(struct record *record, struct view *view,
     if (known->exists && !other && known->sync_revision == dcs.sync_revision) {
         view->accept_restored = false; /* "pgvigilctl accept" applies to this etcd only */
         view->dcs.same_cluster = true;
-        return has_new_member(record, &view->dcs) && begin_state_file_write(record, view, dcs);
+        return (has_new_member(record, &view->dcs) || lasting_stall(view) != known->stalled_at) &&
+               begin_state_file_write(record, view, dcs);
     }
     /* A leader that has just written /sync itself need not wait for the state file. */
     view->dcs.same_cluster = view->dcs.leader_exists && strcmp(view->dcs.leader, view->self) == 0;

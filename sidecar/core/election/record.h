@@ -12,6 +12,8 @@ struct dcs_memory {
     uint64_t etcd_cluster_id;     /* from etcd's response header */
     int64_t sync_revision;        /* highest mod_revision at which /sync was seen */
     struct known_members members; /* the other members; empty in a file of an older version */
+    /* Where replay has diverged or rejects its WAL, which only a leader shows (I4); or LSN_NONE. */
+    lsn_t stalled_at;
 };
 
 struct dcs_identity {
@@ -31,6 +33,9 @@ struct record {
 
 /* Stores the contents of the state file. `file` is NULL if it could not be read. */
 void state_record_loaded(struct record *record, const struct dcs_memory *file);
+/* Keeps a new sidecar from leading until replay has passed the stall that its predecessor had found.
+ * It recalls no divergence as such, because that would also permit a repair. */
+void state_record_recall_stall(const struct record *record, struct view *view);
 /* Compares etcd's cluster ID and /sync revision with the state file. Sets view->dcs.same_cluster if
  * etcd is trusted, or view->dcs.recording if the file must be updated first. Clears accept_restored
  * once the file matches. Returns true if the caller must save record->writing. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/health/replay_stall.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -44,6 +45,27 @@ START_TEST(the_same_etcd_needs_no_write)
     view.dcs.loaded = false;
     ck_assert(!judge(CLUSTER, REVISION));
     ck_assert(!view.dcs.same_cluster && !view.dcs.recording);
+}
+END_TEST
+
+START_TEST(a_new_sidecar_knows_a_stall_that_only_a_leader_shows)
+{
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.memory.replay = (struct replay_memory){
+        .stall = _i == 0 ? REPLAY_STALL_DIVERGED : REPLAY_STALL_NO_WAL,
+        .stalled_at = VIEW_LSN,
+        .left_behind = _i == 1,
+    };
+    ck_assert(judge(CLUSTER, REVISION));
+    state_record_write_ended(&record, view.now, true);
+    view.memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
+    state_record_recall_stall(&record, &view);
+    ck_assert(replay_blocks_promotion(&view) && !judge(CLUSTER, REVISION));
+    ck_assert_int_ne(view.memory.replay.stall, REPLAY_STALL_DIVERGED);
+    view.pg.standby.replayed = view.pg.position = VIEW_LSN + 64;
+    replay_update_stall(&view);
+    ck_assert(!replay_blocks_promotion(&view) && judge(CLUSTER, REVISION));
+    ck_assert_uint_eq(record.writing.stalled_at, LSN_NONE);
 }
 END_TEST
 
@@ -172,6 +194,7 @@ int main(void)
     TCase *tests = tcase_create("record");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_same_etcd_needs_no_write);
+    tcase_add_loop_test(tests, a_new_sidecar_knows_a_stall_that_only_a_leader_shows, 0, 2);
     tcase_add_test(tests, a_newer_sync_counts_once_it_is_written);
     tcase_add_test(tests, only_the_leader_stays_fit_while_recording);
     tcase_add_loop_test(tests, another_etcd_must_be_accepted, 0, 2);
