@@ -153,9 +153,12 @@ static void ask_for_primary(struct sim *sim)
         return;
     }
     bool script_failed = sim->node[last].view.memory.pre_promote_failed_at.ms != 0;
+    /* Its promotion needed a restart, which has cost it the key. */
+    bool gave_up = !kv->leader.exists && sim->node[last].view.memory.failed_to_lead_at.ms != 0 &&
+                   some_reason_has(sim, "paused; run");
     bool promotes = kv->leader.exists && pg_tree_alive(&sim->pg[kv->leader.owner]);
     if (!promotes && (!round->returns_short || some_reason_has(sim, "that this member has lost") ||
-                      !round->restarts || round->failed_over || script_failed))
+                      !round->restarts || round->failed_over || script_failed || gave_up))
         fail_over(sim, candidate);
 }
 
