@@ -103,6 +103,17 @@ static void step_settings_and_rollout(struct controller *controller,
         rollout_runner_step(controller->rollout_runner, cluster, tls);
 }
 
+static void end_stray_sessions(struct controller *controller, const struct cluster_view *cluster,
+                               const struct pod *primary)
+{
+    bool routed = controller->holds_lease && kube_watch_is_current(controller->pods_watch) &&
+                  primary != NULL &&
+                  text_equal(primary->label, controller->options->labels.primary) &&
+                  !controller_is_misrouted(controller);
+    if (cluster->known)
+        stray_sessions_step(controller->strays, cluster, routed ? primary : NULL);
+}
+
 static void report_problems(struct controller *controller, const struct pod *primary)
 {
     const struct options *options = controller->options;
@@ -177,11 +188,7 @@ static void on_reconcile(void *arg)
         pooler_probes_evict_lost(controller->pooler_probes, cluster);
         step_settings_and_rollout(controller, cluster, &tls);
     }
-    bool routed = holds_lease && pods_known && primary != NULL &&
-                  text_equal(primary->label, controller->options->labels.primary) &&
-                  !controller_is_misrouted(controller);
-    if (cluster->known)
-        stray_sessions_step(controller->strays, cluster, routed ? primary : NULL);
+    end_stray_sessions(controller, cluster, primary);
     controller_report_changes(controller, cluster, holds_lease);
     if (controller->reporter != NULL)
         report_problems(controller, primary);
