@@ -84,6 +84,7 @@ def members_only_failsafe(context):
     writer, postmaster, began = context.load(), primary.postmaster(), now()
     docker("kill", "--signal=STOP", etcd.container)
     wait_for("failsafe mode", lambda: primary.metric("patroni_failsafe_mode_is_active") == 1, 20, 0.2)
+    wait_for("the return of the short lease (N3)", lambda: primary.metric("pgvigil_short_lease_seconds") == 0, 20, 0.2)
     restart_sidecar(standby)
     writer.wait_writes(40, after=now() + cluster.ttl)
     assert standby.metric("patroni_failsafe_mode_is_active") == 1
