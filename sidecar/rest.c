@@ -7,11 +7,11 @@
 #include "cluster/keys.h"
 #include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
-#include "sidecar/api/control_sessions.h"
 #include "sidecar/api/control_short.h"
 #include "sidecar/postgres/conf/client_tls.h"
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
+#include "sidecar/sessions/control_sessions.h"
 #include "sidecar/sidecar_internal.h"
 #include "json/json.h"
 

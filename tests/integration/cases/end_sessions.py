@@ -26,7 +26,7 @@ def end_sessions(context):
     context.load(lanes=1, pause=0.05)
     primary = cluster.leader()
     standby = other_than(cluster, primary)
-    kept = "select pid from pg_stat_activity where application_name = 'pgvigil' or backend_type = 'walreceiver' order by 1"
+    kept = "select pid from pg_stat_activity where 'pgvigil' = application_name or backend_type ~ 'walrec' order by 1"
     before = standby.sql(kept)
     with contextlib.closing(primary.connect()) as writer, contextlib.closing(standby.connect()) as stray:
         assert standby.rest(ROUTE, "POST", {}, auth=False)[0] == 401

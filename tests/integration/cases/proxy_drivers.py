@@ -19,11 +19,13 @@ def copy_behind_a_lock(proxy, primary):
     """The server reads none of the rows while the first one waits for another transaction."""
     primary.sql("create table bulk(id int primary key, rest text)")
     rows = io.StringIO("1\tfirst\n" + "".join(f"{n}\t{'x' * 1000}\n" for n in range(2, 50000)))
-    with contextlib.closing(primary.connect()) as rival, contextlib.closing(proxy.connect(5432)) as loader, ThreadPoolExecutor() as pool:
+    with (contextlib.closing(primary.connect()) as rival, contextlib.closing(proxy.connect(5432)) as loader,
+          ThreadPoolExecutor() as pool):
         rival.cursor().execute("begin; insert into bulk values (1)")
         copied = pool.submit(loader.cursor().copy_from, rows, "bulk")
         wait_for("a COPY that has waited for long", lambda: primary.sql(
-            "select from pg_stat_activity where wait_event = 'transactionid' and now() - query_start > %s * interval '1 s'",
+            "select from pg_stat_activity where wait_event = 'transactionid'"
+            " and now() - query_start > %s * interval '1 s'",
             COPY_WAIT_S), 60, 0.5)
         rival.cursor().execute("rollback")
         copied.result(60)

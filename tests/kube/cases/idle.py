@@ -22,24 +22,26 @@ def cpu_times(release):
     times = {}
     for node in layout.WORKERS:
         for pod in json.loads(release.kubectl("get", "--raw", f"/api/v1/nodes/{node}/proxy/stats/summary"))["pods"]:
-            own = pod["podRef"]["namespace"] == release.namespace and pod["podRef"]["name"].startswith(f"{release.name}-")
+            name = pod["podRef"]["name"]
+            own = pod["podRef"]["namespace"] == release.namespace and name.startswith(f"{release.name}-")
             for container in pod["containers"] if own else ():
                 cpu = container["cpu"]
-                times[pod["podRef"]["name"], container["name"]] = (datetime.fromisoformat(cpu["time"]).timestamp(),
-                                                                   cpu["usageCoreNanoSeconds"] / 1e9)
+                times[name, container["name"]] = (datetime.fromisoformat(cpu["time"]).timestamp(),
+                                                  cpu["usageCoreNanoSeconds"] / 1e9)
     return times
 
 
 def idle_cost(release):
     before = cpu_times(release)
-    watched = release.kubectl("get", "lease/db-controller", "--watch-only", "-o", "name", f"--request-timeout={SECONDS}s",
-                              timeout=SECONDS + 30, check=False)
+    watched = release.kubectl("get", "lease/db-controller", "--watch-only", "-o", "name",
+                              f"--request-timeout={SECONDS}s", timeout=SECONDS + 30, check=False)
     after, used = cpu_times(release), Counter()
     for key in before.keys() & after.keys():
         used[key[1]] += 1000 * (after[key][1] - before[key][1]) / (after[key][0] - before[key][0])
     assert used["postgres"] > 0, "the kubelets report no CPU time"
     parts = ", ".join(f"{name} {millicores:.0f}m" for name, millicores in used.most_common())
-    return f"{len(release.pods())} pods use {used.total():.0f}m ({parts}); {len(watched.splitlines())} writes of the Lease a minute"
+    writes = len(watched.splitlines())
+    return f"{len(release.pods())} pods use {used.total():.0f}m ({parts}); {writes} writes of the Lease a minute"
 
 
 @case("idle-cost")

@@ -95,7 +95,8 @@ def bulk_load(context):
         wait_for(f"a read of kind {kind}", lambda: any(line[0] == kind for line in reader.notes("reads", since)), 60, 1)
 
     def write_wal(_):
-        reader.exec("psql", "-h", "db-primary", "-c", "select pg_logical_emit_message(true, 'load', repeat('x', 1000000))"
+        reader.exec("psql", "-h", "db-primary", "-c",
+                    "select pg_logical_emit_message(true, 'load', repeat('x', 1000000))"
                     f" from generate_series(1, {WAL_MB_A_SECOND})")
 
     def roll(value):
@@ -134,7 +135,7 @@ def proxy_of_the_manual(release):
 
 @case("proxy-in-the-pod", own=True)
 def proxy(context):
-    """A client without timeouts outlives a rollout and a lost node. A sidecar's restart and a DNS outage end no session."""
+    """A client without timeouts outlives a rollout and a lost node. A new sidecar or a DNS outage ends no session."""
     release, _ = context.up()
     context.installed = None
     host = f"db-primary.{release.namespace}.svc"
@@ -151,7 +152,8 @@ def proxy(context):
         since = writer.now()
         sidecar = container_status(release.pod(primary), "sidecar")
         context.machine.container_task(release.node_of(primary), sidecar, "kill", "-s", "SIGKILL")
-        wait_for("a new sidecar", lambda: container_status(release.pod(primary), "sidecar")["restartCount"] > sidecar["restartCount"], 30)
+        wait_for("a new sidecar",
+                 lambda: container_status(release.pod(primary), "sidecar")["restartCount"] > sidecar["restartCount"], 30)
         release.wait_healthy()
         dns = ("-n", "kube-system", "scale", "deployment/coredns")
         replicas = release.get("-n", "kube-system", "deployment/coredns")["spec"]["replicas"]

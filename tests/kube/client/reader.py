@@ -11,7 +11,8 @@ address = socket.gethostbyname(sys.argv[1])
 with open("/tmp/reads", "a", buffering=1, encoding="utf-8") as log:
     while True:
         try:
-            with contextlib.closing(psycopg2.connect(hostaddr=address, dbname="postgres", connect_timeout=5)) as connection:
+            connection = psycopg2.connect(hostaddr=address, dbname="postgres", connect_timeout=5)
+            with contextlib.closing(connection):
                 cursor = connection.cursor()
                 cursor.execute("select pg_is_in_recovery()")
                 log.write(f"{'S' if cursor.fetchone()[0] else 'P'} {time.time():.4f}\n")

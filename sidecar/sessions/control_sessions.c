@@ -1,4 +1,4 @@
-#include "sidecar/api/control_sessions.h"
+#include "sidecar/sessions/control_sessions.h"
 
 #include <stdlib.h>
 
