@@ -550,7 +550,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         break;
     case MACHINE_RECORD_LOADED:
         state_record_loaded(&machine->record, event->loaded.file);
-        state_record_recall_stall(&machine->record, machine->view);
+        state_record_recall_refusals(&machine->record, machine->view);
         effects.cycle_now = true;
         break;
     case MACHINE_RECORDED:

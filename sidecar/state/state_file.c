@@ -62,6 +62,7 @@ static enum err_code parse_state(const struct text *text, struct dcs_memory *ret
     }
     parse_members(json_object_get(json, "members"), &memory.members);
     memory.stalled_at = (lsn_t)json_int_at(json, "stalled_at");
+    memory.leaderless = json_true_at(json, "leaderless");
     json_decref(json);
     if (code == ERR_OK)
         *ret = memory;
@@ -89,6 +90,8 @@ static void format_state(struct text *to, const struct dcs_memory *memory)
                                        (json_int_t)memory->sync_revision, "members", members);
     if (memory->stalled_at != LSN_NONE)
         json_object_set_new(json, "stalled_at", json_integer((json_int_t)memory->stalled_at));
+    if (memory->leaderless)
+        json_object_set_new(json, "leaderless", json_true());
     json_write(to, json);
     text_add(to, "\n");
 }

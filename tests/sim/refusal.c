@@ -15,7 +15,7 @@ static void ask_twin(struct sim *sim, int i, const struct machine_event *observe
     twin.view = &view;
     view = node->view;
     machine_forget(&view, node->view.memory.started_at);
-    state_record_recall_stall(&twin.record, &view);
+    state_record_recall_refusals(&twin.record, &view);
     (void)archive_observe(sim, i, 0, &use, &view);
     (void)machine_step(&twin, observed);
     sim->counters.situation[SITUATION_TWIN_ASKED]++;

@@ -12,8 +12,9 @@ void state_record_loaded(struct record *record, const struct dcs_memory *file)
         record->known = *file;
 }
 
-void state_record_recall_stall(const struct record *record, struct view *view)
+void state_record_recall_refusals(const struct record *record, struct view *view)
 {
+    view->memory.pause.leaderless |= record->known.leaderless;
     if (record->known.stalled_at != LSN_NONE)
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NO_WAL,
                                                       .stalled_at = record->known.stalled_at,
@@ -27,6 +28,12 @@ static lsn_t lasting_stall(const struct view *view)
     if (replay->stall == REPLAY_STALL_DIVERGED)
         return view->pg.position > replay->stalled_at ? view->pg.position : replay->stalled_at;
     return replay->left_behind ? replay->stalled_at : LSN_NONE;
+}
+
+static bool has_other_refusals(const struct dcs_memory *known, const struct view *view)
+{
+    return lasting_stall(view) != known->stalled_at ||
+           view->memory.pause.leaderless != known->leaderless;
 }
 
 void state_record_write_ended(struct record *record, struct mono now, bool succeeded)
@@ -92,7 +99,8 @@ static bool begin_state_file_write(struct record *record, const struct view *vie
     record->writing = (struct dcs_memory){ .exists = true,
                                            .etcd_cluster_id = dcs.cluster_id,
                                            .sync_revision = dcs.sync_revision,
-                                           .stalled_at = lasting_stall(view) };
+                                           .stalled_at = lasting_stall(view),
+                                           .leaderless = view->memory.pause.leaderless };
     known_members_add_live_peers(&view->dcs, &record->writing.members);
     for (size_t i = 0; i < known->members.n; i++) {
         const struct known_member *member = &known->members.member[i];
@@ -118,7 +126,7 @@ bool state_record_check_etcd_identity(struct record *record, struct view *view,
     if (known->exists && !other && known->sync_revision == dcs.sync_revision) {
         view->accept_restored = false; /* "pgvigilctl accept" applies to this etcd only */
         view->dcs.same_cluster = true;
-        return (has_new_member(record, &view->dcs) || lasting_stall(view) != known->stalled_at) &&
+        return (has_new_member(record, &view->dcs) || has_other_refusals(known, view)) &&
                begin_state_file_write(record, view, dcs);
     }
     /* A leader that has just written /sync itself need not wait for the state file. */

@@ -14,6 +14,7 @@ struct dcs_memory {
     struct known_members members; /* the other members; empty in a file of an older version */
     /* Where replay has diverged or rejects its WAL, which only a leader shows (I4); or LSN_NONE. */
     lsn_t stalled_at;
+    bool leaderless; /* no member has held the leader key since a pause (L8) */
 };
 
 struct dcs_identity {
@@ -33,9 +34,9 @@ struct record {
 
 /* Stores the contents of the state file. `file` is NULL if it could not be read. */
 void state_record_loaded(struct record *record, const struct dcs_memory *file);
-/* Keeps a new sidecar from leading until replay has passed the stall that its predecessor had found.
+/* Gives a new sidecar the reasons not to lead that it could not find again without a leader.
  * It recalls no divergence as such, because that would also permit a repair. */
-void state_record_recall_stall(const struct record *record, struct view *view);
+void state_record_recall_refusals(const struct record *record, struct view *view);
 /* Compares etcd's cluster ID and /sync revision with the state file. Sets view->dcs.same_cluster if
  * etcd is trusted, or view->dcs.recording if the file must be updated first. Clears accept_restored
  * once the file matches. Returns true if the caller must save record->writing. */

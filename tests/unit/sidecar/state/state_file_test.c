@@ -56,6 +56,7 @@ START_TEST(test_life)
         .sync_revision = 9000000000,
         .members = { .n = 2, .member = { { "b", "http://b:8008/patroni" }, { "c \"1\"", "" } } },
         .stalled_at = 5000000000,
+        .leaderless = true,
     };
     state_file_read(file, on_done, (void *)(uintptr_t)&four);
     state_file_write(file, &one, on_done, (void *)(uintptr_t)&four);
@@ -66,6 +67,7 @@ START_TEST(test_life)
     ck_assert(last.exists);
     ck_assert_uint_eq(last.etcd_cluster_id, 5);
     ck_assert_int_eq(last.sync_revision, 9000000000);
+    ck_assert(last.leaderless);
     ck_assert_uint_eq(last.stalled_at, 5000000000);
     ck_assert_uint_eq(last.members.n, 2);
     ck_assert_str_eq(last.members.member[0].name, "b");

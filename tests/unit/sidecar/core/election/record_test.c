@@ -59,13 +59,24 @@ START_TEST(a_new_sidecar_knows_a_stall_that_only_a_leader_shows)
     ck_assert(judge(CLUSTER, REVISION));
     state_record_write_ended(&record, view.now, true);
     view.memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
-    state_record_recall_stall(&record, &view);
+    state_record_recall_refusals(&record, &view);
     ck_assert(replay_blocks_promotion(&view) && !judge(CLUSTER, REVISION));
     ck_assert_int_ne(view.memory.replay.stall, REPLAY_STALL_DIVERGED);
     view.pg.standby.replayed = view.pg.position = VIEW_LSN + 64;
     replay_update_stall(&view);
     ck_assert(!replay_blocks_promotion(&view) && judge(CLUSTER, REVISION));
     ck_assert_uint_eq(record.writing.stalled_at, LSN_NONE);
+}
+END_TEST
+
+START_TEST(a_new_sidecar_knows_that_nobody_has_led_since_a_pause)
+{
+    view.memory.pause.leaderless = true;
+    ck_assert(judge(CLUSTER, REVISION));
+    state_record_write_ended(&record, view.now, true);
+    view.memory.pause.leaderless = false;
+    state_record_recall_refusals(&record, &view);
+    ck_assert(view.memory.pause.leaderless && !judge(CLUSTER, REVISION));
 }
 END_TEST
 
@@ -194,6 +205,7 @@ int main(void)
     TCase *tests = tcase_create("record");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_same_etcd_needs_no_write);
+    tcase_add_test(tests, a_new_sidecar_knows_that_nobody_has_led_since_a_pause);
     tcase_add_loop_test(tests, a_new_sidecar_knows_a_stall_that_only_a_leader_shows, 0, 2);
     tcase_add_test(tests, a_newer_sync_counts_once_it_is_written);
     tcase_add_test(tests, only_the_leader_stays_fit_while_recording);
