@@ -92,9 +92,9 @@ static const struct operation *record_request(const struct dcs_op *op, int64_t r
 {
     const struct control_dcs_spec *spec = &op->dcs->spec;
     struct wall at = { 0 };
-    struct failover_request request = { .mod_revision = revision,
-                                        .scheduled = iso_parse(op->schedule, &at) == ISO_OK };
-    request.scheduled_at_ms = at.ms;
+    struct failover_request request = { .mod_revision = revision };
+    if (iso_parse(op->schedule, &at) == ISO_OK)
+        request.scheduled_at_ms = at.ms;
     text_copy(request.leader, sizeof(request.leader), op->leader);
     text_copy(request.candidate, sizeof(request.candidate), op->candidate);
     spec->send(spec->arg,

@@ -220,8 +220,7 @@ static void fill_switchover_schedule(const struct cluster *cluster,
         return;
     const struct failover *failover = &cluster->parsed.failover;
     int64_t late_ms = failover->scheduled ? clock_wall().ms - failover->scheduled_at.ms : 0;
-    request->scheduled = failover->scheduled;
-    request->scheduled_at_ms = failover->scheduled_at.ms;
+    request->scheduled_at_ms = failover->scheduled ? failover->scheduled_at.ms : 0;
     request->due = late_ms >= 0 && late_ms < FAILOVER_LATE_MS;
     request->stale = late_ms >= FAILOVER_LATE_MS;
 }

@@ -49,7 +49,6 @@ static const char *const excused[] = {
     "guard.watchdog_unarmed",
     "dcs.failover.accepts_slot_loss",
     "dcs.failover.accepts_delay",
-    "dcs.failover.scheduled",
     "dcs.failover.stale",
     "dcs.history.targeted",
     "dcs.confirmed.targeted",

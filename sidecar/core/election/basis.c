@@ -98,7 +98,8 @@ static bool sync_guarantees_commits(const struct view *view)
 static bool was_handed_over(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool named = takeover_is_named(view) && !failover_names_self(view) && !dcs->failover.scheduled;
+    bool named =
+        takeover_is_named(view) && !failover_names_self(view) && dcs->failover.scheduled_at_ms == 0;
     bool released = dcs->holder.released && dcs->holder.mod_revision == dcs->failover.mod_revision;
     return ((named && released) || own_reserved_basis(view) == BASIS_HANDOVER) &&
            view_own_position_in_history(view) >= dcs->optime;

@@ -21,7 +21,7 @@ struct journal_entry *switchover_request(struct journal *journal, const struct v
     struct operation *record = &entry->record;
     copy_member_name(record->old_leader,
                      view->dcs.leader_exists ? view->dcs.leader : request->leader);
-    if (request->scheduled) {
+    if (request->scheduled_at_ms != 0) {
         record->scheduled_at.ms = request->scheduled_at_ms;
         record->expires_at.ms = request->scheduled_at_ms + FAILOVER_LATE_MS;
         journal_set_phase(journal, entry, "scheduled", "");
@@ -106,7 +106,7 @@ static bool is_still_requested(const struct view *view, const struct operation *
 {
     const struct failover_request *request = &view->dcs.failover;
     return request->exists && (request->mod_revision == record->revision ||
-                               (!request->scheduled && record->scheduled_at.ms == 0));
+                               (request->scheduled_at_ms == 0 && record->scheduled_at.ms == 0));
 }
 
 static void await_handover(const struct operation_cycle *cycle, struct journal_entry *entry)

@@ -39,7 +39,8 @@ static bool has_time_left(const struct view *view, struct mono since)
 {
     const struct failover_request *request = &view->dcs.failover;
     /* A schedule expires after FAILOVER_LATE_MS. */
-    bool brief = view_failover_due(view) && (request->accepts_delay || request->scheduled);
+    bool brief =
+        view_failover_due(view) && (request->accepts_delay || request->scheduled_at_ms != 0);
     int64_t waited_ms = mono_diff(view->now, since);
     return waited_ms < (brief ? REPLAY_FORCED_MS : AWAIT_REPLAY_MS) &&
            (!view->guard.stop_requested || waited_ms < limit_in_grace_period_ms(view, since));

@@ -74,7 +74,8 @@ bool view_needs_promotion(const struct view *view)
 bool view_failover_due(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
-    return request->exists && request->due && !(request->scheduled && view->policy.pause);
+    return request->exists && request->due &&
+           !(request->scheduled_at_ms != 0 && view->policy.pause);
 }
 
 bool view_self_leads(const struct view *view)

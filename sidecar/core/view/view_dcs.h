@@ -66,7 +66,6 @@ struct peer {
     TEXT(candidate, LIMIT_NAME) /* "" when not named */                                            \
     FIELD(bool, accepts_slot_loss)                                                                 \
     FIELD(bool, accepts_delay)                                                                     \
-    FIELD(bool, scheduled)                                                                         \
     FIELD(int64_t, scheduled_at_ms) /* wall-clock time, for the record only */                     \
     FIELD(bool, due)                /* not scheduled, or its time has come */                      \
     FIELD(bool, stale)              /* its scheduled time was missed, so it must be cleared */     \

@@ -14,8 +14,7 @@ static void setup(void)
 static void ask(int64_t in_ms)
 {
     view_ask_failover(&view, view.dcs.leader, "");
-    view.dcs.failover.scheduled = in_ms > 0;
-    view.dcs.failover.scheduled_at_ms = journal.wall.ms + in_ms;
+    view.dcs.failover.scheduled_at_ms = in_ms > 0 ? journal.wall.ms + in_ms : 0;
     ck_assert_int_eq(after(0), OPERATION_PENDING);
 }
 
@@ -54,7 +53,7 @@ START_TEST(a_schedule_and_an_immediate_request_replace_each_other)
 {
     ask(_i ? 100000 : 0);
     view.dcs.failover.mod_revision++;
-    view.dcs.failover.scheduled = !_i;
+    view.dcs.failover.scheduled_at_ms *= !_i;
     ck_assert_int_eq(after(1500), OPERATION_CANCELED);
 }
 END_TEST

@@ -172,7 +172,7 @@ END_TEST
 START_TEST(a_forced_or_scheduled_switchover_waits_less)
 {
     view.dcs.failover.accepts_delay = _i == 0;
-    view.dcs.failover.scheduled = _i == 1;
+    view.dcs.failover.scheduled_at_ms = _i == 1;
     ck_assert(begin());
     ck_assert_int_eq(wait_ms(1, 0, 99000), REPLAY_FORCED_MS);
     ck_assert(goes_on() == (_i == 0));

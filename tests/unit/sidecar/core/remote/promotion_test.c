@@ -443,7 +443,7 @@ START_TEST(only_a_completed_handover_skips_the_archive)
     view_of_leaderless(&view);
     view.dcs.sync = (struct sync_state){ .exists = false };
     view_ask_failover(&view, "b", "a");
-    view.dcs.failover.scheduled = _i == 2;
+    view.dcs.failover.scheduled_at_ms = _i == 2;
     view.dcs.failover.due = _i != 2;
     view.dcs.holder.released = _i == 0 || _i == 3;
     view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);

@@ -128,7 +128,7 @@ START_TEST(orders_go_through_pause)
     view.policy.pause = true;
     view_ask_failover(&view, "a", "b");
     DECIDES(&view, "switchover", ACT_HANDOVER);
-    view.dcs.failover.scheduled = true;
+    view.dcs.failover.scheduled_at_ms = 1;
     DECIDES(&view, "idle", ACT_WAIT);
     /* A reinit waits for the leader, not for the end of the pause. */
     view_of_stopped(&view);

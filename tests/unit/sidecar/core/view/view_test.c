@@ -219,11 +219,11 @@ START_TEST(failover_is_due)
     struct view view;
     view_of_leader(&view);
     view_ask_failover(&view, "a", "b");
-    view.dcs.failover.scheduled = true;
+    view.dcs.failover.scheduled_at_ms = 1;
     ck_assert(view_failover_due(&view));
     view.policy.pause = true;
     ck_assert(!view_failover_due(&view));
-    view.dcs.failover.scheduled = false;
+    view.dcs.failover.scheduled_at_ms = 0;
     ck_assert(view_failover_due(&view));
 }
 END_TEST
