@@ -52,7 +52,7 @@ def idle(context):
     return idle_cost(release)
 
 
-@case("small-clusters", **SMALL | {"etcd": {"external": {"endpoints": [f"{ETCD}:2379"], "secret": ETCD}}})
+@case("small-clusters", **SMALL | {"etcd.external.endpoints": [f"{ETCD}:2379"], "etcd.external.secret": ETCD})
 def small(context):
     """With values-small.yaml, a release has three pods, and still fails over."""
     release, _ = context.up(bring_etcd)

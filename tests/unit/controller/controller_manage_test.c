@@ -485,12 +485,13 @@ START_TEST(the_uris_follow_the_service_the_settings_and_the_certificate)
     setenv("PGVIGIL_ETCD3_PROTOCOL", "http", 1);
     setenv("PGVIGIL_READ_SERVICE", "true", 1);
     put_service("10.96.0.1");
+    world_key(&world, "config", "{\"ttl\":5,\"synchronous_mode\":\"quorum\"}");
     (void)world_begin(&world, 0, "c-0");
     ck_assert(until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"timeout=3000&", 10000));
     put_service("10.96.0.2");
     ck_assert(
         until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"hostaddr=10.96.0.2", 10000));
-    world_key(&world, "config", "{\"ttl\":10,\"short_lease\":\"2s\"}");
+    world_key(&world, "config", "{\"ttl\":10,\"short_lease\":\"2s\",\"synchronous_mode\":true}");
     ck_assert(until(world.loop, libpq_uri_contains, (void *)(uintptr_t)"timeout=2500&", 10000));
     ck_assert(until(world.loop, has_uri, (void *)(uintptr_t)"read-uri", 10000));
     auto_free char *reads = secret("app", "read-uri");
