@@ -66,7 +66,7 @@ struct peer {
     TEXT(candidate, LIMIT_NAME) /* "" when not named */                                            \
     FIELD(bool, accepts_slot_loss)                                                                 \
     FIELD(bool, accepts_delay)                                                                     \
-    FIELD(int64_t, scheduled_at_ms) /* wall-clock time, for the record only */                     \
+    FIELD(int64_t, scheduled_at_ms) /* wall-clock time; 0: not scheduled */                        \
     FIELD(bool, due)                /* not scheduled, or its time has come */                      \
     FIELD(bool, stale)              /* its scheduled time was missed, so it must be cleared */     \
     FIELD(int64_t, mod_revision)                                                                   \

@@ -53,7 +53,7 @@ START_TEST(a_schedule_and_an_immediate_request_replace_each_other)
 {
     ask(_i ? 100000 : 0);
     view.dcs.failover.mod_revision++;
-    view.dcs.failover.scheduled_at_ms *= !_i;
+    view.dcs.failover.scheduled_at_ms = _i ? 0 : journal.wall.ms + 100000;
     ck_assert_int_eq(after(1500), OPERATION_CANCELED);
 }
 END_TEST
