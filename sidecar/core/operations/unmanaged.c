@@ -102,12 +102,6 @@ static bool unmanaged_needs_stop(const struct view *view)
     return view->pg.down.unmanaged_primary != FACT_UNKNOWN && view->dcs.holder.exists;
 }
 
-bool unmanaged_check_is_owed(const struct view *view)
-{
-    return !view->policy.pause && !view->guard.tree_alive && view->guard.connected &&
-           view->memory.pause.exposed && unmanaged_needs_stop(view);
-}
-
 /* Stops a server that was started by hand. This rule precedes those that release the leader key,
  * clear the fencing suspension flag or touch the data directory (I1). */
 bool rule_stop_unmanaged(const struct view *view, struct decision *decision)

@@ -22,10 +22,6 @@ bool unmanaged_may_clear_suspension(const struct view *view);
  * which means that the server was started by hand. */
 bool unmanaged_last_leader_runs(const struct view *view);
 
-/* Has a pause ended, and is it still unknown whether a server was started by hand during it? A plan that
- * began on an old report of a running server learns that only after its kill. */
-bool unmanaged_check_is_owed(const struct view *view);
-
 bool rule_stop_unmanaged(const struct view *view, struct decision *decision);
 
 /* Updates the part of view->memory.pause that concerns such servers. */

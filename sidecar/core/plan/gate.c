@@ -10,7 +10,6 @@
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/election/vote.h"
 #include "sidecar/core/health/damage.h"
-#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/plan/await_replay.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/history.h"
@@ -199,8 +198,6 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
         return gate_for_standby_restart(view);
     if (at > 0 && plan->steps[at - 1].kind == STEP_AWAIT_REPLAY && !await_replay_is_brief(view))
         return (struct gate){ GATE_YIELDS, "the handover is decided again after its wait" };
-    if (plan->action == ACT_RELEASE && kind == STEP_RELEASE_KEY && unmanaged_check_is_owed(view))
-        return (struct gate){ GATE_YIELDS, "a server may have been started by hand" };
     if (replaces_running_leader(view, plan, kind))
         return gate_for_replacing_leader(view, plan);
     return commits_to_promotion(view, plan, kind) ? gate_for_promotion(view, plan) : open_gate;

@@ -347,6 +347,10 @@ static void plan_release(struct plan_builder *plan)
         add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
     if (!view->guard.gone && !standby_leader_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
+    /* The report of a running server can predate a pause in which another was started by hand (L8). */
+    if (view->guard.tree_alive && !view_cannot_commit(view) && view->guard.connected &&
+        view->memory.pause.exposed)
+        add_step(plan, STEP_STOP_UNMANAGED, KILL_MS);
     struct step *release = add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
     release->as_failover = releases_as_failover(view);
     /* An asynchronous switchover gives the basis `handover` only with the shutdown record (V5). */

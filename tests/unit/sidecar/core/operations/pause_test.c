@@ -4,7 +4,6 @@
 #include <check.h>
 
 #include "sidecar/core/operations/unmanaged.h"
-#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
@@ -522,18 +521,13 @@ START_TEST(a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_
 }
 END_TEST
 
-START_TEST(a_release_after_a_pause_waits_for_the_search_for_an_unmanaged_server)
+START_TEST(a_release_after_a_pause_looks_for_an_unmanaged_server)
 {
     struct view view;
-    const struct plan_memory nothing = { .flush = LSN_NONE };
-    view_of_lost_postmaster(&view);
+    view_of_leader(&view);
+    view.memory.pause.exposed = _i == 1;
     const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_RELEASE });
-    ck_assert_int_eq(gate_for_step(&view, &plan, plan.n - 1, &nothing).verdict, GATE_OPEN);
-    view.memory.pause.exposed = true;
-    ck_assert_int_eq(gate_for_step(&view, &plan, plan.n - 1, &nothing).verdict, GATE_YIELDS);
-    view.pg.down.unmanaged = FACT_FALSE;
-    view.memory.pause.checked = true;
-    ck_assert_int_eq(gate_for_step(&view, &plan, plan.n - 1, &nothing).verdict, GATE_OPEN);
+    ck_assert_int_eq(plan.steps[plan.n - 2].kind, _i == 1 ? STEP_STOP_UNMANAGED : STEP_KILL_TREE);
 }
 END_TEST
 
@@ -619,7 +613,7 @@ int main(void)
     tcase_add_test(tests, without_sync_any_unmanaged_primary_suspends_fencing);
     tcase_add_test(tests, no_failover_past_an_unmanaged_primary_without_the_guard);
     tcase_add_test(tests, only_a_primary_must_shut_down_cleanly_before_a_switchover);
-    tcase_add_test(tests, a_release_after_a_pause_waits_for_the_search_for_an_unmanaged_server);
+    tcase_add_loop_test(tests, a_release_after_a_pause_looks_for_an_unmanaged_server, 0, 2);
     tcase_add_test(tests,
                    a_switchover_from_a_stopped_primary_needs_the_shutdown_record_on_its_candidate);
     tcase_add_test(tests, a_voter_stays_connected_to_an_unmanaged_last_leader);
