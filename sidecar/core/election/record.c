@@ -21,18 +21,23 @@ void state_record_recall_refusals(const struct record *record, struct view *view
                                                       .left_behind = true };
 }
 
-/* A diverged standby can go on replaying all the WAL that it has. */
-static lsn_t lasting_stall(const struct view *view)
+static lsn_t later(lsn_t a, lsn_t b)
+{
+    return a > b ? a : b;
+}
+
+/* A diverged standby can go on replaying all the WAL that it has, of which a stopped one shows less. */
+static lsn_t lasting_stall(const struct dcs_memory *known, const struct view *view)
 {
     const struct replay_memory *replay = &view->memory.replay;
     if (replay->stall == REPLAY_STALL_DIVERGED)
-        return view->pg.position > replay->stalled_at ? view->pg.position : replay->stalled_at;
+        return later(known->stalled_at, later(view->pg.position, replay->stalled_at));
     return replay->left_behind ? replay->stalled_at : LSN_NONE;
 }
 
 static bool has_other_refusals(const struct dcs_memory *known, const struct view *view)
 {
-    return lasting_stall(view) != known->stalled_at ||
+    return lasting_stall(known, view) != known->stalled_at ||
            view->memory.pause.leaderless != known->leaderless;
 }
 
@@ -99,7 +104,7 @@ static bool begin_state_file_write(struct record *record, const struct view *vie
     record->writing = (struct dcs_memory){ .exists = true,
                                            .etcd_cluster_id = dcs.cluster_id,
                                            .sync_revision = dcs.sync_revision,
-                                           .stalled_at = lasting_stall(view),
+                                           .stalled_at = lasting_stall(known, view),
                                            .leaderless = view->memory.pause.leaderless };
     known_members_add_live_peers(&view->dcs, &record->writing.members);
     for (size_t i = 0; i < known->members.n; i++) {

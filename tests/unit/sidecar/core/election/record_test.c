@@ -58,6 +58,9 @@ START_TEST(a_new_sidecar_knows_a_stall_that_only_a_leader_shows)
     };
     ck_assert(judge(CLUSTER, REVISION));
     state_record_write_ended(&record, view.now, true);
+    view.pg.position = VIEW_LSN - 64; /* of a stopped server */
+    view.memory.replay.stalled_at -= _i == 0 ? 64 : 0;
+    ck_assert(!judge(CLUSTER, REVISION));
     view.memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
     state_record_recall_refusals(&record, &view);
     ck_assert(replay_blocks_promotion(&view) && !judge(CLUSTER, REVISION));
