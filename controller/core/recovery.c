@@ -28,12 +28,18 @@ static bool member_is_in_state(const struct rollout_view *view, const char *name
     return view->cluster->known && member != NULL && member->state == state;
 }
 
-/* No voter becomes ready without a quorum, which may need the replacement of a second one. */
+static bool has_been_voter(const struct pod *pod)
+{
+    return pod != NULL && pod->was_ready && pod->has_running_container && !pod->node_unreachable;
+}
+
+/* No voter becomes ready without a quorum, which may need the replacement of a second one. With a lost
+ * witness, its return may be all that is needed. */
 static bool only_lacks_quorum(const struct rollout_view *view, const struct pod *pod)
 {
     return !view->cluster->known && view->witness_outdated &&
-           quorum_pod_is_etcd_member(view, pod) && pod->has_running_container &&
-           pod->fault.container[0] == '\0';
+           has_been_voter(quorum_witness_pod(view->pods)) && quorum_pod_is_etcd_member(view, pod) &&
+           pod->has_running_container && pod->fault.container[0] == '\0';
 }
 
 static struct data_pods count_data_pods(const struct rollout_view *view)
@@ -68,11 +74,6 @@ bool recovery_is_stuck(const struct rollout_view *view)
     if (view->cluster->paused)
         return false;
     return is_bootstrapping(view) || labels_primary(view->cluster, view->pods) == NULL;
-}
-
-static bool has_been_voter(const struct pod *pod)
-{
-    return pod != NULL && pod->was_ready && pod->has_running_container && !pod->node_unreachable;
 }
 
 /* Can this outdated pod be why managed etcd has no quorum? If it has voted, and the other two voters

@@ -442,6 +442,9 @@ START_TEST(rollback_repairs_etcd_in_failsafe_mode)
     (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
     pods.pod[1].was_ready = false;
     ck_assert_str_eq(replaced(), "db-0");
+    pods.pod[2].node_unreachable = true;
+    ck_assert_str_eq(replaced(), "none");
+    pods.pod[2].node_unreachable = false;
     (void)text_copy(pods.pod[1].fault.container, LIMIT_LABEL,
                     "etcd"); /* this revision is no better */
     ck_assert_str_eq(replaced(), "none");
