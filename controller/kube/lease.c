@@ -12,6 +12,7 @@ enum {
     NODE_IS_LOST_MS = 60000, /* Kubernetes takes 50 s to notice a lost node */
     RELEASE_WAIT_MS = 2000,  /* how long a terminating holder may take to release the Lease */
     RELEASE_POLL_MS = 50,
+    RENEW_AGAIN_MS = 250, /* after a failed renewal, so that the next one meets the deadline */
 };
 
 struct kube_lease {
@@ -34,6 +35,7 @@ struct kube_lease {
     struct mono held_until; /* 0: not held */
     bool writing_self;      /* the write in flight names this controller as holder */
     int64_t sent_for_ms;    /* the Lease is held this long after `sent` if the write succeeds */
+    struct mono renew_at;   /* if that write succeeds */
     bool resigned;
     struct mono no_handover_until; /* no handover to another controller before this time */
     bool holder_terminating;
@@ -153,7 +155,8 @@ static void on_lease_written(void *arg, const struct http_result *result)
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
     enum err_code code = kube_parse_response(lease->spec.kube, result, "lease", &record, &err);
-    schedule_next_request(lease, result, lease->times.retry_ms);
+    bool held = code != ERR_OK && kube_lease_held(lease, clock_mono());
+    schedule_next_request(lease, result, held ? RENEW_AGAIN_MS : lease->times.retry_ms);
     if (lease->resigned)
         source_trigger(lease->changed);
     if (code != ERR_OK) {
@@ -168,7 +171,7 @@ static void on_lease_written(void *arg, const struct http_result *result)
     cache_lease(lease, record);
     if (!lease->writing_self || lease->resigned)
         return;
-    source_arm_at(lease->timer, mono_add(lease->sent, lease->times.renew_ms));
+    source_arm_at(lease->timer, lease->renew_at);
     extend_lease_ownership(lease);
 }
 
@@ -188,6 +191,7 @@ static void write_lease(struct kube_lease *lease, const char *holder)
     lease->writing_self = strcmp(holder, lease->self) == 0;
     lease->sent_for_ms = lease->times.deadline_ms;
     lease->sent = clock_mono();
+    lease->renew_at = mono_add(lease->sent, lease->times.renew_ms);
     lease->call = kube_send(lease->spec.kube, &request, on_lease_written, lease);
 }
 
