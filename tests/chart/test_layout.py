@@ -13,7 +13,9 @@ def test_single_instance(release):
     objects = load(release, ALL | SINGLE)
     assert_sound(objects)
     assert replicas(objects) == dict.fromkeys(("shop", "shop-controller", "shop-pooler", "shop-ready"), 1)
-    assert "PodDisruptionBudget" not in {o["kind"] for o in objects} and "shop-1.shop" not in str(objects)
+    assert "PodDisruptionBudget" not in {o["kind"] for o in objects}
+    # A proxy that is already running must find the members that the cluster gains.
+    assert [o["metadata"]["name"] for o in objects if "shop-1.shop" in str(o)] == ["shop-proxy"]
     assert one(objects, "Service", "shop-replicas")["spec"]["selector"]["role"] == "primary"
     assert settings(objects)["failsafe_mode"] and settings(objects)["synchronous_mode"]
     for values in ({"synchronousMode": "strict"}, {"settings": {"synchronous_mode_strict": True}}, {"replicas": 3},

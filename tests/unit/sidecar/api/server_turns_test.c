@@ -47,6 +47,7 @@ static void answer_grant(void *arg, const struct api_control_request *request,
 static void start(void)
 {
     struct err err;
+    scrapes = grants = scrapes_before_grant = 0;
     api_stub_standby(&stub);
     control.ops[API_SHORT_LEASE].run = answer_grant;
     loop = loop_new();

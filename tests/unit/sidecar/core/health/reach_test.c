@@ -25,6 +25,7 @@ static int pass(int seconds, bool witness, enum reach result)
 
 static void follow_primary(void)
 {
+    tests = (struct reach_tests){ .last = REACH_UNKNOWN };
     view_of_standby(&view);
     (void)text_copy(view_edit_peer(&view, "b")->member.conn_url, LIMIT_URL, "postgres://b:5432/p");
 }
