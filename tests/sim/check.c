@@ -211,6 +211,10 @@ static void check_lost(struct sim *sim, int node)
         whole &= has(sim, node, b, sim->branch[b].acked);
     sim->tainted |= sim->pg[node].lost && !whole;
     sim->pg[node].lost &= !whole;
+    /* It writes other records at the lost positions, which no standby can be expected to have yet. */
+    struct branch *own = &sim->branch[sim->pg[node].branch];
+    if (sim->pg[node].lost && own->acked > sim->pg[node].flush)
+        own->acked = sim->pg[node].flush;
     for (int b = 0; check_keeps_commits(sim) && b < sim->n_branches; b++)
         if (!has(sim, node, b, sim->branch[b].acked))
             check_broken(sim, "lost",
