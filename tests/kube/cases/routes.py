@@ -153,7 +153,8 @@ def proxy(context):
         sidecar = container_status(release.pod(primary), "sidecar")
         context.machine.container_task(release.node_of(primary), sidecar, "kill", "-s", "SIGKILL")
         wait_for("a new sidecar",
-                 lambda: container_status(release.pod(primary), "sidecar")["restartCount"] > sidecar["restartCount"], 30)
+                 lambda: container_status(release.pod(primary), "sidecar")["restartCount"] > sidecar["restartCount"],
+                 30)
         release.wait_healthy()
         dns = ("-n", "kube-system", "scale", "deployment/coredns")
         replicas = release.get("-n", "kube-system", "deployment/coredns")["spec"]["replicas"]
