@@ -11,6 +11,7 @@
 #include "base/volume.h"
 #include "postgres/data_sync.h"
 #include "postgres/session_settings.h"
+#include "program/postgres_bin.h"
 #include "program/progress.h"
 
 enum { SPARE_PREPARED = 100 }; /* the source may have raised max_prepared_transactions since */
@@ -37,35 +38,22 @@ static enum err_code capture_output(const struct server *server, const char *pro
     return code;
 }
 
-static void choose_bin_dir(struct server *server)
-{
-    char path[LIMIT_PATH];
-    char *dir = server->bin_dir;
-    if (server->options->bin_dir != NULL) {
-        (void)snprintf(dir, LIMIT_PATH, "%s/", server->options->bin_dir);
-        return;
-    }
-    (void)snprintf(dir, LIMIT_PATH, "/usr/lib/postgresql/%d/bin/", server->version);
-    if (!file_exists(path_join(path, dir, "postgres")))
-        (void)snprintf(dir, LIMIT_PATH, "/usr/pgsql-%d/bin/", server->version);
-    if (!file_exists(path_join(path, dir, "postgres")))
-        dir[0] = '\0';
-}
-
-static enum err_code read_major(const struct server *server, int *ret_major, struct err *err)
-{
-    auto_text struct text output = text_new(LIMIT_PATH);
-    enum err_code code = capture_output(server, "postgres", "--version", &output, err);
-    const char *printed = text_str(&output);
-    if (code == ERR_OK)
-        *ret_major = (int)strtol(printed + strcspn(printed, "0123456789"), NULL, 10);
-    return code;
-}
-
+/* Without programs of the backups' version, the caller finds out what those in PATH are. */
 enum err_code server_read_major(struct server *server, int *ret_major, struct err *err)
 {
-    choose_bin_dir(server);
-    return read_major(server, ret_major, err);
+    char found[LIMIT_PATH];
+    const char *bin = server->options->bin_dir;
+    if (bin == NULL) {
+        enum err_code code = postgres_bin_find(server->version, NULL, found, err);
+        if (code == ERR_CANCELLED)
+            return code;
+        bin = code == ERR_OK ? found : "";
+    }
+    auto_text struct text prefix = text_new(LIMIT_PATH);
+    text_addf(&prefix, "%s%s", bin, bin[0] != '\0' ? "/" : "");
+    if (!text_copy(server->bin_dir, LIMIT_PATH, text_str(&prefix)))
+        return err_set(err, ERR_LIMIT, "the path of PostgreSQL's programs is too long: %s", bin);
+    return postgres_bin_read_major(bin, ret_major, err);
 }
 
 /* During a major upgrade, the chart's image is newer than the backups. */
@@ -79,7 +67,7 @@ enum err_code server_find_programs(struct server *server, const char *version, s
     if (code == ERR_OK && found > server->version && server->options->command == COMMAND_VERIFY &&
         file_exists(PREVIOUS_BIN "postgres")) {
         (void)text_copy(server->bin_dir, LIMIT_PATH, PREVIOUS_BIN);
-        code = read_major(server, &found, err);
+        code = postgres_bin_read_major(PREVIOUS_BIN, &found, err);
     }
     if (code == ERR_OK && found != server->version)
         return err_set(err, ERR_INVALID,

@@ -259,7 +259,7 @@ static enum err_code run_job(struct job *job, struct err *err)
     if (!file_is_absent(path_join(path, options->new_data, "postmaster.opts")))
         return err_set(err, ERR_REFUSED, "%s has been in use, and an import needs a new cluster",
                        options->new_data);
-    enum err_code code = tool_read_major(options->new_bin, &job->import.major, err);
+    enum err_code code = postgres_bin_read_major(options->new_bin, &job->import.major, err);
     if (code == ERR_OK)
         code = survey_source(job, err);
     if (code == ERR_OK)

@@ -143,7 +143,7 @@ static enum err_code copy_section(const struct import *import, const char *secti
     int status = 0;
     begin_dump(import, from, &dump);
     command_add(&dump, "--section=%s", section);
-    enum err_code code = tool_run(&dump, NULL, &script, err);
+    enum err_code code = subprocess_run_checked(&dump, NULL, &script, err);
     if (code != ERR_OK)
         return code;
     text_add(&sql, "\\set VERBOSITY terse\n\\set ECHO errors\n\\o /dev/null\n");

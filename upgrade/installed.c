@@ -15,7 +15,7 @@ static enum err_code find_directory(const char *bin, const char *option,
     auto_text struct text output = text_new(LIMIT_PATH - 1);
     command_add(&command, "%s/pg_config", bin);
     command_add(&command, "%s", option);
-    enum err_code code = tool_run(&command, NULL, &output, err);
+    enum err_code code = subprocess_run_checked(&command, NULL, &output, err);
     (void)text_copy(ret_directory, strcspn(text_str(&output), "\n") + 1, text_str(&output));
     return code == ERR_NOT_FOUND ? err_set(err, code, "missing: %s", command.args[0]) : code;
 }

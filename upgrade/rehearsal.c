@@ -62,10 +62,11 @@ static enum err_code connect_to_primary(struct rehearsal *rehearsal, struct err 
     (void)setenv("PGCONNECT_TIMEOUT", "10", 0);
     (void)setenv("PGAPPNAME", "pgvigil-upgrade", 1);
     (void)unsetenv("PGCLIENTENCODING");
-    enum err_code code =
-        rehearsal->to != 0 ? ERR_OK : tool_read_major(options->new_bin, &rehearsal->to, err);
+    enum err_code code = rehearsal->to != 0
+                             ? ERR_OK
+                             : postgres_bin_read_major(options->new_bin, &rehearsal->to, err);
     if (code == ERR_OK)
-        code = tool_find_programs(rehearsal->to, options->new_bin, rehearsal->new_bin, err);
+        code = postgres_bin_find(rehearsal->to, options->new_bin, rehearsal->new_bin, err);
     if (code == ERR_OK)
         code = offer_key_password(rehearsal->private_dir, err);
     return code == ERR_OK ? survey_server(&rehearsal->survey, rehearsal->new_bin, err) : code;
@@ -167,7 +168,7 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
             "this release of pgvigil supports PostgreSQL up to %d, not %d; upgrade pgvigil first",
             POSTGRES_NEWEST_TESTED, rehearsal->to);
     enum err_code code =
-        tool_find_programs(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
+        postgres_bin_find(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
     if (code != ERR_OK)
         return code;
     progress_print("Rehearsing the upgrade from PostgreSQL %s to %d", survey->version,

@@ -36,7 +36,7 @@ enum err_code servers_start(const char *bin, const char *data, const char *optio
     command_add(&command, "--pgdata=%s", data);
     command_add(&command, "--log=" SERVERS_LOG);
     command_add(&command, "--options=%s", options);
-    enum err_code code = tool_run(&command, NULL, NULL, err);
+    enum err_code code = subprocess_run_checked(&command, NULL, NULL, err);
     if (code == ERR_REFUSED)
         cause_from_log(SERVERS_LOG, &cause);
     return cause.len > 0 ? err_set(err, code, "%s", text_str(&cause)) : code;
@@ -89,7 +89,7 @@ enum err_code servers_check_clean_stop(const char *bin, const char *data, struct
     auto_text struct text output = text_new(LIMIT_FILE);
     command_add(&command, "%s/pg_controldata", bin);
     command_add(&command, "%s", data);
-    enum err_code code = tool_run(&command, NULL, &output, err);
+    enum err_code code = subprocess_run_checked(&command, NULL, &output, err);
     if (code == ERR_OK && strstr(text_str(&output), " shut down\n") == NULL)
         return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly");
     return code;

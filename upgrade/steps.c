@@ -42,7 +42,7 @@ static enum err_code read_format(const struct upgrade_options *options,
     auto_text struct text output = text_new(LIMIT_FILE);
     command_add(&command, "%s/pg_controldata", options->old_bin);
     command_add(&command, "%s", options->old_data);
-    enum err_code code = tool_run(&command, NULL, &output, err);
+    enum err_code code = subprocess_run_checked(&command, NULL, &output, err);
     if (code != ERR_OK)
         return code;
     long checksums = control_number(&output, "Data page checksum version:");
@@ -81,7 +81,7 @@ enum err_code steps_prepare(const struct upgrade_options *options, struct err *e
         return err_errno(err, errno, "could not read %s", options->old_data);
     enum err_code code = read_format(options, &format, err);
     if (code == ERR_OK)
-        code = tool_read_major(options->new_bin, &major, err);
+        code = postgres_bin_read_major(options->new_bin, &major, err);
     if (code != ERR_OK)
         return code;
     steps_begin_initdb(options->new_bin, major, options->user, format, &command);
@@ -93,7 +93,7 @@ enum err_code steps_prepare(const struct upgrade_options *options, struct err *e
         command_add(&command, "--allow-group-access");
     if (options->new_wal != NULL)
         command_add(&command, "--waldir=%s", options->new_wal);
-    code = tool_run(&command, NULL, NULL, err);
+    code = subprocess_run_checked(&command, NULL, NULL, err);
     if (code == ERR_OK && stat(options->new_data, &new) == 0 && new.st_dev != old.st_dev)
         return err_set(err, ERR_INVALID, "%s and %s must be on one file system for hard links",
                        options->old_data, options->new_data);

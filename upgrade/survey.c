@@ -193,7 +193,7 @@ enum err_code survey_dump_schema(const char *bin, const char *path, struct err *
     command_add(&command, "--no-password");
     command_add(&command, "--no-sync");
     command_add(&command, "--file=%s", path);
-    return tool_run(&command, NULL, NULL, err) == ERR_OK
+    return subprocess_run_checked(&command, NULL, NULL, err) == ERR_OK
                ? ERR_OK
                : err_wrap(err, "could not dump the schema");
 }

@@ -1,5 +1,6 @@
 #pragma once
 /* Finds and runs PostgreSQL's programs. */
+#include "program/postgres_bin.h"
 #include "program/subprocess.h"
 
 /* Connects as the environment says, and notices a lost server within a minute. */
@@ -8,11 +9,6 @@
 /* Begins a script for a server that is in use. */
 #define TOOL_READ_ONLY                                                                             \
     "BEGIN READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL statement_timeout = '5min';"
-
-/* Runs a program. `input` and `output` may be NULL. If it exits with an error, the result is
- * ERR_REFUSED with its messages; other errors are those of subprocess_run(). */
-enum err_code tool_run(const struct command_line *command, const char *input, struct text *output,
-                       struct err *err);
 
 /* Runs SQL with psql where libpq's environment points, and appends each value of the results to
  * `values` with a terminating NUL. */
@@ -34,8 +30,3 @@ void tool_set_session(int major);
 void tool_forget_connection(void);
 /* Directs later sessions to the database postgres of a server of upgrade/servers.h. */
 void tool_use_private_server(const char *private_dir, const char *user, int major);
-
-enum err_code tool_read_major(const char *bin, int *ret_major, struct err *err);
-/* Searches PATH and the usual directories, unless a directory is `given`. Errors: ERR_NOT_FOUND. */
-enum err_code tool_find_programs(int major, const char *given, char ret_bin[LIMIT_PATH],
-                                 struct err *err);

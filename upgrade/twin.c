@@ -45,7 +45,7 @@ static enum err_code load_dump(const struct twin *twin, const char *dump, struct
     command_add(&command, "--set=VERBOSITY=terse");
     command_add(&command, "--output=/dev/null");
     command_add(&command, "--file=%s", dump);
-    return tool_run(&command, NULL, NULL, err);
+    return subprocess_run_checked(&command, NULL, NULL, err);
 }
 
 enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
@@ -59,7 +59,7 @@ enum err_code twin_create(struct twin *twin, const char *dump, struct err *err)
     command_add(&initdb, "--encoding=%s", survey->encoding);
     command_add(&initdb, "--lc-collate=%s", survey->collate);
     command_add(&initdb, "--lc-ctype=%s", survey->ctype);
-    enum err_code code = tool_run(&initdb, NULL, NULL, err);
+    enum err_code code = subprocess_run_checked(&initdb, NULL, NULL, err);
     if (code == ERR_OK) /* -b: the mode in which pg_upgrade loads such a dump */
         code = start_server(twin, step->old_bin, step->old_data, "-b -c fsync=off", err);
     if (code == ERR_OK)

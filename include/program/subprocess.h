@@ -42,6 +42,11 @@ void subprocess_catch_signals(void);
  * ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
 enum err_code subprocess_run(const struct subprocess_spec *spec, int *ret_status, struct err *err);
 
+/* Runs a program. `input` and `output` may be NULL. If it exits with an error, the result is
+ * ERR_REFUSED with its messages; other errors are those of subprocess_run(). */
+enum err_code subprocess_run_checked(const struct command_line *command, const char *input,
+                                     struct text *output, struct err *err);
+
 /* The steps of subprocess_run() as separate calls. `spec` is borrowed. subprocess_wait()
  * also returns once `*until` is true, with a status of -1; `until` may be NULL. */
 enum err_code subprocess_start(const struct subprocess_spec *spec, struct subprocess **ret_child,

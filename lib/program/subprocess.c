@@ -242,3 +242,28 @@ enum err_code subprocess_run(const struct subprocess_spec *spec, int *ret_status
     subprocess_free(child);
     return code;
 }
+
+static int collect_message(void *arg, const char *line)
+{
+    struct text *messages = arg;
+    text_addf(messages, "%s%s", messages->len > 0 ? " " : "", line + strspn(line, " \t"));
+    return 0;
+}
+
+enum err_code subprocess_run_checked(const struct command_line *command, const char *input,
+                                     struct text *output, struct err *err)
+{
+    auto_text struct text messages = text_new(LIMIT_LOG_LINE);
+    auto_text struct text unused = text_new(LIMIT_FILE);
+    const struct subprocess_spec spec = {
+        command,         input,     output != NULL ? output : &unused,
+        collect_message, &messages, .own_group = true
+    };
+    int status = 0;
+    enum err_code code = subprocess_run(&spec, &status, err);
+    if (code != ERR_OK || status == 0)
+        return code;
+    if (messages.len > 0)
+        return err_set(err, ERR_REFUSED, "%s", text_str(&messages));
+    return err_set(err, ERR_REFUSED, "%s exited with status %d", command->args[0], status);
+}
