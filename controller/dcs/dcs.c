@@ -11,10 +11,9 @@
 #include "cluster/member_json.h"
 #include "cluster/sync_state_json.h"
 #include "cluster/upgrade_json.h"
+#include "controller/dcs/config.h"
 #include "etcd/feed.h"
-#include "settings/option.h"
 #include "settings/repair.h"
-#include "settings/settings.h"
 #include "json/json.h"
 
 enum {
@@ -24,7 +23,6 @@ enum {
     ANSWER_MS = 500,
     CURRENT_MS = 2000,
     WRITE_MS = 5000,
-    TTL_DEFAULT_S = 30,
 };
 
 struct dcs {
@@ -97,63 +95,14 @@ static void read_members(struct etcd_table *table, struct cluster_view *view)
     }
 }
 
-/* Reads a setting that is either a number or a string with a unit, such as "16MB". */
-static int64_t read_int_setting(const json_t *config, const char *name, const char *unit,
-                                int64_t fallback)
-{
-    const json_t *value = json_object_get(config, name);
-    int64_t number;
-    if (json_is_integer(value))
-        return json_integer_value(value);
-    if (json_is_string(value) && option_parse_unit(json_string_value(value), unit, &number))
-        return number;
-    return fallback;
-}
-
-static void read_client_access(const json_t *config, struct cluster_view *view)
-{
-    size_t at;
-    const json_t *line;
-    json_array_foreach (json_at_path(config, "postgresql.pg_hba"), at, line)
-        hba_survey_add(&view->hba, json_is_string(line) ? json_string_value(line) : "");
-    bool ssl = true;
-    (void)option_read_bool(json_at_path(config, "postgresql.parameters.ssl"), &ssl);
-    (void)option_read_bool(json_object_get(config, "require_client_tls"), &view->requires_tls);
-    view->requires_tls &= ssl;
-}
-
 static void read_config(struct etcd_table *table, struct cluster_view *view)
 {
-    view->ttl_ms = TTL_DEFAULT_S * 1000;
-    view->sync_count = 1;
-    struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
-    view->configured = entry != NULL;
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIG);
     auto_json json_t *config = NULL;
-    if (entry == NULL)
-        return;
-    (void)settings_parse(entry->value, entry->len, &config, NULL);
-    view->paused = settings_read_pause(config) != SETTINGS_PAUSE_OFF;
-    view->pause_unknown = settings_read_pause(config) == SETTINGS_PAUSE_UNKNOWN;
-    if (!json_is_object(config))
-        return;
-    struct json_reader reader = { .object = config, .name = KEY_CONFIG };
-    int64_t ttl_s = read_int_setting(config, "ttl", "s", TTL_DEFAULT_S);
-    int64_t short_lease_s = read_int_setting(config, "short_lease", "s", -1);
-    const json_t *mode = json_object_get(config, "synchronous_mode");
-    bool synchronous = mode != NULL; /* "quorum" is no boolean */
-    (void)option_read_bool(mode, &synchronous);
-    if (!synchronous) /* only a synchronous standby grants one */
-        short_lease_s = 0;
-    (void)json_opt_int(reader, "synchronous_node_count", 1, &view->sync_count, NULL);
-    read_client_access(config, view);
-    const json_t *strict = json_object_get(config, "synchronous_mode_strict");
-    if (strict != NULL)
-        (void)option_read_bool(strict, &view->strict);
-    const json_t *failsafe = json_object_get(config, "failsafe_mode");
-    view->failsafe_off = failsafe == NULL || json_is_false(failsafe);
-    view->ttl_ms = (ttl_s >= 3 ? ttl_s : 3) * 1000;
-    view->short_lease_ms = settings_short_lease_ms(short_lease_s <= INT32_MAX ? short_lease_s : -1,
-                                                   view->ttl_ms / 1000);
+    view->configured = entry != NULL;
+    if (view->configured)
+        (void)settings_parse(entry->value, entry->len, &config, NULL);
+    dcs_read_config(config, view);
 }
 
 static void read_last_leader(struct etcd_table *table, struct cluster_view *view)

@@ -29,6 +29,10 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
 void settings_repair_done(struct settings_repair *repair);
 /* Returns false if standby_cluster is invalid, which must not be mistaken for its removal. */
 bool settings_standby_is_valid(const json_t *config);
+struct settings;
+/* Sets one number, boolean or choice in `settings` as a member that has just started reads it. An
+ * invalid entry gives the conservative value or the default, and false. */
+bool settings_read_entry(const json_t *stored, const char *path, struct settings *settings);
 enum settings_pause { SETTINGS_PAUSE_UNKNOWN, SETTINGS_PAUSE_OFF, SETTINGS_PAUSE_ON };
 /* Reads `pause` for programs other than the sidecar. `stored` is NULL if /config is not JSON. If
  * the result is unknown, each member keeps its previous value, so the cluster may be paused. */

@@ -98,5 +98,9 @@ void settings_print_help(FILE *to);
 /* Prints the JSON schema of a member's configuration file. */
 void settings_print_schema(FILE *to);
 
+/* Parses one entry of /config, or its default for NULL. On ERR_INVALID the field is unchanged. */
+enum err_code settings_set_entry(const struct option *option, struct settings *settings,
+                                 const json_t *value, struct text *warnings, struct err *err);
+
 /* Returns short_lease or, if that is negative, its default for the ttl; 0: it is off. */
 int64_t settings_short_lease_ms(int64_t short_lease_s, int64_t ttl_s);

@@ -90,6 +90,14 @@ static enum err_code set_number_at_least_min(const struct option *option, struct
     return code;
 }
 
+enum err_code settings_set_entry(const struct option *option, struct settings *settings,
+                                 const json_t *value, struct text *warnings, struct err *err)
+{
+    return !option->unsupported && is_number(option)
+               ? set_number_at_least_min(option, settings, value, warnings, err)
+               : option_set(option, settings, value, err);
+}
+
 static enum err_code set_fields(struct settings *settings, json_t *tree, const char *source,
                                 struct text *warnings, struct err *err)
 {
@@ -97,9 +105,7 @@ static enum err_code set_fields(struct settings *settings, json_t *tree, const c
     for (size_t i = 0; i < table.n; i++) {
         const struct option *option = &table.rows[i];
         const json_t *value = json_at_path(tree, option->path);
-        enum err_code code = !option->unsupported && is_number(option)
-                                 ? set_number_at_least_min(option, settings, value, warnings, err)
-                                 : option_set(option, settings, value, err);
+        enum err_code code = settings_set_entry(option, settings, value, warnings, err);
         if (code != ERR_OK)
             return err_wrap(err, "%s: %s", source, option->path);
     }

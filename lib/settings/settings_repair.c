@@ -51,6 +51,21 @@ enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, 
     return ERR_OK;
 }
 
+bool settings_read_entry(const json_t *stored, const char *path, struct settings *settings)
+{
+    auto_text struct text warnings = text_new(LIMIT_REASON);
+    auto_json json_t *safe = NULL;
+    struct err err;
+    const struct option *option = option_find(settings_options(), path);
+    if (settings_set_entry(option, settings, json_at_path(stored, path), &warnings, &err) == ERR_OK)
+        return true;
+    for (size_t i = 0; i < sizeof(safe_values) / sizeof(safe_values[0]); i++)
+        if (strcmp(safe_values[i].path, path) == 0)
+            safe = json_loads(safe_values[i].json, JSON_DECODE_ANY, NULL);
+    (void)settings_set_entry(option, settings, safe, &warnings, &err);
+    return false;
+}
+
 /* Sets the entry at `path`, which has at most one dot, to a copy of `value`. NULL removes it. */
 static void set_at_path(json_t *tree, const char *path, const json_t *value)
 {

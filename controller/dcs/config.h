@@ -1,0 +1,8 @@
+#pragma once
+/* What the controller needs to know of /config, read by the members' rules. */
+#include <jansson.h>
+
+#include "controller/core/view.h"
+
+/* `view->configured` says whether the key exists. `config` is NULL if it does not, or is no JSON. */
+void dcs_read_config(const json_t *config, struct cluster_view *view);
