@@ -170,9 +170,8 @@ struct lease_holder {
     char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
     int64_t mod_revision;  /* compared by the transaction that acquires the key */
     struct race race;
-    /* The last two are not in recorded views. */
     bool crashed; /* the key was released without a clean shutdown (W2) */
-    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. */
+    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. It is not recorded. */
     char wal_token[WAL_TOKEN_MAX];
 };
 bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id);

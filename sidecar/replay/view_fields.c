@@ -86,7 +86,7 @@ DESCRIBE_ENUM(upgrade_stage, UPGRADE_STAGES(STAGE_TEXT));
 DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "unknown");
 
 /* --- lib/cluster: other programs use these structs too, so they are declared in plain C. A new
- * field must be added here as well. --- */
+ * field must be added here as well, which view_json_test.c checks. --- */
 
 #define TIMELINE_ENTRY_FIELDS(FIELD, TEXT, LIST)                                                   \
     FIELD(uint32_t, tli)                                                                           \
@@ -167,6 +167,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, exists)                                                                            \
     FIELD(int64_t, lease_id)                                                                       \
     FIELD(bool, released)                                                                          \
+    FIELD(bool, crashed)                                                                           \
     FIELD(bool, lease_gone)                                                                        \
     FIELD(bool, fencing_suspended)                                                                 \
     TEXT(name, LIMIT_NAME)                                                                         \
@@ -200,7 +201,8 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(int64_t, finished)                                                                       \
     FIELD(int64_t, kept)                                                                           \
     TEXT(keeper, LIMIT_NAME)                                                                       \
-    TEXT(stop, RESTORE_STOP_MAX)
+    TEXT(stop, RESTORE_STOP_MAX)                                                                   \
+    FIELD(uint32_t, undone)
 #define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
     FIELD(enum upgrade_phase, phase)                                                               \
     TEXT(id, LIMIT_NAME)                                                                           \
@@ -229,6 +231,11 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, moved_back)                                                                        \
     TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
     FIELD(int, newest_major)
+#define LEASE_PROOF_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(struct mono, sent)                                                                       \
+    FIELD(int64_t, ttl_ms)                                                                         \
+    FIELD(uint64_t, term)                                                                          \
+    FIELD(uint64_t, member_id)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \
@@ -241,6 +248,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(struct mono, failsafe_until)                                                             \
     FIELD(bool, keyless)                                                                           \
     FIELD(bool, fencing_suspended)                                                                 \
+    FIELD(struct lease_proof, proof)                                                               \
     FIELD(int64_t, acquire_attempt_id)                                                             \
     FIELD(bool, inherited)
 
@@ -287,6 +295,9 @@ DESCRIBE_STRUCT(LAST_RESTORE_FIELDS);
 #undef PARENT
 #define PARENT upgrade
 DESCRIBE_STRUCT(UPGRADE_FIELDS);
+#undef PARENT
+#define PARENT lease_proof
+DESCRIBE_STRUCT(LEASE_PROOF_FIELDS);
 #undef PARENT
 #define PARENT lease
 DESCRIBE_STRUCT(LEASE_FIELDS);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "sidecar/replay/view_fields.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -188,35 +189,44 @@ START_TEST(comes_back)
 }
 END_TEST
 
-/* Bytes of a struct that are set in the original and zero in the copy belong to a field that was
- * forgotten in view_fields.c, or are padding; padding never makes runs of 4 in these structs. */
+#if __has_builtin(__builtin_clear_padding)
+/* Zeroes the bytes that `type` describes, and fails if any others in it are set. */
+static void strike_out(const struct field_type *type, unsigned char *at, size_t size,
+                       const char *key)
+{
+    static const size_t sizes[] = {
+        [FIELD_BOOL] = sizeof(bool),    [FIELD_INT] = sizeof(int),
+        [FIELD_UNSIGNED] = sizeof(int), [FIELD_I64] = sizeof(int64_t),
+        [FIELD_U32] = sizeof(uint32_t), [FIELD_ID] = sizeof(uint64_t),
+        [FIELD_LSN] = sizeof(lsn_t),    [FIELD_MONO] = sizeof(struct mono),
+        [FIELD_ENUM] = sizeof(int),     [FIELD_NAMES] = sizeof(struct names),
+    };
+    if (type->kind != FIELD_STRUCT) {
+        memset(at, 0, type->kind == FIELD_TEXT ? size : sizes[type->kind]);
+        return;
+    }
+    for (const struct field *field = type->fields; field->key != NULL; field++) {
+        memset(at + field->count_offset, 0, field->count_size);
+        for (size_t i = 0; i == 0 || i < field->capacity; i++)
+            strike_out(field->type, at + field->offset + i * field->size, field->size, field->key);
+    }
+    for (size_t i = 0; i < size; i++)
+        if (at[i] != 0) /* an assertion that passes costs a system call */
+            ck_abort_msg("view_fields.c lacks the field at offset %zu of %s", i, key);
+}
+
+/* Every byte of the view is padding, a secret, or part of a recorded field. */
 START_TEST(nothing_is_forgotten)
 {
     struct view *view = mem_struct(struct view);
-    struct view *copy = mem_struct(struct view);
-    memset(&view->pg, 0, sizeof(view->pg));
-    struct policy *policy = &view->policy;
-    memset(policy, 1, sizeof(*policy));
-    fill_memory(&view->memory);
-    view->memory.may_resume = FACT_TRUE;
-    memset(&view->requests, 1, sizeof(view->requests));
-    memset(view->requests.reinit_canceled, 0, sizeof(view->requests.reinit_canceled));
-    memset(view->memory.grant.address, 0, LIMIT_NAME);
-    memset(&view->guard, 1, sizeof(view->guard));
-    auto_json json_t *json = view_to_json(view, NULL);
-    ck_assert_int_eq(view_from_json(json, copy, NULL), ERR_OK);
-    const unsigned char *was = (const unsigned char *)&view->guard;
-    const unsigned char *is = (const unsigned char *)&copy->guard;
-    size_t run = 0;
-    for (size_t i = 0; i < sizeof(*view) - offsetof(struct view, guard); i++) {
-        run = was[i] != is[i] ? run + 1 : 0;
-        if (run >= 8) /* an assertion that passes costs a system call */
-            ck_abort_msg("offset %zu after guard", i);
-    }
+    memset(view, 0xff, sizeof(*view));
+    __builtin_clear_padding(view);
+    memset(view->dcs.holder.wal_token, 0, WAL_TOKEN_MAX);
+    strike_out(view_type, (unsigned char *)view, sizeof(*view), "the view");
     free(view);
-    free(copy);
 }
 END_TEST
+#endif
 
 /* An empty view is an empty object. */
 START_TEST(empty)
@@ -293,7 +303,9 @@ int main(void)
     Suite *suite = suite_create("view_json");
     TCase *tcase = tcase_create("views");
     tcase_add_test(tcase, comes_back);
+#if __has_builtin(__builtin_clear_padding)
     tcase_add_test(tcase, nothing_is_forgotten);
+#endif
     tcase_add_test(tcase, empty);
     tcase_add_test(tcase, nonsense);
     tcase_add_test(tcase, keeps_the_newest);
