@@ -14,6 +14,7 @@
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/probe/wal_check.h"
+#include "sidecar/postgres/remote/remote_query.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 enum { CHECK_INTERVAL_MS = 10000, CHECK_TIMEOUT_MS = 5000 };
@@ -134,12 +135,9 @@ static void check_upstream_wal(struct upstream *upstream)
 static bool is_upstream_behind(const struct upstream *upstream, const char *identity)
 {
     const struct pg_view *own = &probe_state(upstream->server->probe)->view;
-    char timeline[LSN_TEXT_MAX], text[LSN_TEXT_MAX];
-    lsn_t position;
-    return upstream->server->state == PG_UP &&
-           sscanf(identity, "%*[0-9]|%19[0-9]|%19[^|]", timeline, text) == 2 &&
-           strtoul(timeline, NULL, 10) == own->timeline.tli && lsn_parse(text, &position) &&
-           position < own->standby.replayed;
+    struct remote_identity theirs;
+    return upstream->server->state == PG_UP && remote_parse_identity(identity, &theirs) &&
+           theirs.tli == own->timeline.tli && theirs.position < own->standby.replayed;
 }
 
 static void on_identified(void *arg, const struct tool_result *result)

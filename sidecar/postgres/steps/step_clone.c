@@ -18,6 +18,7 @@
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/staging.h"
+#include "sidecar/postgres/remote/remote_query.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/storage/aside.h"
@@ -480,25 +481,14 @@ static enum err_code prepare_clone(const struct pg_paths *paths, void *arg, stru
     return code == ERR_OK ? conf_write_pgpass(paths, &job->files, err) : code;
 }
 
-/* IDENTIFY_SYSTEM returns "system ID|timeline|position|". */
-static lsn_t identified_position(const char *output)
-{
-    char text[LSN_TEXT_MAX];
-    lsn_t position;
-    for (int field = 0; field < 2; field++) {
-        output += strcspn(output, "|");
-        output += *output == '|';
-    }
-    (void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(output, "|"), output);
-    return lsn_parse(text, &position) ? position : LSN_NONE;
-}
-
 /* Selects programs of the source's version. A failed query is ignored: a method may need no
  * source. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
+    struct remote_identity source;
     if (op->remote) /* it publishes no position */
-        op->source_position = identified_position(result->output);
+        op->source_position =
+            remote_parse_identity(result->output, &source) ? source.position : LSN_NONE;
     if (pg_should_retry_for_older_source(op, result))
         query_source_version(op);
     else

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/remote/remote_query.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 
@@ -23,18 +24,17 @@ static void after_identify(struct pg_op *op, const struct tool_result *result)
                 err.text);
         return;
     }
-    char *rest;
-    unsigned long long id = strtoull(result->output, &rest, 10);
-    unsigned long timeline = *rest == '|' ? strtoul(rest + 1, NULL, 10) : 0;
-    if (op->system_id != 0 && id != op->system_id)
+    struct remote_identity leader = {};
+    (void)remote_parse_identity(result->output, &leader);
+    if (op->system_id != 0 && leader.system_id != op->system_id)
         op_fail(op, ERR_REFUSED,
                 "the server at %s:%d (member %s) belongs to another cluster (system "
                 "identifier %llu, expected %llu)",
-                op->host, op->port, op->step.name, id, (unsigned long long)op->system_id);
-    else if (op->step.timeline != 0 && timeline != op->step.timeline)
-        op_fail(op, ERR_UNREACHABLE,
-                "%s is on timeline %lu, which its member key does not show yet", op->step.name,
-                timeline);
+                op->host, op->port, op->step.name, (unsigned long long)leader.system_id,
+                (unsigned long long)op->system_id);
+    else if (op->step.timeline != 0 && leader.tli != op->step.timeline)
+        op_fail(op, ERR_UNREACHABLE, "%s is on timeline %u, which its member key does not show yet",
+                op->step.name, leader.tli);
     else
         pg_match_source_version(op, result->output, op_done);
 }
