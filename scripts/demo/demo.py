@@ -188,7 +188,7 @@ def play(cluster, pooler):
         broken(cluster, writer, "Failover 1: PostgreSQL crashes on the primary", kill_postmaster, lambda node: None)
 
         def kill_node(node):
-            line(f"Killing all processes of {node}. Its leader lease expires within {cluster.ttl} s (ttl).")
+            line(f"Killing all processes of {node}. The standby takes over after {cluster.ttl / 2:g} s, which is half of ttl.")
             node.kill()
 
         broken(cluster, writer, "Failover 2: the primary's node fails", kill_node, lambda node: node.start())
