@@ -57,7 +57,7 @@ step() {
 }
 
 step_last_line() {
-	tr '\r' '\n' <"$step_log" | grep -v '^[[:space:]]*$' | tail -n 1 | tr -d '\033' | cut -c1-70
+	tr '\r' '\n' <"$step_log" | grep -av '^[[:space:]]*$' | tail -n 1 | tr -d '\033' | cut -c1-70
 }
 
 # Prints Debian's major version; nothing on other systems.
