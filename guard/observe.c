@@ -60,7 +60,7 @@ int observe_main(const char *path)
         send(fd, buffer, size, MSG_NOSIGNAL) == (ssize_t)size)
         got = recv(fd, buffer, sizeof(buffer), 0);
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer) ||
-        answer.header.type != PROTO_STATUS || !frame_read_status(&answer, &status)) {
+        answer.header.type != PROTO_STATUS || !frame_read(&answer, &status, sizeof(status))) {
         (void)fprintf(stderr, "pgvigil-guard: %s: %s\n", path,
                       got < 0 ? strerror(errno) : "invalid response");
         return 1;

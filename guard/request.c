@@ -73,7 +73,7 @@ static void handle_deadline_request(struct guard *guard, struct frame *request,
                                     struct answer *answer)
 {
     struct proto_deadline offer;
-    if (!frame_read_grown(request, &offer, sizeof(offer), PROTO_DEADLINE_MIN)) {
+    if (!frame_read(request, &offer, sizeof(offer))) {
         answer_set(answer, PROTO_INVALID, "truncated deadline request");
         return;
     }

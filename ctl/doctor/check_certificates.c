@@ -67,7 +67,7 @@ static void advise_on_https(struct check *check)
     if (offering == json_array_size(check->members))
         check->advice = printable(
             "Port 8008 still accepts the REST password by plain HTTP. Once your own programs use "
-            "https://, run \"pgvigilctl edit-config -s require_https=true\". Remove that setting before a return to release 1.1.0.");
+            "https://, run \"pgvigilctl edit-config -s require_https=true\".");
 }
 
 void check_certificates(struct check *check)

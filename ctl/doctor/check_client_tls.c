@@ -74,5 +74,5 @@ void check_client_tls(struct check *check)
         json_true_at(primary, "own_rules"))
         check->advice = json_string(
             "require_client_tls does not change your own pg_hba lines, or those on a plain machine. "
-            "To require TLS, use hostssl in them instead of host; see docs/upgrading.md#close-an-existing-cluster");
+            "To require TLS, use hostssl in them instead of host; see docs/configure/tls.md#require-tls-on-plain-machines");
 }

@@ -4,7 +4,7 @@
 #include "cluster/installation.h"
 #include "ctl/doctor/check.h"
 
-/* Returns NULL if the member has not sent one. Members of earlier releases have no such route, and
+/* Returns NULL if the member has not sent one. Patroni has no such route, and
  * doctor also works without a login. */
 static const json_t *installation_of(struct check *check, const json_t *member)
 {
@@ -14,7 +14,7 @@ static const json_t *installation_of(struct check *check, const json_t *member)
         return NULL;
     if (json_object_get(installation, "error") == NULL)
         return installation;
-    const char *why = code == 404                  ? "it runs an earlier release"
+    const char *why = code == 404                  ? "it does not run this release"
                       : code == 401 || code == 403 ? "it needs the REST API's login"
                                                    : json_string_or_empty(installation, "error");
     if (code == 0 || code >= 500)

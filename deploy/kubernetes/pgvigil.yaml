@@ -430,7 +430,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "9c035e4b09d6d81d"
+    pgvigil/revision: "00d93d4516b91d43"
     pgvigil/restore: "none"
     pgvigil/no-source: "true"
     pgvigil/tls: "auto"
@@ -575,7 +575,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"9c035e4b09d6d81d\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"00d93d4516b91d43\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -967,7 +967,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout 9c035e4b09d6d81d --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 00d93d4516b91d43 --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:1.3.0
           imagePullPolicy: Never
           securityContext: 
@@ -1029,7 +1029,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "9c035e4b09d6d81d"
+    pgvigil/revision: "00d93d4516b91d43"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
@@ -1148,8 +1148,6 @@ spec:
           env:
             - {name: PGVIGIL_NAME, value: db-witness}
             - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "db-witness.db.default.svc.cluster.local:8008"}
-            - name: PGVIGIL_RESTAPI_PASSWORD
-              valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
             - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
             - {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: "true"}
           ports:
@@ -1216,7 +1214,7 @@ metadata:
     app.kubernetes.io/version: "1.3.0"
     helm.sh/chart: pgvigil-1.3.0
   annotations:
-    pgvigil/revision: "9c035e4b09d6d81d"
+    pgvigil/revision: "00d93d4516b91d43"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1330,17 +1328,9 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - {name: PGVIGIL_RESTAPI_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).db.default.svc.cluster.local:8008"}
             - {name: PGVIGIL_POSTGRESQL_CONNECT_ADDRESS, value: "$(PGVIGIL_NAME).db.default.svc.cluster.local:5432"}
-            - name: PGVIGIL_SUPERUSER_PASSWORD
-              valueFrom: {secretKeyRef: {name: db-credentials, key: superuser-password}}
             - {name: PGVIGIL_SUPERUSER_PASSWORD_FILE, value: /etc/pgvigil/passwords/superuser-password}
-            - name: PGVIGIL_REPLICATION_PASSWORD
-              valueFrom: {secretKeyRef: {name: db-credentials, key: replication-password}}
             - {name: PGVIGIL_REPLICATION_PASSWORD_FILE, value: /etc/pgvigil/passwords/replication-password}
-            - name: PGVIGIL_REWIND_PASSWORD
-              valueFrom: {secretKeyRef: {name: db-credentials, key: rewind-password}}
             - {name: PGVIGIL_REWIND_PASSWORD_FILE, value: /etc/pgvigil/passwords/rewind-password}
-            - name: PGVIGIL_RESTAPI_PASSWORD
-              valueFrom: {secretKeyRef: {name: db-credentials, key: restapi-password}}
             - {name: PGVIGIL_RESTAPI_PASSWORD_FILE, value: /etc/pgvigil/passwords/restapi-password}
             - {name: PGVIGIL_RESTAPI_AUTHENTICATE_CONFIG, value: "true"}
             

@@ -4,8 +4,7 @@
 
 /* In the environment of a start or run request to the guard, one of these entries is replaced by
  * the guard's own variables. Entries before it are defaults and entries after it are overrides.
- * Without one, nothing is inherited, as for etcd. Older guards pass it on as an ordinary
- * variable. */
+ * Without one, nothing is inherited, as for etcd. */
 #define ENV_INHERIT_SERVER "_PGVIGIL_INHERIT=server"
 #define ENV_INHERIT_TOOL "_PGVIGIL_INHERIT=tool"
 

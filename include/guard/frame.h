@@ -41,19 +41,6 @@ static inline bool frame_read(struct frame *frame, void *to, size_t size)
     return true;
 }
 
-/* Reads a struct that has grown from `min` bytes. The fields that an older peer does not send are
- * 0. */
-static inline bool frame_read_grown(struct frame *frame, void *to, size_t size, size_t min)
-{
-    memset(to, 0, size);
-    return frame->left >= min && frame_read(frame, to, frame->left < size ? frame->left : size);
-}
-
-static inline bool frame_read_status(struct frame *frame, struct proto_status *ret_status)
-{
-    return frame_read_grown(frame, ret_status, sizeof(*ret_status), PROTO_STATUS_MIN);
-}
-
 /* Reads the next string. Returns false if it is not terminated within the frame. */
 static inline bool frame_read_string(struct frame *frame, char **ret_string)
 {

@@ -101,21 +101,19 @@ struct proto_status {
     int32_t child; /* enum proto_child */
     int32_t pid;
     int32_t exit_status;
-    uint32_t flags;             /* enum proto_flag */
-    uint64_t log_lines_dropped; /* absent in 1.1.0, like the rest */
+    uint32_t flags; /* enum proto_flag */
+    uint64_t log_lines_dropped;
     int64_t halt_revision;
 };
-enum { PROTO_STATUS_MIN = 56 };
 static_assert(sizeof(struct proto_status) == 72, "fixed layout");
 
 struct proto_deadline {
     int64_t at_ms;
     int64_t lease_id;
     int64_t create_revision;
-    int64_t halt_revision; /* absent in 1.1.0, like the rest; see struct guard_halt */
+    int64_t halt_revision; /* see struct guard_halt */
     int64_t halt_at_ms;
 };
-enum { PROTO_DEADLINE_MIN = 24 };
 
 struct proto_suspend {
     int64_t lease_id;

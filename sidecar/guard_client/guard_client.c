@@ -172,7 +172,7 @@ static bool handle_welcome(struct guard_client *client, struct frame *frame)
 static bool handle_status(struct guard_client *client, struct frame *frame)
 {
     struct proto_status reported;
-    if (client->version == 0 || !frame_read_status(frame, &reported) ||
+    if (client->version == 0 || !frame_read(frame, &reported, sizeof(reported)) ||
         reported.child < PROTO_CHILD_NONE || reported.child > PROTO_CHILD_DYING)
         return false;
     static const enum guard_child children[] = { [PROTO_CHILD_NONE] = GUARD_CHILD_NONE,

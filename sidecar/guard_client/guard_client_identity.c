@@ -109,14 +109,15 @@ static int observe(const char *socket_path, const struct proto_identity *identit
     return got > 0 && frame_parse(buffer, (size_t)got, ret_answer) ? take_fd(&fd) : -1;
 }
 
-bool guard_lacks_commands(const char *socket_path)
+bool guard_is_unusable(const char *socket_path)
 {
     char buffer[ANSWER_MAX];
     struct frame answer;
     struct proto_status status;
     auto_close int fd = observe(socket_path, NULL, buffer, &answer);
-    return fd >= 0 && answer.header.type == PROTO_STATUS && frame_read_status(&answer, &status) &&
-           (status.flags & PROTO_HAS_COMMANDS) == 0;
+    return fd >= 0 && answer.header.type == PROTO_STATUS &&
+           (!frame_read(&answer, &status, sizeof(status)) ||
+            (status.flags & PROTO_HAS_COMMANDS) == 0);
 }
 
 enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance)
@@ -136,7 +137,7 @@ enum guard_serves guard_serves(const char *socket_path, const struct guard_insta
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     bool visible = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.pid > 0;
-    if (!visible || !frame_read_status(&answer, &status))
+    if (!visible || !frame_read(&answer, &status, sizeof(status)))
         return GUARD_SERVES_UNKNOWN;
     return inspect_postmaster(status.pid, instance);
 }

@@ -28,6 +28,7 @@ void guard_client_set_identity(struct guard_client *client, const char *data_dir
 /* Returns whether the guard serves `instance`, without displacing its sidecar. A guard that no
  * sidecar has bound accepts any, so only its postmaster proves GUARD_SERVES_THIS (E7). */
 enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance);
-/* True if a guard answers, and cannot run the subcommands of guard/commands.h. */
-bool guard_lacks_commands(const char *socket_path);
+/* True if a guard answers, but with too short a status, or cannot run the subcommands of
+ * guard/commands.h. */
+bool guard_is_unusable(const char *socket_path);
 bool guard_has_sidecar(const char *socket_path);

@@ -48,8 +48,9 @@ def test_an_unused_image_of_etcd_is_ignored(release):
 
 
 @pytest.mark.parametrize(("label", "tag", "accepted"), [
-    ("1.0.0", "mine", False), ("0.1.0", "0.1.0", False), ("1.1.0", "0.7.0", False), ("1.1.0", "1.1.0", True)])
-def test_a_running_release_before_1_1_0_is_refused(release, label, tag, accepted):
+    ("1.0.0", "mine", False), ("0.1.0", "0.1.0", False), ("1.2.0", "1.1.0", False), ("1.1.0", "mine", False),
+    ("1.2.0", "1.2.0", True)])
+def test_a_running_release_before_1_2_0_is_refused(release, label, tag, accepted):
     installed = render(release, {})
     one(installed, "StatefulSet", "shop")["metadata"]["labels"]["app.kubernetes.io/version"] = label
     (sidecar,) = (c for c in containers(pods(installed)["data"]) if c["name"] == "sidecar")
@@ -59,7 +60,7 @@ def test_a_running_release_before_1_1_0_is_refused(release, label, tag, accepted
         if accepted:
             render(release, {}, chart)
         else:
-            refused(release, {}, "to 1.1.0 first", chart)
+            refused(release, {}, "to 1.2.0 first", chart)
 
 
 def test_reused_values_lack_nothing(release):

@@ -1,8 +1,6 @@
-{{/* The passwords of a sidecar, for the `roles` among superuser, replication, rewind and restapi. It watches the files,
-     which override the variables; those remain for sidecar images that do not know password files. */}}
+{{/* The passwords of a sidecar, for the `roles` among superuser, replication, rewind and restapi. It watches the files. */}}
 {{- define "pgvigil.passwordEnv" -}}
 {{- range .roles }}
-{{ include "pgvigil.secretEnv" (dict "root" $.root "name" (printf "PGVIGIL_%s_PASSWORD" (upper .)) "key" (printf "%s-password" .)) }}
 - {name: PGVIGIL_{{ upper . }}_PASSWORD_FILE, value: /etc/pgvigil/passwords/{{ . }}-password}
 {{- end }}
 {{- /* authenticateConfig=false opens nothing, because --reuse-values and copied files carry that former default. */}}
@@ -14,8 +12,7 @@
 - {name: pgvigil-passwords, mountPath: /etc/pgvigil/passwords, readOnly: true}
 {{- end }}
 
-{{/* A controller of 1.1.0 rotates passwords only if each pod has a volume of this name. Only the sidecar mounts it, and
-     the mode must not depend on fsGroup. `only`: the one key that the pod gets. */}}
+{{/* Only the sidecar mounts this volume, and the mode must not depend on fsGroup. `only`: the one key that the pod gets. */}}
 {{- define "pgvigil.passwordVolume" -}}
 - name: pgvigil-passwords
   secret:

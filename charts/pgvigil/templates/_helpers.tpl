@@ -408,11 +408,6 @@ matchExpressions:
 {{- include "pgvigil.externalVolume" . }}
 {{- end }}
 
-{{- define "pgvigil.secretEnv" -}}
-- name: {{ .name }}
-  valueFrom: {secretKeyRef: {name: {{ include "pgvigil.fullname" .root }}-credentials, key: {{ .key }}}}
-{{- end }}
-
 {{- define "pgvigil.probes" -}}
 livenessProbe:
   httpGet: {path: /liveness, port: rest, scheme: {{ include "pgvigil.scheme" . | upper }}}

@@ -73,11 +73,10 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Programs before 1.1.0 cannot run beside this chart's images. With those of 1.1.0 or 1.2.0, as after `--reuse-values`, an upgrade
-     would succeed and fix nothing. Only the numbers of actual releases count, because
-     other tags can be the user's own. */}}
+{{/* Programs before 1.2.0 cannot run beside this chart's images. With those of 1.2.0, as after `--reuse-values`, an upgrade
+     would succeed and fix nothing. Only the numbers of actual releases count, because other tags can be the user's own. */}}
 {{- define "pgvigil.refuseOldRelease" -}}
-{{- $old := ":v?(0[.][1-7]|1[.]0)[.]0([-_+][^/]*|@.*)?$" }}
+{{- $old := ":v?(0[.][1-7]|1[.][01])[.]0([-_+][^/]*|@.*)?$" }}
 {{- $earlier := ":v?(0[.][1-7]|1[.][0-2])[.]0([-_+][^/]*|@.*)?$" }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "pgvigil.fullname" .) }}
 {{- $installed := list (printf ":%s" (dig "metadata" "labels" "app.kubernetes.io/version" "" $set)) }}
@@ -86,7 +85,7 @@ imagePullSecrets: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- range $installed }}
 {{- with regexFind $old . }}
-{{- fail (printf "this cluster runs pgvigil %s, which cannot run beside %s. Upgrade the chart and its images to 1.1.0 first, or uninstall the release and install it again on the kept volumes and Secrets; see docs/upgrading.md" (trimPrefix ":" .) $.Chart.AppVersion) }}
+{{- fail (printf "this cluster runs pgvigil %s, which cannot run beside %s. Upgrade the chart and its images to 1.2.0 first, or uninstall the release and install it again on the kept volumes and Secrets; see docs/upgrading-earlier.md" (trimPrefix ":" .) $.Chart.AppVersion) }}
 {{- end }}
 {{- end }}
 {{- $stale := list }}

@@ -71,7 +71,7 @@ static void reject_hba_files(struct pg_conf *conf, const char *reason)
 bool hba_start_failed(struct pg_conf *conf, const char *reason)
 {
     bool named = strstr(reason, "pg_hba.conf") != NULL;
-    /* With logging_collector, or an older guard, the FATAL line does not reach us. */
+    /* With logging_collector, the FATAL line does not reach us. */
     bool unknown = strstr(reason, "FATAL") == NULL && strstr(reason, "PANIC") == NULL &&
                    strstr(reason, "by signal") == NULL;
     if (conf->hba.untried || !(named || unknown) || !can_restore_saved_files(conf))

@@ -408,8 +408,7 @@ void op_run_after(struct pg_op *op, int64_t ms, op_fn *fn)
     source_arm_at(op->timer, mono_min(mono_add(loop_now(op->server->loop), ms), op->deadline));
 }
 
-/* Begins the step if the guard's status, which arrives before the response, shows the lock. `code`
- * cannot tell: an older guard responds with the result of a program. */
+/* Begins the step if the guard's status, which arrives before the response, shows the lock. */
 static void after_lock(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (lock_is_ours(op))

@@ -136,8 +136,7 @@ static void on_listed(void *arg, const struct tool_result *result)
         err_wrap(&err, "could not list the primary's buffers");
         end_round(reader, err.text);
     } else if (round->not_set_up) {
-        end_round(reader, "the primary has not set up pg_buffercache, which it does from "
-                          "release 1.1.0 on");
+        end_round(reader, "the primary has not set up pg_buffercache, which only pgvigil does");
     } else if (round->n == 0) {
         end_round(reader, NULL);
     } else {

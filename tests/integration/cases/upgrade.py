@@ -32,7 +32,7 @@ def expect_refusal(node):
     """The new sidecar names the remedy for the release's running guards, and leaves them to their sidecar."""
     install_programs(node, ["pgvigil-sidecar"])
     for options in (["--check-config"], []):
-        with pytest.raises(CommandFailed, match="upgrade to 1.1.0 first"):
+        with pytest.raises(CommandFailed, match="upgrade to 1.2.0 first"):
             node.exec("pgvigil-sidecar", *options, *["--witness"] * node.witness, node.config_path)
     assert is_released(node)
 

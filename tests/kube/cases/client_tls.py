@@ -1,6 +1,4 @@
 """The settings that require TLS, also in a cluster from 1.1.0, and the CA in the applications' Secrets."""
-import contextlib
-import itertools
 import json
 import re
 import shlex
@@ -13,11 +11,10 @@ from kubelab.findings import findings, paste, wait_finding
 from kubelab.plugin import output
 from kubelab.poolers import wait_poolers
 from kubelab.release import Release
-from kubelab.tls import DNS_S, requires_client_tls, wait_rollout
-from kubelab.upgrades import install_release, upgrade_reusing_values, version_of
+from kubelab.tls import DNS_S, requires_client_tls
+from kubelab.upgrades import install_release, reinstall
 from lab import released
 from lab.docker import CommandFailed
-from suite import speed
 
 from . import DEFAULTS, case
 
@@ -146,31 +143,6 @@ def own_rules(context):
     context.tear_down()
 
 
-@contextlib.contextmanager
-def one_switchover(context, words):
-    """The block runs under load. Its only outage is a switchover, in which each session ends once."""
-    context.begin_watch()
-    writer = context.load()
-    began = writer.now()
-    yield
-    writer.wait_writes(after=writer.now())
-    lines = writer.lines(began)
-    since, until = writer.gap(began)
-    connected = [line[2] for line in lines if line[0] == "C"]
-    assert sorted(connected) == ["1", "2"], [line for line in lines if line[0] != "A"]
-    times = sorted(float(line[1]) for line in lines if line[0] == "A")
-    other = max(later - earlier for earlier, later in itertools.pairwise(times) if not since <= earlier < until)
-    words.append(f"{context.settle(began)}; {speed.within('the next longest gap', other, 1)}")
-
-
-def install_1_1_0(context):
-    context.tear_down()
-    context.release.make_namespace()
-    install_release(context, released.V1_1_0, {**DEFAULTS, "pooler.enabled": True})
-    wait_poolers(context.release)
-    return context.release
-
-
 def follow_advice_on_https(release):
     def advice():
         text = release.in_container(release.primary(), "sidecar", "sh", "-c", "pgvigilctl doctor || true")
@@ -184,17 +156,17 @@ def wait_https(release, state):
         wait_for(f"HTTPS to be {state}", lambda p=pod: release.rest(p, "/patroni")[1]["pgvigil"]["https"] == state, 30)
 
 
-def step_before_the_return(release):
-    output(release, "edit-config", "--force", "-s", "require_https=null", "-s", "require_client_tls=null")
-
-
 @case("client-tls-from-1.1.0", own=True, **POOLER)
 def from_1_1_0(context):
-    """An upgraded cluster admits its clients until doctor's commands are run. It then returns with one step."""
-    release, words = install_1_1_0(context), []
-    with one_switchover(context, words):
-        upgrade_reusing_values(release)
-        wait_poolers(release)
+    """A cluster from before the requirement admits its clients until doctor's commands are run."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    install_release(context, released.V1_1_0, {**DEFAULTS, "pooler.enabled": True})
+    context.begin_watch()
+    context.load()
+    reinstall(context, {**DEFAULTS, **POOLER})
+    wait_poolers(release)
     application = Application(release).start()
     assert requires_client_tls(release) is None
     assert release.secret("db-app", "ca.crt") == release.secret("db-server", "ca.crt")
@@ -202,35 +174,7 @@ def from_1_1_0(context):
     application.expect(plaintext=True)
     follow_doctor(release, application)
     follow_advice_on_https(release)
-
-    with one_switchover(context, words):
-        step_before_the_return(release)
-        release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
-        wait_rollout(release)
-        wait_poolers(release)
-    assert version_of(release) == "1.1.0"
-    application.expect(plaintext=True)
     context.tear_down()
-    return " / ".join(words)
-
-
-@case("return-to-1.1.0-with-make", own=True, **POOLER)
-def return_with_make(context):
-    """Port 8008 cannot go back to HTTP, so a cluster that has got tls.mode=make returns by helm upgrade with it."""
-    release, words = install_1_1_0(context), []
-    release.values["tls.mode"] = "make"
-    upgrade_reusing_values(release, "--set=tls.mode=make")
-    wait_poolers(release)
-    output(release, "edit-config", "--force", "-s", "require_https=true")
-    with one_switchover(context, words):
-        step_before_the_return(release)
-        release.upgrade(chart=str(released.tree(released.V1_1_0) / "charts/pgvigil"))
-        wait_rollout(release)
-        wait_poolers(release)
-    assert version_of(release) == "1.1.0"
-    Application(release).start().expect(plaintext=False)
-    context.tear_down()
-    return words[0]
 
 
 @case("client-tls-renewed-ca", singleInstance=True, roles=ROLES, **{"tls.mode": "given"})

@@ -3,17 +3,13 @@ import json
 import re
 import tempfile
 
-from kubelab import images
 from kubelab.checkout import ROOT
 from kubelab.cluster import wait_for
 from kubelab.credentials import user_of
 from kubelab.manual import Shell
 from kubelab.rollouts import wait_event
-from kubelab.tls import wait_rollout
-from lab import released
 
 from . import case
-from .client_tls import step_before_the_return
 
 LOGINS = ("db-app", "db-role-shop")
 ROLES = [{"name": "shop", "login": True}]
@@ -36,17 +32,9 @@ def manual_command(beginning):
     return next(block for block in blocks if block.startswith(beginning))
 
 
-def reset_uris(release):
-    """The step after a return to 1.1.0."""
-    with tempfile.TemporaryDirectory() as folder:
-        Shell(release, folder).run(manual_command("for secret in"))
-    wait_uris(release, "read-uri", "@db-replicas.")
-    assert "libpq-uri" not in release.get("secret", "db-app")["data"]
-
-
 @case("libpq-uri", own=True, roles=ROLES, singleInstance=True)
 def libpq_uri(context):
-    """It follows the settings and a reinstallation. An export has no address, and 1.1.0 gets keys that it serves."""
+    """It follows the settings and a reinstallation. An export has no address, and a reset writes the keys again."""
     release, _ = context.up()
     context.installed = None
     wait_uris(release, "libpq-uri", f"=5500&keepalives_idle=2&keepalives_interval=1&channel_binding=require"
@@ -71,9 +59,6 @@ def libpq_uri(context):
         exported = json.loads((shell.folder / "secrets.json").read_text())["items"]
         login = next(secret for secret in exported if secret["metadata"]["name"] == "db-app")
         assert set(login["data"]) == {"user", "password", "dbname", "ca.crt"}, list(login["data"])
-
-    step_before_the_return(release)
-    chart = released.tree(released.V1_1_0) / "charts/pgvigil"
-    release.upgrade(chart=str(chart), **images.load_release(released.V1_1_0))
-    wait_rollout(release)
-    reset_uris(release)
+        release.kubectl("patch", "secret", "db-app", "-p", '{"stringData": {"read-uri": "outdated"}}')
+        shell.run(manual_command("for secret in"))
+    wait_uris(release, "read-uri", "@db-reads.")

@@ -1,5 +1,7 @@
 """Upgrades from earlier releases, with TLS, backups, declared roles, slots and the pooler in use."""
 
+import contextlib
+import itertools
 import re
 
 from kubelab.backups import archive_all, backup_labels
@@ -10,9 +12,9 @@ from kubelab.poolers import wait_poolers
 from kubelab.tls import assert_secure, wait_rollout
 from kubelab.upgrades import install_release, reinstall, upgrade_reusing_values, version_of
 from lab import released
+from suite import speed
 
 from . import DEFAULTS, case
-from .login_secrets import reset_uris
 
 # Each new primary sets the pooler's password again, with another salt.
 ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"
@@ -98,12 +100,13 @@ def check_rotation(release, keys):
 
 
 def upgrade_with_features(context, version, roll_back=False):
-    rolling = version == released.V1_1_0
+    rolling = version == released.V1_2_0
     release = context.release
     context.tear_down()
     release.make_namespace()
     secret(release, "key", passphrase="demo passphrase")
-    install_release(context, version, {**DEFAULTS, **VALUES})
+    pooler = {"pooler.mode": "transaction"}
+    install_release(context, version, {**DEFAULTS, **VALUES, **(pooler if rolling else {})})
     wait_for("a copy of the logical slot", lambda: advance_until_copied(release), 120, 2)
     wait_steady(release)
     wait_for("the first backup", lambda: backup_labels(release), 180, 2)
@@ -116,7 +119,7 @@ def upgrade_with_features(context, version, roll_back=False):
     if rolling:
         upgrade_reusing_values(release)
     else:
-        acknowledged = reinstall(context, {**DEFAULTS, **VALUES, "pooler.mode": "transaction"})
+        acknowledged = reinstall(context, {**DEFAULTS, **VALUES, **pooler})
         began = context.writer.now()
     wait_for("every pod to be replaced",
              lambda: version.tag not in release.kubectl("get", "pods", "-o", "jsonpath={..spec..image}"), 300, 2)
@@ -126,7 +129,6 @@ def upgrade_with_features(context, version, roll_back=False):
         wait_rollout(release)
         assert not release.uids() & upgraded
         assert version_of(release) == version.name
-        reset_uris(release)
     primary = wait_steady(release)
     after = lasting_state(release)
     assert after == before, f"the upgrade changed {[key for key in before if before[key] != after[key]]}"
@@ -137,7 +139,7 @@ def upgrade_with_features(context, version, roll_back=False):
     release.kill_postmaster(primary)
     release.wait_primary(other_than=primary)
     wait_steady(release)
-    check_rotation(release, ["pooler-uri"] if roll_back else ["pooler-uri", "read-uri", "libpq-uri"])
+    check_rotation(release, ["pooler-uri", "read-uri", "libpq-uri"])
     acknowledged |= {(line[2], line[3]) for line in context.writer.lines() if line[0] == "A"}
     archive_all(release)
     assert not acknowledged - received - consume(release), "the logical slot has skipped rows"
@@ -149,21 +151,27 @@ def upgrade_with_features(context, version, roll_back=False):
     return context.settle(began, moves=1 + rolling + roll_back)
 
 
+@case("upgrade-from-1.2.0", own=True, **VALUES)
+def upgrade_from_1_2_0(context):
+    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    return upgrade_with_features(context, released.V1_2_0)
+
+
+@case("return-to-1.2.0", own=True, **VALUES)
+def return_to_1_2_0(context):
+    """The same upgrade, followed by helm rollback."""
+    return upgrade_with_features(context, released.V1_2_0, roll_back=True)
+
+
 @case("upgrade-from-1.1.0", own=True, **VALUES)
 def upgrade_from_1_1_0(context):
-    """helm upgrade --reuse-values under load; every feature keeps its data, and failover and restore work."""
+    """The same checks after an installation on the volumes and Secrets that 1.1.0 has left."""
     return upgrade_with_features(context, released.V1_1_0)
-
-
-@case("return-to-1.1.0", own=True, **VALUES)
-def return_to_1_1_0(context):
-    """The same upgrade, followed by helm rollback."""
-    return upgrade_with_features(context, released.V1_1_0, roll_back=True)
 
 
 @case("upgrade-from-0.5.0", own=True, **VALUES)
 def upgrade_from_0_5_0(context):
-    """The same checks after an installation on the volumes and Secrets that 0.5.0 has left."""
+    """The same from 0.5.0."""
     return upgrade_with_features(context, released.V0_5_0)
 
 
@@ -171,3 +179,37 @@ def upgrade_from_0_5_0(context):
 def upgrade_from_0_2_0(context):
     """The same from 0.2.0."""
     return upgrade_with_features(context, released.V0_2_0)
+
+
+@contextlib.contextmanager
+def one_switchover(context, words):
+    """The block runs under load. Its only outage is a switchover, in which each session ends once."""
+    context.begin_watch()
+    writer = context.load()
+    began = writer.now()
+    yield
+    writer.wait_writes(after=writer.now())
+    lines = writer.lines(began)
+    since, until = writer.gap(began)
+    connected = [line[2] for line in lines if line[0] == "C"]
+    assert sorted(connected) == ["1", "2"], [line for line in lines if line[0] != "A"]
+    times = sorted(float(line[1]) for line in lines if line[0] == "A")
+    other = max(later - earlier for earlier, later in itertools.pairwise(times) if not since <= earlier < until)
+    words.append(f"{context.settle(began)}; {speed.within('the next longest gap', other, 1)}")
+
+
+@case("one-switchover-from-1.2.0", own=True)
+def switchovers(context):
+    """Clients see one switchover in the upgrade, and one in the return."""
+    release, words = context.release, []
+    context.tear_down()
+    release.make_namespace()
+    install_release(context, released.V1_2_0, DEFAULTS)
+    with one_switchover(context, words):
+        upgrade_reusing_values(release)
+    with one_switchover(context, words):
+        release.helm("rollback", release.name, "--wait", "--timeout=600s", timeout=660)
+        wait_rollout(release)
+    assert version_of(release) == "1.2.0"
+    context.tear_down()
+    return " / ".join(words)

@@ -20,10 +20,9 @@ def version_of(release):
     return release.in_container(f"{release.name}-0", "sidecar", "pgvigil-sidecar", "--version").split()[-1]
 
 
-def upgrade_reusing_values(release, *more):
-    words = [f"--set={part}.image={image}" for part, image in images.own().items()] + ["--set=pooler.mode=transaction"]
-    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, *more,
-                 timeout=660)
+def upgrade_reusing_values(release):
+    words = [f"--set={part}.image={image}" for part, image in images.own().items()]
+    release.helm("upgrade", release.name, CHART, "--reuse-values", "--wait", "--timeout=600s", *words, timeout=660)
     wait_rollout(release)
 
 
@@ -32,7 +31,7 @@ def reinstall(context, values):
 
     The writer is replaced, because the new Service has another address."""
     release, writer = context.release, context.writer
-    expect_refusal(release, "to 1.1.0 first", "a rolling upgrade", "upgrade", release.name, CHART, "--reset-values")
+    expect_refusal(release, "to 1.2.0 first", "a rolling upgrade", "upgrade", release.name, CHART, "--reset-values")
     release.uninstall()
     wait_for("the pods to end", lambda: not release.pods(), 300, 1)
     writer.stop()

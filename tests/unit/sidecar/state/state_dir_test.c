@@ -7,10 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "guard/frame.h"
 
 static char root[64];
 
@@ -177,6 +181,51 @@ START_TEST(state_is_refused_inside_a_fixed_directory)
 }
 END_TEST
 
+static const struct {
+    size_t size;
+    uint32_t flags;
+    enum err_code result;
+} guards[] = {
+    { sizeof(struct proto_status), PROTO_HAS_COMMANDS, ERR_OK },
+    { sizeof(struct proto_status) + 8, PROTO_HAS_COMMANDS, ERR_OK },
+    { sizeof(struct proto_status), 0, ERR_REFUSED },
+    { offsetof(struct proto_status, log_lines_dropped), PROTO_HAS_COMMANDS,
+      ERR_REFUSED }, /* 1.1.0 */
+};
+
+[[noreturn]] static void answer_as_a_guard(int listener, size_t size, uint32_t flags)
+{
+    char buffer[256];
+    const struct proto_status status[2] = { { .flags = flags } };
+    int fd = accept(listener, NULL, NULL);
+    (void)recv(fd, buffer, sizeof(buffer), 0);
+    struct frame_out out = frame_begin(buffer, sizeof(buffer), PROTO_VERSION, PROTO_STATUS, 0);
+    frame_put(&out, status, size);
+    _exit(send(fd, buffer, frame_end(&out), 0) < 0);
+}
+
+START_TEST(an_outdated_guard_is_refused)
+{
+    char more[LIMIT_PATH];
+    struct err err = { .code = ERR_OK };
+    struct sockaddr_un address = { .sun_family = AF_UNIX };
+    (void)snprintf(more, sizeof(more), "state_dir: %s,", root);
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s/guard.sock", root);
+    auto_close int listener = socket(AF_UNIX, SOCK_SEQPACKET, 0);
+    ck_assert_int_eq(bind(listener, (struct sockaddr *)&address, sizeof(address)), 0);
+    ck_assert_int_eq(listen(listener, 1), 0);
+    pid_t guard = fork();
+    if (guard == 0)
+        answer_as_a_guard(listener, guards[_i].size, guards[_i].flags);
+    struct config *config = load("a", "data", more);
+    ck_assert_int_eq(state_dir_check_guards(config, &err), guards[_i].result);
+    ck_assert(guards[_i].result == ERR_OK || strstr(err.text, "upgrade to 1.2.0 first") != NULL);
+    int status;
+    ck_assert(waitpid(guard, &status, 0) == guard && status == 0);
+    config_free(config);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("state_dir");
@@ -190,6 +239,7 @@ int main(void)
     tcase_add_test(tcase, configured_directory_is_not_shared);
     tcase_add_test(tcase, an_unwritable_parent_sends_the_state_elsewhere);
     tcase_add_test(tcase, state_is_refused_inside_a_fixed_directory);
+    tcase_add_loop_test(tcase, an_outdated_guard_is_refused, 0, sizeof(guards) / sizeof(guards[0]));
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
