@@ -45,7 +45,7 @@ enum err_code server_read_major(struct server *server, int *ret_major, struct er
     const char *bin = server->options->bin_dir;
     if (bin == NULL) {
         enum err_code code = postgres_bin_find(server->version, NULL, found, err);
-        if (code == ERR_CANCELLED)
+        if (code != ERR_OK && code != ERR_NOT_FOUND)
             return code;
         bin = code == ERR_OK ? found : "";
     }

@@ -21,9 +21,9 @@ void dcs_read_config(const json_t *config, struct cluster_view *view)
 {
     struct settings settings = {};
     (void)settings_read_entry(config, "ttl", &settings);
-    (void)settings_read_entry(config, "synchronous_node_count", &settings);
     view->ttl_ms = settings.ttl_s * 1000;
-    view->sync_count = settings.synchronous_node_count;
+    if (settings_read_entry(config, "synchronous_node_count", &settings) || view->sync_count == 0)
+        view->sync_count = settings.synchronous_node_count;
     if (!view->configured)
         return;
     view->paused = settings_read_pause(config) != SETTINGS_PAUSE_OFF;

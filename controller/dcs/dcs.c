@@ -129,7 +129,7 @@ static void on_keys_changed(void *arg)
     if (feed == NULL)
         return;
     struct etcd_table *table = etcd_feed_table(feed);
-    struct cluster_view view = { 0 };
+    struct cluster_view view = { .sync_count = dcs->view.sync_count };
     const struct etcd_entry *leader = etcd_table_find(table, KEY_LEADER);
     if (leader != NULL)
         (void)text_copy(view.leader, sizeof(view.leader), leader->value);

@@ -35,6 +35,7 @@ enum err_code postgres_bin_find(int major, const char *given, char ret_bin[LIMIT
 {
     auto_text struct text list = text_new(LIMIT_FILE);
     char path[LIMIT_PATH];
+    struct err broken = { .code = ERR_OK };
     if (given != NULL)
         text_add(&list, given);
     else
@@ -46,9 +47,13 @@ enum err_code postgres_bin_find(int major, const char *given, char ret_bin[LIMIT
         enum err_code code = postgres_bin_read_major(bin, &found, err);
         if (code == ERR_CANCELLED || (code != ERR_OK && given != NULL))
             return code;
+        if (code != ERR_OK && broken.code == ERR_OK)
+            (void)err_set(&broken, ERR_REFUSED, "%s/postgres does not run: %s", bin, err->text);
         if (found == major && text_copy(ret_bin, LIMIT_PATH, bin))
             return ERR_OK;
     }
+    if (broken.code != ERR_OK)
+        return (*err = broken).code;
     return err_set(
         err, ERR_NOT_FOUND,
         "found no server programs of PostgreSQL %d in %s; install both versions on every "

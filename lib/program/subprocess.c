@@ -261,6 +261,8 @@ enum err_code subprocess_run_checked(const struct command_line *command, const c
     };
     int status = 0;
     enum err_code code = subprocess_run(&spec, &status, err);
+    if (code == ERR_NOT_FOUND && messages.len > 0) /* such as the loader's */
+        return err_set(err, code, "%s", text_str(&messages));
     if (code != ERR_OK || status == 0)
         return code;
     if (messages.len > 0)

@@ -271,10 +271,8 @@ enum err_code state_dir_check_guards(const struct config *config, struct err *er
     for (size_t i = 0; i < sizeof(sockets) / sizeof(sockets[0]); i++)
         if (sockets[i] != NULL && guard_is_unusable(sockets[i]))
             return err_set(err, ERR_REFUSED,
-                           "the guard at %s is older than pgvigil 1.2.0, or has no /proc; upgrade "
-                           "to 1.2.0 first, or stop every member and then start them with this "
-                           "release (docs/upgrading-earlier.md)",
-                           sockets[i]);
+                           "the guard at %s is older than pgvigil 1.2.0, or has no /proc. If every sidecar runs 1.2.0, restart this whole member. Otherwise upgrade to 1.2.0 first, or stop every member (docs/upgrading-earlier.md)",
+sockets[i]);
     return ERR_OK;
 }
 

@@ -39,11 +39,21 @@ START_TEST(reads_like_a_member)
 }
 END_TEST
 
+START_TEST(an_invalid_count_keeps_the_last_one)
+{
+    static struct cluster_view view = { .configured = true, .sync_count = 2 };
+    auto_json json_t *config = json_pack("{s:s}", "synchronous_node_count", "three");
+    dcs_read_config(config, &view);
+    ck_assert_int_eq(view.sync_count, 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dcs_config");
     TCase *tcase = tcase_create("config");
     tcase_add_loop_test(tcase, reads_like_a_member, 0, sizeof(cases) / sizeof(cases[0]));
+    tcase_add_test(tcase, an_invalid_count_keeps_the_last_one);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -54,12 +54,26 @@ START_TEST(the_programs_state_their_version)
 }
 END_TEST
 
+START_TEST(a_broken_program_is_named)
+{
+    static const char script[] = "#!/bin/sh\necho 'libxml2.so.2: cannot open' >&2\nexit 127\n";
+    char bin[LIMIT_PATH], path[LIMIT_PATH];
+    struct err err;
+    install(bin, "93.1");
+    ck_assert_int_eq(file_replace_unsynced(path_join(path, bin, "postgres"), script, strlen(script), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(setenv("PATH", bin, 1), 0);
+    ck_assert_int_eq(postgres_bin_find(93, NULL, bin, &err), ERR_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.text, "93.1/postgres does not run: libxml2.so.2"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("postgres_bin");
     TCase *tcase = tcase_create("find");
     tcase_add_unchecked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, the_programs_state_their_version);
+    tcase_add_test(tcase, a_broken_program_is_named);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
