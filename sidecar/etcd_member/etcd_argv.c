@@ -76,8 +76,18 @@ static void add_cluster_args(struct etcd_argv *argv, const struct etcd_argv_spec
         add_arg(argv, "--force-new-cluster");
 }
 
-static void add_tls_args(struct etcd_argv *argv, const struct config_managed_etcd *managed)
+/* etcd would compare a peer's certificate with the source address of its connection, which the kernel
+ * chooses: an interface's first address, or a temporary one of IPv6. That check keeps nobody out,
+ * because the client port admits every certificate of the same CA. */
+static const char *any_source_address_option(int series)
 {
+    return series >= member_series_parse("3.6") ? "--peer-skip-client-san-verification"
+                                                : "--experimental-peer-skip-client-san-verification";
+}
+
+static void add_tls_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec)
+{
+    const struct config_managed_etcd *managed = spec->managed;
     if (managed->cert == NULL)
         return;
     add_arg(argv, "--cert-file=%s", managed->cert);
@@ -92,6 +102,7 @@ static void add_tls_args(struct etcd_argv *argv, const struct config_managed_etc
     add_arg(argv, "--peer-trusted-ca-file=%s", managed->ca);
     add_arg(argv, "--client-cert-auth");
     add_arg(argv, "--peer-client-cert-auth");
+    add_arg(argv, "%s", any_source_address_option(spec->series));
 }
 
 /* Adds the options for election timing, compaction and the quota (E5). fsync stays on. */
@@ -131,7 +142,7 @@ void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_ar
     add_cluster_args(ret_argv, spec, self);
     add_tuning_args(ret_argv, spec);
     if (spec->listens != MEMBER_LISTENS_PLAIN)
-        add_tls_args(ret_argv, spec->managed);
+        add_tls_args(ret_argv, spec);
 }
 
 void etcd_argv_done(struct etcd_argv *argv)

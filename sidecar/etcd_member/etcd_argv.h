@@ -15,6 +15,7 @@ enum { ETCD_ENV_MAX = 250, ETCD_QUOTA_BYTES = 256 << 20 };
 
 struct etcd_argv_spec {
     const char *program; /* absolute path */
+    int series;          /* of that program, from member_series_parse */
     const struct config_managed_etcd *managed;
     enum etcd_begin begin;
     enum member_listens listens; /* PLAIN and BOTH override the configured https */

@@ -399,6 +399,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
     make_cluster_token(child->spec.config->scope, token, sizeof(token));
     const struct etcd_argv_spec spec = {
         .program = child->paths[child->path_index],
+        .series = member_series_parse(child->version),
         .managed = &child->spec.config->managed,
         .begin = begin,
         .listens = listens,

@@ -117,6 +117,13 @@ START_TEST(tls)
                                           "--peer-client-cert-auth" };
     for (size_t at = 0; at < sizeof(wanted) / sizeof(wanted[0]); at++)
         ck_assert(has(&argv, wanted[at]));
+    ck_assert(has(&argv, "--experimental-peer-skip-client-san-verification"));
+    etcd_argv_done(&argv);
+    etcd_argv_build(&(struct etcd_argv_spec){ .program = "/e",
+                                              .series = member_series_parse("3.6.0"),
+                                              .managed = &etcd },
+                    &argv);
+    ck_assert(has(&argv, "--peer-skip-client-san-verification") && !mentions(&argv, "experimental"));
     etcd_argv_done(&argv);
 }
 END_TEST
