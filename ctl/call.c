@@ -22,8 +22,7 @@ static void on_done(void *arg, const struct http_result *result)
     blocking_call->answer.code = result->code;
     blocking_call->answer.status = result->status;
     blocking_call->answer.body = mem_strdup(result->body != NULL ? result->body : "");
-    (void)snprintf(blocking_call->answer.error, sizeof(blocking_call->answer.error), "%s%s",
-                   result->error, result->unverified ? "; set ctl.cacert to the members' CA" : "");
+    (void)text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error), result->error);
     loop_stop(blocking_call->loop);
 }
 

@@ -62,10 +62,13 @@ static bool may_use_plaintext(const struct config *config)
     return config != NULL && config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external;
 }
 
+#define CA_HINT(key) "; name its CA in " key " of the file for -c, or skip this check with --insecure"
+
 static enum err_code load_tls(struct ctl *ctl, struct err *err)
 {
-    struct http_tls_files rest = { .insecure = ctl->args.insecure };
-    struct http_tls_files etcd_files = { .insecure = ctl->args.insecure };
+    struct http_tls_files rest = { .insecure = ctl->args.insecure, .hint = CA_HINT("ctl.cacert") };
+    struct http_tls_files etcd_files = { .insecure = ctl->args.insecure,
+                                         .hint = CA_HINT("etcd3.cacert") };
     const struct config *config = ctl->config;
     if (config != NULL) {
         rest.may_be_missing = config->ctl.cacert == NULL && config_rest_shares_certificate(config);
@@ -78,6 +81,9 @@ static enum err_code load_tls(struct ctl *ctl, struct err *err)
         etcd_files.cert = config->etcd.cert;
         etcd_files.key = config->etcd.key;
         etcd_files.may_be_missing = may_use_plaintext(config);
+        if (!config->etcd.external)
+            etcd_files.hint = config->tls.mode != CONFIG_TLS_OFF ? CA_HINT("pgvigil.tls.ca")
+                                                                 : CA_HINT("pgvigil.etcd.ca");
     }
     enum err_code code = http_tls_load(&rest, &ctl->tls, err);
     if (code == ERR_OK)

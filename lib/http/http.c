@@ -208,8 +208,9 @@ static void fail_certificate_verification(struct http_call *call, enum err_code 
     struct mono now = loop_now(http->loop);
     text_make_printable(call->detail);
     call->failed = call->unverified = true;
-    err_set(&call->failure, code, "could not verify the certificate of %s:%s: %s",
-            call->target.host, call->target.port, call->detail);
+    err_set(&call->failure, code, "could not verify the certificate of %s:%s: %s%s",
+            call->target.host, call->target.port, call->detail,
+            call->tls_hint != NULL ? call->tls_hint : "");
     if (call->tls_remedy == NULL || mono_before(now, http->next_tls_warning))
         return;
     http->next_tls_warning = mono_add(now, TLS_WARNING_MS);
@@ -505,6 +506,7 @@ static void set_connection_options(CURL *easy, struct http_call *call,
     curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, request->new_connection ? 1L : 0L);
     http_tls_apply(request->tls, easy);
     call->tls_remedy = http_tls_remedy(request->tls);
+    call->tls_hint = http_tls_hint(request->tls);
     if (request->user != NULL) {
         curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
         curl_easy_setopt(easy, CURLOPT_USERNAME, request->user);

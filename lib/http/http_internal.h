@@ -46,7 +46,7 @@ struct http_call {
     struct mono started;
     int64_t timeout_ms;
     int64_t connect_timeout_ms;
-    const char *tls_remedy;
+    const char *tls_remedy, *tls_hint;
     char *upgraded_url;
     char *plain_url;   /* NULL: the call must not fall back to plaintext */
     bool plain;        /* the call uses plain_url */
@@ -85,6 +85,7 @@ void http_dispatch_resolved_calls(void *arg);
 
 /* Returns the advice to log when certificate verification fails, or NULL. */
 const char *http_tls_remedy(const struct http_tls *tls);
+const char *http_tls_hint(const struct http_tls *tls);
 /* Sets the certificates of a request; curl copies them. */
 void http_tls_apply(const struct http_tls *tls, CURL *easy);
 

@@ -21,6 +21,7 @@ struct http_tls {
     bool insecure;
     bool plaintext;
     const char *remedy;
+    const char *hint;
 };
 
 static char *copy_unless_empty(const char *pem)
@@ -108,6 +109,7 @@ enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls 
     struct http_tls *tls = mem_struct(struct http_tls);
     tls->insecure = files->insecure;
     tls->remedy = files->remedy;
+    tls->hint = files->hint;
     tls->key_password = mem_strdup(files->key_password);
     tls->ca_file = mem_strdup(files->ca);
     tls->cert_file = mem_strdup(files->cert);
@@ -162,6 +164,11 @@ void http_tls_apply(const struct http_tls *tls, CURL *easy)
 const char *http_tls_remedy(const struct http_tls *tls)
 {
     return tls != NULL ? tls->remedy : NULL;
+}
+
+const char *http_tls_hint(const struct http_tls *tls)
+{
+    return tls != NULL ? tls->hint : NULL;
 }
 
 bool http_tls_name_mismatch(const char *cert_file, const char *url)

@@ -1,16 +1,29 @@
 /* Validates the server's certificates and loads them into a running TLS context. */
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <string.h>
 
 #include "server_internal.h"
 
+/* OpenSSL has no text for an error of the system, and calls a file that is not PEM "no start line". */
+static const char *describe_error(unsigned long code)
+{
+    if (ERR_SYSTEM_ERROR(code))
+        return strerror(ERR_GET_REASON(code));
+    if (code == 0 || ERR_GET_LIB(code) == ERR_LIB_OSSL_DECODER ||
+        (ERR_GET_LIB(code) == ERR_LIB_PEM && ERR_GET_REASON(code) == PEM_R_NO_START_LINE))
+        return "not in PEM format, or of another kind";
+    if (ERR_GET_LIB(code) == ERR_LIB_X509 && ERR_GET_REASON(code) == X509_R_KEY_VALUES_MISMATCH)
+        return "not the key of the certificate";
+    const char *reason = ERR_reason_error_string(code);
+    return reason != NULL ? reason : "cannot be used";
+}
+
 static enum err_code tls_error(struct err *err, const char *what, const char *file)
 {
-    unsigned long code = ERR_get_error();
-    const char *reason = ERR_reason_error_string(code);
+    const char *reason = describe_error(ERR_get_error());
     ERR_clear_error();
-    return err_set(err, ERR_INVALID, "%s: %s: %s", what, file,
-                   reason != NULL ? reason : "cannot be used");
+    return err_set(err, ERR_INVALID, "%s: %s: %s", what, file, reason);
 }
 
 static int supply_key_password(char *buffer, int size, int writing, void *arg)

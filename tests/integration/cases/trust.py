@@ -52,7 +52,8 @@ def member_verification(context):
 
     assert switch_over_with(system.issue(f"IP:{standby.ip}")) == 412, "a system CA was trusted"
     primary.exec("curl", "-sS", f"https://{standby.ip}:8008/liveness")  # the system does trust it
-    primary.ctl("reload", standby.name, "--force", ok=False)
+    for said in (primary.ctl("reload", standby.name, "--force", ok=False), primary.ctl("doctor", ok=False)):
+        assert "ctl.cacert" in said and "--insecure" in said, said
     assert switch_over_with(ours.issue(f"IP:{primary.ip}")) == 412, "the certificate of another host was accepted"
     assert all("subjectAltName" in node.logs() for node in cluster.data)
     assert switch_over_with(ours.issue(f"IP:{standby.ip}")) == 200
