@@ -23,7 +23,7 @@ static const struct option_use uses[] = {
       "a further name or address in the certificates of data members and poolers, such as a load balancer's; repeatable" },
     { "init", "--add", "add machines to an existing directory" },
     { "init", "--renew", "replace the certificates of the named machines, or of all" },
-    { "init", "--days N", "the lifetime of this run's certificates; default 825" },
+    { "init", "--days N", "the lifetime of this run's certificates; by default they last as long as the CA" },
     { "init", "--directory DIR", "where the files are; default ./CLUSTER" },
 
     { "list", "-e, -x, --extended", "also show the columns that are empty for all members" },

@@ -75,6 +75,7 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
     sidecar_watch_passwords(sidecar, config);
     sidecar_tls_reload(sidecar, config);
     etcd_member_note_reload(sidecar->etcd_member);
+    certificate_meter_refresh(sidecar->certificate_meter);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);

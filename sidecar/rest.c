@@ -222,6 +222,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,
         .lag = &sidecar->lag,
+        .certificates = sidecar->certificate_meter,
         .timeline_skip = &sidecar->timeline_skip,
         .backups = sidecar->backups,
         .control_local = sidecar->control_local,

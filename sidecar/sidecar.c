@@ -161,13 +161,16 @@ static void update_timeline_skip(struct sidecar *sidecar)
     publish_receiver(sidecar->publish, record.len > 0 ? text_str(&record) : NULL);
 }
 
-static void add_restart_alarm(const struct sidecar *sidecar, struct alarms *alarms)
+/* Those that a witness has too. */
+static void add_common_alarms(const struct sidecar *sidecar, struct alarms *alarms)
 {
     if (sidecar->unapplied[0] != '\0')
         alarm_raise(alarms, ALARM_RESTART_PENDING,
                     "a reload cannot apply the change of %s. Restart this member's sidecar, which "
                     "keeps PostgreSQL and etcd running, or undo the change",
                     sidecar->unapplied);
+    etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, alarms);
+    certificate_meter_add_alarm(sidecar->certificate_meter, alarms);
 }
 
 static void collect_alarms(struct sidecar *sidecar, const struct member *self)
@@ -191,8 +194,7 @@ static void collect_alarms(struct sidecar *sidecar, const struct member *self)
                     "%s. This member cannot become leader; make the device usable, or change "
                     "watchdog.mode",
                     watchdog_link_error(sidecar->watchdog));
-    add_restart_alarm(sidecar, alarms);
-    etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, alarms);
+    add_common_alarms(sidecar, alarms);
     sidecar_tls_add_alarms(sidecar, alarms);
     pooler_polls_add_alarm(sidecar->pooler_polls, alarms);
     pooler_role_add_alarm(sidecar->pooler_role, alarms);
@@ -408,8 +410,7 @@ static void run_witness_cycle(struct sidecar *sidecar)
     member_key_publish_witness(sidecar->publish, sidecar->config, sidecar->reach);
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         alarm_clear(&sidecar->alarms, code);
-    add_restart_alarm(sidecar, &sidecar->alarms);
-    etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, &sidecar->alarms);
+    add_common_alarms(sidecar, &sidecar->alarms);
     snapshot_update(sidecar->snapshot);
     if (sidecar->stopping &&
         !stops_key_delays_stop(sidecar->cluster, &sidecar->stop_delay, true, sidecar->view.now) &&

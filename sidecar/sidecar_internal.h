@@ -85,6 +85,7 @@ struct sidecar {
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
     struct primary_reach *reach;
+    struct certificate_meter *certificate_meter;
     struct decision_log decisions;
     struct view_ring *views;
     struct snapshot *snapshot;

@@ -3,18 +3,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "ctl/doctor/check.h"
-
-enum { DAY_S = 86400, NOTICE_S = 30 * DAY_S };
-
-/* Returns how long before expiry to warn: a sixth of the lifetime, at most 30 days. Issuers such as
- * cert-manager renew with a third left, so a sixth means that renewal is overdue. */
-static int64_t expiry_warning_seconds(const json_t *certificate)
-{
-    int64_t sixth =
-        (json_int_at_path(certificate, "not_after") - json_int_at_path(certificate, "not_before")) /
-        6;
-    return sixth < NOTICE_S ? sixth : NOTICE_S;
-}
+#include "http/certificate.h"
 
 static const char *date_text(int64_t seconds, char buffer[CLOCK_ISO_MAX])
 {
@@ -52,7 +41,8 @@ static void check_certificate(struct check *check, const json_t *certificate)
                           (struct finding){ LEVEL_CRITICAL, "certificate-not-yet-valid", member,
                                             "Check the clocks of this machine and of the issuer." },
                           "%s is not valid before %s", text_str(&what), date_text(from, date));
-    else if (until - now < expiry_warning_seconds(certificate))
+    else if (certificate_needs_notice((struct certificate_validity){ from, until }, now,
+ json_true_at(check->survey, "kubernetes")))
         check_add_finding(check,
                           (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
                           "%s expires on %s", text_str(&what), date_text(until, date));

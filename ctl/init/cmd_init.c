@@ -12,9 +12,6 @@
 #include "ctl/init/next_steps.h"
 #include "ctl/init/site.h"
 
-/* The longest lifetime that clients on macOS accept. Nothing renews these certificates by itself. */
-enum { DEFAULT_DAYS = 825 };
-
 static enum err_code add_machines(struct inventory *inventory, const struct ctl_args *args,
                                   struct err *err)
 {
@@ -142,7 +139,8 @@ int ctl_cmd_init(struct ctl *ctl)
         mem_strdup(args->directory != NULL ? args->directory : args->names[0]);
     for (size_t len = strlen(directory); len > 1 && directory[len - 1] == '/'; len--)
         directory[len - 1] = '\0';
-    int days = args->days != NULL ? (int)strtol(args->days, NULL, 10) : DEFAULT_DAYS;
+    /* Nothing renews these certificates, and a renewal would keep the keys. */
+    int days = args->days != NULL ? (int)strtol(args->days, NULL, 10) : PKI_DAYS_OF_CA;
     struct site *site = site_new(directory, clock_wall(), days);
     struct err err;
     enum err_code code = run(site, args, &err);

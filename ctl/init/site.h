@@ -14,7 +14,7 @@
 struct site {
     const char *directory; /* borrowed */
     struct wall now;
-    int days; /* lifetime of new certificates */
+    int days; /* lifetime of new certificates, as in struct pki_leaf */
     struct inventory inventory;
     struct pki_pair ca;
     char *passwords[SECRET_COUNT];

@@ -61,6 +61,7 @@
     X(SLOT_UNDECLARED, "slot-undeclared")                                                          \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(VOTER_NOT_CONFIGURED, "voter-not-configured")                                                \
+    X(CERTIFICATE_EXPIRING, "certificate-expiring")                                                \
     X(COMMITS_UNPROTECTED, "commits-unprotected")                                                  \
     X(RESTART_PENDING, "restart-pending")                                                          \
     X(PLAINTEXT, "plaintext")                                                                      \

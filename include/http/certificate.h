@@ -25,6 +25,13 @@ bool certificate_has_further_authority(const char *pem, const char *other, const
  * depend on their order or formatting, and is "" if there are none. */
 void certificate_digest(const char *pem, char *ret_digest, size_t size);
 
-/* Returns when the certificates in `pem` stop being usable, in seconds since 1970, or 0 if there
- * are none. That is the earliest expiry of a chain, and the latest of a list of `authorities`. */
-int64_t certificate_expiry_s(const char *pem, bool authorities);
+/* In seconds since 1970. */
+struct certificate_validity {
+    int64_t from_s, until_s;
+};
+/* Returns the validity of the certificate that ends the use of `pem`, or zeros if there is none. That
+ * is the first to expire of a chain, and the last of a list of `authorities`. */
+struct certificate_validity certificate_validity_of(const char *pem, bool authorities);
+/* True once an administrator should be told of the expiry. On Kubernetes, something is expected to
+ * renew the certificate. */
+bool certificate_needs_notice(struct certificate_validity validity, int64_t now_s, bool kubernetes);

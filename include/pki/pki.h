@@ -12,13 +12,15 @@ struct pki_pair {
 /* Frees the pair, after zeroing the private key. */
 void pki_pair_done(struct pki_pair *pair);
 
+enum { PKI_DAYS_OF_CA = -1 };
+
 struct pki_leaf {
     const char *common_name;
     const char *names; /* "DNS:a.b,IP:127.0.0.1": subjectAltName; NULL: none */
     bool server; /* valid for servers and clients, as etcd members need; else only for clients */
     /* With `server`, omits clientAuth so that etcd and the REST API reject it from a client. */
     bool server_only;
-    int days;        /* the lifetime; 0: one year */
+    int days;        /* the lifetime; 0: one year; PKI_DAYS_OF_CA: until the CA expires */
     const char *key; /* PEM of the key to certify; NULL: a new one */
 };
 

@@ -141,19 +141,31 @@ void certificate_digest(const char *pem, char *ret_digest, size_t size)
     ERR_clear_error();
 }
 
-int64_t certificate_expiry_s(const char *pem, bool authorities)
+struct certificate_validity certificate_validity_of(const char *pem, bool authorities)
 {
     STACK_OF(X509) *all = read_certificates(pem);
-    int64_t expiry_s = 0;
+    struct certificate_validity found = { 0 };
     for (int i = 0; i < sk_X509_num(all); i++) {
-        struct tm until;
-        if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(all, i)), &until) != 1)
+        struct tm from, until;
+        if (ASN1_TIME_to_tm(X509_get0_notBefore(sk_X509_value(all, i)), &from) != 1 ||
+            ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(all, i)), &until) != 1)
             continue;
         int64_t until_s = timegm(&until);
-        if (expiry_s == 0 || (authorities ? until_s > expiry_s : until_s < expiry_s))
-            expiry_s = until_s;
+        if (found.until_s == 0 || (authorities ? until_s > found.until_s : until_s < found.until_s))
+            found = (struct certificate_validity){ timegm(&from), until_s };
     }
     sk_X509_pop_free(all, X509_free);
     ERR_clear_error();
-    return expiry_s;
+    return found;
+}
+
+/* A certificate for less than a year presumably has an issuer that renews it. Those such as
+ * cert-manager do so with a third left, so at a sixth the renewal is overdue. */
+bool certificate_needs_notice(struct certificate_validity validity, int64_t now_s, bool kubernetes)
+{
+    enum { DAY_S = 86400, YEAR_S = 365 * DAY_S, BY_HAND_S = 90 * DAY_S, OVERDUE_S = 30 * DAY_S };
+    int64_t lifetime_s = validity.until_s - validity.from_s, left_s = validity.until_s - now_s;
+    if (lifetime_s >= YEAR_S && !kubernetes)
+        return left_s < BY_HAND_S;
+    return left_s < OVERDUE_S && left_s < lifetime_s / 6;
 }

@@ -179,7 +179,8 @@ enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struc
     auto_x509 *cert = X509_new();
     long days = leaf->days > 0 ? leaf->days : LEAF_DAYS;
     if (key == NULL || !set_basic_fields(cert, key, leaf->common_name, now, days) ||
-        X509_set_issuer_name(cert, X509_get_subject_name(issuer)) != 1)
+        X509_set_issuer_name(cert, X509_get_subject_name(issuer)) != 1 ||
+        (leaf->days == PKI_DAYS_OF_CA && X509_set1_notAfter(cert, X509_get0_notAfter(issuer)) != 1))
         return openssl_error(err, ERR_SYSTEM, leaf->common_name);
     if (!add_leaf_extensions(cert, issuer, leaf))
         return openssl_error(err, ERR_INVALID,

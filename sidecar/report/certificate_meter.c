@@ -1,13 +1,22 @@
 #include "sidecar/report/certificate_meter.h"
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/platform.h"
 #include "http/certificate.h"
 #include "settings/option.h"
 #include "json/json.h"
 
 enum { PERIOD_MS = 60000, SLACK_MS = 5000 };
+
+/* The file that expires first, of those that need notice. */
+struct notice {
+    char path[LIMIT_PATH]; /* "": none */
+    int64_t until_s;
+    bool authorities, expired;
+};
 
 struct certificate_meter {
     struct loop *loop;
@@ -15,12 +24,14 @@ struct certificate_meter {
     const struct postgres *postgres;
     struct source *timer, *work;
     json_t *expiry;
+    struct notice notice;
 };
 
 struct job {
     struct certificate_meter *meter;
     json_t *files; /* path to whether it lists authorities */
     json_t *expiry;
+    struct notice notice;
 };
 
 static void free_job(void *arg)
@@ -29,6 +40,21 @@ static void free_job(void *arg)
     json_decref(job->files);
     json_decref(job->expiry);
     free(job);
+}
+
+/* A CA takes precedence over a certificate that ends with it, which a renewal would not extend. */
+static void note_validity(struct notice *notice, const char *path, bool authorities,
+                          struct certificate_validity validity)
+{
+    int64_t now_s = clock_wall().ms / 1000;
+    bool is_first = notice->path[0] == '\0' || validity.until_s < notice->until_s ||
+                    (authorities && validity.until_s == notice->until_s);
+    if (!is_first || !certificate_needs_notice(validity, now_s, platform_is_kubernetes()))
+        return;
+    *notice = (struct notice){ .until_s = validity.until_s,
+                               .authorities = authorities,
+                               .expired = validity.until_s < now_s };
+    (void)text_copy(notice->path, sizeof(notice->path), path);
 }
 
 static void read_files(void *arg)
@@ -40,9 +66,12 @@ static void read_files(void *arg)
         auto_text struct text pem = text_new(LIMIT_FILE);
         if (file_read(path, &pem, NULL) != ERR_OK)
             continue;
-        int64_t expiry_s = certificate_expiry_s(text_str(&pem), json_is_true(authorities));
-        if (expiry_s > 0)
-            json_object_set_new(job->expiry, path, json_integer(expiry_s));
+        const struct certificate_validity validity =
+            certificate_validity_of(text_str(&pem), json_is_true(authorities));
+        if (validity.until_s <= 0)
+            continue;
+        json_object_set_new(job->expiry, path, json_integer(validity.until_s));
+        note_validity(&job->notice, path, json_is_true(authorities), validity);
     }
 }
 
@@ -52,6 +81,7 @@ static void on_files_read(void *arg)
     struct certificate_meter *meter = job->meter;
     json_decref(meter->expiry);
     meter->expiry = take(job->expiry);
+    meter->notice = job->notice;
     meter->work = source_free(meter->work);
     free_job(job);
 }
@@ -107,7 +137,7 @@ static void on_timer(void *arg)
     if (meter->work != NULL)
         return;
     struct job *job = mem_struct(struct job);
-    *job = (struct job){ meter, configured_files(meter), json_object() };
+    *job = (struct job){ .meter = meter, .files = configured_files(meter), .expiry = json_object() };
     meter->work = loop_work(meter->loop, read_files, on_files_read, free_job, job);
 }
 
@@ -130,6 +160,33 @@ struct certificate_meter *certificate_meter_free(struct certificate_meter *meter
     json_decref(meter->expiry);
     free(meter);
     return NULL;
+}
+
+void certificate_meter_refresh(struct certificate_meter *meter)
+{
+    source_arm_in(meter->timer, 0);
+}
+
+static const char *remedy_of(const struct notice *notice)
+{
+    if (platform_is_kubernetes())
+        return "Its renewal is overdue; read the release's Events, or check your issuer";
+    return notice->authorities
+               ? "Replace the CA, in the order of docs/configure/tls.md#replace-the-ca-on-plain-machines"
+               : "Renew it. If init wrote it, run \"pgvigilctl init CLUSTER --renew\" beside that directory";
+}
+
+void certificate_meter_add_alarm(const struct certificate_meter *meter, struct alarms *alarms)
+{
+    char date[CLOCK_ISO_MAX];
+    const struct notice *notice = &meter->notice;
+    if (notice->path[0] == '\0')
+        return;
+    clock_iso((struct wall){ notice->until_s * 1000 }, date);
+    alarm_raise(alarms, ALARM_CERTIFICATE_EXPIRING,
+                "the %s in %.300s %s on %.10s, after which new connections fail. %s",
+                notice->authorities ? "CA" : "certificate", notice->path,
+                notice->expired ? "expired" : "expires", date, remedy_of(notice));
 }
 
 json_t *certificate_meter_read(const struct certificate_meter *meter)

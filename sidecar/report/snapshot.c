@@ -11,7 +11,6 @@
 #include "cluster/keys.h"
 #include "settings/parameters.h"
 #include "sidecar/core/upgrade/log_names.h"
-#include "sidecar/report/certificate_meter.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/report/volume_meter.h"
 #include "json/json.h"
@@ -26,7 +25,6 @@ struct snapshot {
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[LIMIT_MEMBERS];
     struct text pending;
-    struct certificate_meter *certificates;
     struct volume_meter *etcd_volume; /* NULL: this member manages no etcd */
 };
 
@@ -40,7 +38,6 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
 {
     struct snapshot *shot = mem_struct(struct snapshot);
     shot->spec = *spec;
-    shot->certificates = certificate_meter_new(spec->loop, spec->config, spec->postgres);
     if (spec->etcd_member != NULL)
         shot->etcd_volume = volume_meter_new(spec->loop, (*spec->config)->managed.data_dir);
     shot->pending = text_new(LIMIT_FILE);
@@ -64,7 +61,6 @@ struct snapshot *snapshot_free(struct snapshot *shot)
 {
     if (shot == NULL)
         return NULL;
-    certificate_meter_free(shot->certificates);
     volume_meter_free(shot->etcd_volume);
     free(shot->walsenders);
     free(shot->sender_facts);
@@ -229,7 +225,7 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     if (shot->spec.backups != NULL)
         state->backup = backups_report(shot->spec.backups);
     fill_dcs(shot);
-    state->certificates = certificate_meter_read(shot->certificates);
+    state->certificates = certificate_meter_read(shot->spec.certificates);
     state->storage.etcd = volume_meter_read(shot->etcd_volume);
     state->log_lines_lost = log_dropped() + (uint64_t)state->view->guard.log_lines_dropped;
     if (shot->spec.control_local != NULL)

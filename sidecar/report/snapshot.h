@@ -12,6 +12,7 @@
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/replay/view_json.h"
+#include "sidecar/report/certificate_meter.h"
 
 struct snapshot;
 
@@ -31,6 +32,7 @@ struct snapshot_spec {
     const struct view_ring *views;
     const struct alarms *alarms;
     const struct lag *lag;
+    const struct certificate_meter *certificates;
     const struct api_timeline_skip *timeline_skip;
     struct postgres *postgres;             /* NULL on a witness */
     const struct backups *backups;         /* NULL on a witness */

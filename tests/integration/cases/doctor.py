@@ -244,6 +244,7 @@ def certificates(context):
     for node, name in ((witness, "rest"), (witness, "etcd"), (standby, "pg")):
         renew(node, name, 10)
         assert wait_problems(primary, {("certificates", "certificate-expiring", node.name)}).status == "warning"
+        wait_for("the alarm", lambda n=node, f=name: f"/{f}.pem" in n.alarms()["certificate-expiring"], 10)
         renew(node, name, 300)
         wait_healthy(primary)
     renew(witness, "rest", -1)

@@ -218,7 +218,7 @@ START_TEST(renewal_replaces_only_certificates)
     ck_assert_int_eq(file_replace("demo/n1/pgvigil.yml", "edited", 6, 0600, NULL), ERR_OK);
     auto_free char *key = content("demo/n1/member/tls.key");
     ck_assert_int_eq(init("demo --renew n1"), CTL_OK);
-    ck_assert_int_eq(lifetime_days("demo/n1/member/tls.crt"), 825);
+    ck_assert_int_eq(lifetime_days("demo/n1/member/tls.crt"), 3650);
     ck_assert_int_eq(lifetime_days("demo/w/member/tls.crt"), 2);
     ck_assert_int_eq(dir_remove("demo/n2", NULL), ERR_OK);
     ck_assert_int_eq(init("demo --renew --days 9 --alt-name 10.0.0.100"), CTL_OK);

@@ -120,13 +120,30 @@ static void add_expiring(time_t expiry_s)
 
 START_TEST(a_chain_expires_with_its_first_certificate_and_authorities_with_the_last)
 {
-    ck_assert_int_eq(certificate_expiry_s("not PEM", false), 0);
+    ck_assert_int_eq(certificate_validity_of("not PEM", false).until_s, 0);
     add_expiring(2000000000);
     add_expiring(1900000000);
     add_expiring(2100000000);
     add_expiring(2050000000);
-    ck_assert_int_eq(certificate_expiry_s(text_str(&cert), false), 1900000000);
-    ck_assert_int_eq(certificate_expiry_s(text_str(&cert), true), 2100000000);
+    ck_assert_int_eq(certificate_validity_of(text_str(&cert), false).until_s, 1900000000);
+    ck_assert_int_eq(certificate_validity_of(text_str(&cert), true).until_s, 2100000000);
+}
+END_TEST
+
+static bool needs_notice(int lifetime_days, int days_left, bool kubernetes)
+{
+    const int64_t day_s = 86400, from_s = 1800000000, until_s = from_s + lifetime_days * day_s;
+    return certificate_needs_notice((struct certificate_validity){ from_s, until_s },
+                                    until_s - days_left * day_s, kubernetes);
+}
+
+START_TEST(notice_comes_90_days_ahead_unless_a_renewal_is_expected)
+{
+    ck_assert(needs_notice(3650, 89, false) && !needs_notice(3650, 90, false));
+    ck_assert(needs_notice(365, 89, false) && needs_notice(365, -1, false));
+    ck_assert(needs_notice(365, 29, true) && !needs_notice(365, 30, true));
+    ck_assert(needs_notice(90, 14, false) && !needs_notice(90, 15, false));
+    ck_assert(!needs_notice(1, 1, false));
 }
 END_TEST
 
@@ -140,6 +157,7 @@ int main(void)
     tcase_add_test(tcase, a_missing_part_is_named);
     tcase_add_test(tcase, a_host_name_is_matched_too);
     tcase_add_test(tcase, a_digest_has_at_most_64_digits);
+    tcase_add_test(tcase, notice_comes_90_days_ahead_unless_a_renewal_is_expected);
     tcase_add_test(tcase, a_chain_expires_with_its_first_certificate_and_authorities_with_the_last);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
