@@ -57,15 +57,18 @@ static bool print_outcome(const json_t *member, const struct job *job,
                           const struct ctl_answer *answer)
 {
     const char *name = json_string_or_empty(member, "name");
-    bool good = answer->code == ERR_OK && (answer->status == 200 || answer->status == 202);
-    if (good)
+    if (answer->code == ERR_OK && (answer->status == 200 || answer->status == 202)) {
         print_success(job, name);
-    else if (answer->code != ERR_OK)
+        if (text_starts_with(answer->body, REST_RELOADED "; "))
+            printf("Note: %s\n", answer->body + strlen(REST_RELOADED "; "));
+        return true;
+    }
+    if (answer->code != ERR_OK)
         fprintf(stderr, "Failed: %s for member %s: %s\n", job->verb, name, answer->error);
     else
         fprintf(stderr, "Failed: %s for member %s, status code=%d, (%s)\n", job->verb, name,
                 answer->status, answer->body);
-    return good;
+    return false;
 }
 
 static bool request_and_print(struct ctl *ctl, const json_t *member, const struct job *job)

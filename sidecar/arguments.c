@@ -9,6 +9,7 @@ struct arguments arguments_parse(int argc, char **argv)
     static const struct option options[] = {
         { "witness", no_argument, NULL, 'w' },
         { "check-config", no_argument, NULL, ARG_CHECK },
+        { "reload", required_argument, NULL, ARG_RELOAD },
         { "print-rules", no_argument, NULL, ARG_RULES },
         { "print-options", no_argument, NULL, ARG_OPTIONS },
         { "print-schema", no_argument, NULL, ARG_SCHEMA },
@@ -24,7 +25,7 @@ struct arguments arguments_parse(int argc, char **argv)
             args.witness = true;
         else
             args.mode = (enum arg_mode)option;
-        if (option == ARG_REPLAY)
+        if (option == ARG_REPLAY || option == ARG_RELOAD)
             args.file = optarg;
         if (option == ARG_BAD)
             optind = argc;

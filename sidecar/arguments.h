@@ -6,6 +6,7 @@
 enum arg_mode {
     ARG_RUN = 1,
     ARG_CHECK,
+    ARG_RELOAD,
     ARG_RULES,
     ARG_OPTIONS,
     ARG_SCHEMA,
@@ -18,7 +19,7 @@ enum arg_mode {
 struct arguments {
     enum arg_mode mode;
     bool witness;
-    const char *file; /* CONFIG.yml or VIEW.json; NULL: none was given */
+    const char *file; /* CONFIG.yml, VIEW.json or PID; NULL: none was given */
 };
 
 /* Parses argv. If the resulting mode is ARG_BAD, an error has been printed to standard error. */

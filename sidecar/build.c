@@ -9,6 +9,7 @@
 #include "cluster/tags_json.h"
 #include "http/http.h"
 #include "sidecar/act/history_key.h"
+#include "sidecar/config/client_certificates.h"
 #include "sidecar/config/tls_files.h"
 #include "sidecar/etcd_member/etcd_argv.h"
 #include "sidecar/sidecar_internal.h"
@@ -35,62 +36,19 @@ static enum err_code build_settings(struct sidecar *sidecar, struct err *err)
     return code;
 }
 
-/* Warns of TLS problems between members now; they would otherwise first show in a failover. */
-static void warn_about_rest_tls(const struct config *config, const char *ca)
-{
-    if (config->restapi.certfile == NULL || config->ctl.insecure)
-        return;
-    auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "https://%s", config->restapi.connect_address);
-    if (ca == NULL)
-        log_warn("tls: the certificates of other members are not verified; set ctl.cacert");
-    else if (http_tls_name_mismatch(config->restapi.certfile, text_str(&url)))
-        log_warn("tls: restapi.certfile is not valid for restapi.connect_address %s, so other "
-                 "members will reject it. Reissue it with that host in subjectAltName.",
-                 config->restapi.connect_address);
-}
-
 static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
 {
     const struct config *config = sidecar->config;
+    struct client_certificates certificates;
     if (config->tls.mode == CONFIG_TLS_OFF && tls_record_check_may_disable(config, err) != ERR_OK)
         return ERR_CONFLICT;
-    const struct http_tls_files etcd_files = {
-        .ca = config->etcd.cacert,
-        .cert = config->etcd.cert,
-        .key = config->etcd.key,
-        .remedy = "etcd's certificate must be issued by the configured CA (etcd3.cacert or "
-                  "pgvigil.etcd.ca) and have that host in subjectAltName.",
-        .may_be_missing = config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external,
-    };
-    if (etcd_files.ca != NULL || etcd_files.cert != NULL) {
-        enum err_code code = http_tls_load(&etcd_files, &sidecar->etcd_tls, err);
-        if (code != ERR_OK)
-            return code;
-    }
-    const char *ca = config->ctl.cacert != NULL ? config->ctl.cacert : config->restapi.cafile;
-    bool by_section =
-        ca == NULL && config->restapi.certfile == NULL && config->tls.mode != CONFIG_TLS_OFF;
-    if (by_section)
-        ca = config->tls.ca; /* another member may have pgvigil.tls.restapi before this one */
-    if (config->restapi.certfile == NULL && ca == NULL)
-        return ERR_OK;
-    warn_about_rest_tls(config, ca);
-    const struct http_tls_files peer_files = {
-        .ca = ca,
-        .cert = config->ctl.certfile,
-        .key = config->ctl.keyfile,
-        .key_password = config->ctl.keyfile_password,
-        .insecure = config->ctl.insecure || ca == NULL,
-        .remedy =
-            by_section
-                ? "That member's pgvigil.tls.cert must be issued by pgvigil.tls.ca and "
-                  "have that host in subjectAltName. Reissue it."
-                : "That member's restapi.certfile must be issued by ctl.cacert and have that host "
-                  "in subjectAltName. Reissue it, or set ctl.insecure to skip verification.",
-        .may_be_missing = by_section,
-    };
-    return http_tls_load(&peer_files, &sidecar->peer_tls, err);
+    client_certificates_warn(config);
+    enum err_code code = client_certificates_load(config, &certificates, err);
+    if (code != ERR_OK)
+        return code;
+    sidecar->etcd_tls = certificates.etcd;
+    sidecar->peer_tls = certificates.peers;
+    return ERR_OK;
 }
 
 static void build_etcd_client(struct sidecar *sidecar)
@@ -397,6 +355,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
         return code;
     }
     sidecar_tls_start(sidecar);
+    sidecar_watch_start(sidecar);
     sidecar_watch_certificates(sidecar);
     sidecar_apply_passwords(sidecar, config);
     sidecar_watch_passwords(sidecar, config);
@@ -410,6 +369,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     if (sidecar == NULL)
         return NULL;
     sidecar->freeing = true;
+    start_watch_free(sidecar->start_watch);
     file_watch_free(sidecar->certificates);
     password_watch_free(sidecar->password_files);
     sidecar_tls_free(sidecar);

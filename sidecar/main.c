@@ -1,4 +1,5 @@
 /* The entry point of pgvigil-sidecar. */
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 #include "sidecar/relocation/confirm_address.h"
 #include "sidecar/relocation/rename.h"
 #include "sidecar/replay/view_json.h"
+#include "sidecar/service/start_check.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/state_dir.h"
 #include "json/json.h"
@@ -28,6 +30,7 @@ static void print_help(void)
         "pgvigil-sidecar CONFIG.yml        manage the local PostgreSQL server as a cluster member\n"
         "  --witness                       run as an etcd voter only, without PostgreSQL\n"
         "  --check-config                  validate CONFIG.yml, then exit\n"
+        "  --reload PID                    for systemd: signal the supervisor PID, and await the outcome\n"
         "  --print-rules                   list the decision rules in evaluation order\n"
         "  --print-options                 print the configuration reference as Markdown\n"
         "  --print-schema                  print the configuration file's JSON schema, for editors\n"
@@ -54,6 +57,15 @@ static enum err_code check_running_guards(const struct arguments *args, struct e
     return code;
 }
 
+static enum err_code check_start(const struct arguments *args, struct err *err)
+{
+    struct start_check check = { .witness = args->witness };
+    (void)text_copy(check.config_path, sizeof(check.config_path),
+                    args->file != NULL ? args->file : "");
+    const struct start_problem problem = start_check_run(&check);
+    return problem.cause[0] == '\0' ? ERR_OK : err_set(err, ERR_INVALID, "%s", problem.cause);
+}
+
 static int check_config(const struct arguments *args)
 {
     auto_text struct text report = text_new(LIMIT_FILE);
@@ -61,9 +73,30 @@ static int check_config(const struct arguments *args)
     enum err_code code = settings_check(args->file, args->witness, &report, &err);
     if (code == ERR_OK)
         code = check_running_guards(args, &err);
+    if (code == ERR_OK)
+        code = check_start(args, &err);
     fputs(text_str(&report), stdout);
     if (code != ERR_OK)
         fprintf(stderr, "pgvigil-sidecar: %s\n", err.text);
+    return code == ERR_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+static int request_reload(const char *pid)
+{
+    enum { RELOAD_MS = 20000 };
+    auto_text struct text report = text_new(LIMIT_LOG_LINE);
+    struct err err;
+    char *end;
+    long number = strtol(pid, &end, 10);
+    enum err_code code =
+        number > 0 && number <= INT_MAX && *end == '\0'
+            ? systemd_request_reload((pid_t)number, RELOAD_MS, &report, &err)
+            : err_set(&err, ERR_INVALID, "--reload: expected the supervisor's process ID");
+    if (code != ERR_OK)
+        fprintf(stderr, "pgvigil-sidecar: %s%s%s\n", err.text, report.len > 0 ? ": " : "",
+                text_str(&report));
+    else if (report.len > 0)
+        puts(text_str(&report));
     return code == ERR_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -100,7 +133,7 @@ static void on_stop(void *arg, int signum)
 static void on_reload(void *arg, int signum)
 {
     (void)signum;
-    sidecar_reload(arg);
+    sidecar_reload_and_report(arg);
 }
 
 /* Looks for pgvigil-guard in this program's directory, and falls back to PATH. */
@@ -141,8 +174,19 @@ static enum err_code prepare_startup(struct config *config, char ret_former_name
     return code;
 }
 
+/* The unit stays active meanwhile, because the supervisor starts the sidecar again. A reload that
+ * waits gets the outcome of that start, which reads the files too. */
+static int report_failed_start(const struct systemd *systemd, const struct err *err)
+{
+    auto_text struct text status = text_newf(LIMIT_LOG_LINE, "cannot start: %s", err->text);
+    systemd_report_reload(systemd, false, text_str(&status));
+    systemd_set_last_status(systemd, text_str(&status));
+    return EXIT_FAILURE;
+}
+
 static int run(const struct arguments *args)
 {
+    const struct systemd systemd = systemd_from_environment(getppid());
     struct config *config;
     struct err err;
     struct text warnings = text_new(LIMIT_LOG_LINE);
@@ -150,7 +194,7 @@ static int run(const struct arguments *args)
         fputs(text_str(&warnings), stderr); /* a misspelled key may be the cause */
         fprintf(stderr, "pgvigil-sidecar: %s\n", err.text);
         text_done(&warnings);
-        return EXIT_FAILURE;
+        return report_failed_start(&systemd, &err);
     }
     enum log_level level = LOG_LEVEL_INFO;
     (void)log_level_from_name(config->log_level, &level);
@@ -169,7 +213,7 @@ static int run(const struct arguments *args)
         if (code != ERR_CANCELLED)
             log_error("start: %s", err.text);
         config_free(config);
-        return code == ERR_CANCELLED ? EXIT_SUCCESS : EXIT_FAILURE;
+        return code == ERR_CANCELLED ? EXIT_SUCCESS : report_failed_start(&systemd, &err);
     }
     if (!args->witness)
         backup_provide_wrapper(config);
@@ -177,14 +221,17 @@ static int run(const struct arguments *args)
                                              .guard_path = guard_path(guard, sizeof(guard)),
                                              .former_name = former_name,
                                              .witness = args->witness,
-                                             .cpu_limited = cpu_limit_is_set(CPU_LIMIT_FILE) };
+ .systemd = systemd,
+ .cpu_limited = cpu_limit_is_set(CPU_LIMIT_FILE) };
     struct loop *loop = loop_new();
     struct sidecar *sidecar;
     if (sidecar_new(loop, &options, config, &sidecar, &err) != ERR_OK) {
         log_error("start: %s; exiting", err.text);
         loop_free(loop);
-        return EXIT_FAILURE;
+        return report_failed_start(&systemd, &err);
     }
+    systemd_set_status(&systemd, "");
+    systemd_report_reload(&systemd, true, "");
     struct source *term = loop_signal(loop, SIGTERM, on_stop, sidecar);
     struct source *interrupt = loop_signal(loop, SIGINT, on_stop, sidecar);
     struct source *hup = loop_signal(loop, SIGHUP, on_reload, sidecar);
@@ -213,6 +260,8 @@ int main(int argc, char **argv)
     }
     case ARG_CHECK:
         return check_config(&args);
+    case ARG_RELOAD:
+        return request_reload(args.file);
     case ARG_RULES:
         print_rules();
         return EXIT_SUCCESS;

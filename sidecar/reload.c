@@ -1,13 +1,16 @@
 /* SIGHUP and POST /reload: rereads the local configuration and the certificates. */
+#include <string.h>
+
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/platform.h"
 #include "cluster/tags_json.h"
 #include "sidecar/backup/wrapper.h"
 #include "sidecar/sidecar_internal.h"
 #include "sidecar/state/state_dir.h"
 
-enum { CERTIFICATES_MS = 60000 };
+enum { CERTIFICATES_MS = 60000, START_CHECK_MS = 30000, START_RECHECK_MS = 3000 };
 
 enum { PREVIOUS_REST_PASSWORD_MS = 90000 }; /* a kubelet updates a Secret volume within this time */
 
@@ -42,10 +45,17 @@ void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config)
     }
 }
 
+/* Nobody waits for the report, and the log has its lines. */
+static void reload_unasked(struct sidecar *sidecar)
+{
+    auto_text struct text report = text_new(LIMIT_LOG_LINE);
+    (void)sidecar_reload(sidecar, &report);
+}
+
 static void on_password_files_changed(void *arg)
 {
     log_info("passwords: a password file has changed; reloading the configuration");
-    sidecar_reload(arg);
+    reload_unasked(arg);
 }
 
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config)
@@ -55,7 +65,35 @@ void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *confi
         password_watch_new(sidecar->loop, config, on_password_files_changed, sidecar);
 }
 
-static void apply_reloaded_config(struct sidecar *sidecar, struct config *config)
+static void add_to_report(struct text *report, const char *text)
+{
+    text_addf(report, "%s%s", report->len > 0 ? "; " : "", text);
+}
+
+static void refuse(struct text *refusals, const char *cause, const char *kept)
+{
+    auto_text struct text line = text_newf(LIMIT_LOG_LINE, "%s; keeping the previous %s", cause, kept);
+    log_error("reload: %s", text_str(&line));
+    add_to_report(refusals, text_str(&line));
+}
+
+/* A change that needs a restart is no refusal: note_unapplied_keys reports it. */
+static void reload_rest_api(struct sidecar *sidecar, struct text *refusals)
+{
+    char host[LIMIT_URL];
+    struct api_settings rest;
+    struct err err;
+    enum err_code code = api_settings_from_config(sidecar->config, host, &rest, &err);
+    if (code == ERR_OK)
+        code = api_server_reload(sidecar->server, &rest, &err);
+    if (code == ERR_REFUSED)
+        log_error("reload: %s; keeping the previous REST API settings", err.text);
+    else if (code != ERR_OK)
+        refuse(refusals, err.text, "REST API settings");
+}
+
+static void apply_reloaded_config(struct sidecar *sidecar, struct config *config,
+                                  struct text *refusals)
 {
     struct config *former = sidecar->config;
     struct tags tags;
@@ -66,11 +104,11 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
     log_file_set(&config->log_file);
     if (http_tls_reload(sidecar->etcd_tls, &err) != ERR_OK ||
         http_tls_reload(sidecar->peer_tls, &err) != ERR_OK)
-        log_error("reload: %s; keeping the previous client certificates", err.text);
+        refuse(refusals, err.text, "client certificates");
     if (tags_from_json(config->tags, &tags, &err) == ERR_OK)
         sidecar->tags = tags;
     else
-        log_error("reload: %s; keeping the previous tags", err.text);
+        refuse(refusals, err.text, "tags");
     sidecar_apply_passwords(sidecar, config);
     sidecar_watch_passwords(sidecar, config);
     sidecar_tls_reload(sidecar, config);
@@ -82,11 +120,7 @@ static void apply_reloaded_config(struct sidecar *sidecar, struct config *config
     if (sidecar->pooler_role != NULL)
         pooler_role_reload(sidecar->pooler_role);
     control_dcs_set_config(sidecar->control_dcs, config, sidecar->peer_tls);
-    char host[LIMIT_URL];
-    struct api_settings rest;
-    if (api_settings_from_config(config, host, &rest, &err) != ERR_OK ||
-        api_server_reload(sidecar->server, &rest, &err) != ERR_OK)
-        log_error("reload: %s; keeping the previous REST API settings", err.text);
+    reload_rest_api(sidecar, refusals);
     scripts_forget_failures(&sidecar->scripts);
     live_settings_invalidate(sidecar->settings);
     if (sidecar->former_config == NULL)
@@ -107,39 +141,78 @@ static void note_unapplied_keys(struct sidecar *sidecar, const struct config *co
         log_warn("reload: these changes take effect only with a restart: %s", text_str(&keys));
 }
 
-void sidecar_reload(struct sidecar *sidecar)
+/* Returns NULL if the running sidecar cannot take the file. */
+static struct config *load_applicable_config(const struct sidecar *sidecar, struct err *err)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
     struct config *config;
-    struct err err;
-    enum err_code code = config_load(sidecar->options.config_path, sidecar->options.witness, false,
-                                     &config, &warnings, &err);
-    if (code == ERR_OK && live_settings_check_local(sidecar->settings, config, &err) != ERR_OK) {
-        config_free(config);
-        code = ERR_INVALID;
-    }
-    if (code != ERR_OK) {
-        log_error("reload: %s; keeping the previous configuration", err.text);
-        return;
-    }
+    if (config_load(sidecar->options.config_path, sidecar->options.witness, false, &config,
+                    &warnings, err) != ERR_OK)
+        return NULL;
+    if (live_settings_check_local(sidecar->settings, config, err) != ERR_OK)
+        return config_free(config);
     state_dir_keep_on_reload(sidecar->config, config);
-    if (!sidecar->options.witness)
-        backup_provide_wrapper(config);
     const char *other = config_changed_identity_key(sidecar->config, config);
     if (other != NULL) {
-        log_error("reload: %s cannot be changed while the sidecar is running; keeping the "
-                  "previous configuration",
-                  other);
-        config_free(config);
-        return;
+        err_set(err, ERR_REFUSED, "%s cannot be changed while the sidecar is running", other);
+        return config_free(config);
     }
     log_warn_lines("reload", text_str(&warnings));
+    return config;
+}
+
+static void reload_config(struct sidecar *sidecar, struct text *refusals)
+{
+    struct err err;
+    struct config *config = load_applicable_config(sidecar, &err);
+    if (config == NULL) {
+        refuse(refusals, err.text, "configuration");
+        return;
+    }
+    if (!sidecar->options.witness)
+        backup_provide_wrapper(config);
     note_unapplied_keys(sidecar, config);
-    apply_reloaded_config(sidecar, config);
+    apply_reloaded_config(sidecar, config, refusals);
     if (!sidecar->options.witness)
         sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_RELOAD });
     log_info("reload: configuration reloaded");
+}
+
+bool sidecar_reload(struct sidecar *sidecar, struct text *report)
+{
+    reload_config(sidecar, report);
+    const char *obstacle = start_watch_check_now(sidecar->start_watch);
     sidecar_schedule_urgent_cycle(sidecar);
+    if (obstacle[0] != '\0') {
+        bool is_known = strstr(text_str(report), obstacle) != NULL;
+        add_to_report(report, "a restart would fail");
+        text_addf(report, "%s%s", is_known ? "" : ": ", is_known ? "" : obstacle);
+    }
+    bool applied = report->len == 0;
+    if (applied && sidecar->unapplied[0] != '\0')
+        text_addf(report, "these changes take effect only with a restart: %s", sidecar->unapplied);
+    return applied;
+}
+
+void sidecar_reload_and_report(struct sidecar *sidecar)
+{
+    auto_text struct text report = text_new(LIMIT_LOG_LINE);
+    bool applied = sidecar_reload(sidecar, &report);
+    systemd_report_reload(&sidecar->options.systemd, applied, text_str(&report));
+}
+
+/* On Kubernetes, a new revision's file reaches the old pod, which lacks the volumes that it names. */
+void sidecar_watch_start(struct sidecar *sidecar)
+{
+    sidecar->start_watch = start_watch_new(&(struct start_watch_spec){
+        .loop = sidecar->loop,
+        .config = &sidecar->config,
+        .config_path = sidecar->options.config_path,
+        .witness = sidecar->options.witness,
+        .systemd = &sidecar->options.systemd,
+        .interval_ms = platform_is_kubernetes() ? 0 : START_CHECK_MS,
+        .recheck_ms = START_RECHECK_MS,
+    });
 }
 
 /* ---- renewed certificates -------------------------------------------------------------------- */
@@ -147,7 +220,7 @@ void sidecar_reload(struct sidecar *sidecar)
 static void on_certificates_changed(void *arg)
 {
     log_info("certificates: files have changed; reloading the sidecar and PostgreSQL");
-    sidecar_reload(arg);
+    reload_unasked(arg);
 }
 
 /* Watches the certificate files configured at startup. etcd rereads its own on each connection. */

@@ -67,9 +67,9 @@ static bool drop_slot(void *arg, const char *member)
     return sidecar->postgres != NULL && postgres_drop_slot(sidecar->postgres, member);
 }
 
-static void on_reload_request(void *arg)
+static bool on_reload_request(void *arg, struct text *report)
 {
-    sidecar_reload(arg);
+    return sidecar_reload(arg, report);
 }
 
 static bool save_operations(void *arg)

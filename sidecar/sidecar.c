@@ -170,6 +170,7 @@ static void add_common_alarms(const struct sidecar *sidecar, struct alarms *alar
                     "keeps PostgreSQL and etcd running, or undo the change",
                     sidecar->unapplied);
     etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, alarms);
+    start_watch_add_alarm(sidecar->start_watch, alarms);
     certificate_meter_add_alarm(sidecar->certificate_meter, alarms);
 }
 

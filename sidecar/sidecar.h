@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "loop/loop.h"
 #include "settings/config.h"
+#include "sidecar/service/systemd.h"
 
 struct sidecar;
 
@@ -13,6 +14,7 @@ struct sidecar_options {
     const char *config_path; /* read again at SIGHUP; borrowed */
     const char *guard_path;  /* the executable for guards that the sidecar starts; borrowed */
     const char *former_name; /* see rename_check; borrowed */
+    struct systemd systemd;
     bool witness;
     bool cpu_limited; /* the cgroup has a CPU limit, whatever the configuration says */
 };
@@ -30,5 +32,8 @@ void sidecar_stop(struct sidecar *sidecar);
 /* Valid after the loop has stopped. EXIT_SUCCESS means that the exit was requested. The supervisor
  * treats it as a deliberate stop of the node, and restarts the sidecar after any other status. */
 int sidecar_exit_status(const struct sidecar *sidecar);
-/* Handles SIGHUP: rereads the configuration and certificates, and reloads PostgreSQL. */
-void sidecar_reload(struct sidecar *sidecar);
+/* Rereads the configuration and certificates, and reloads PostgreSQL. Returns false if it has refused
+ * a file, or if a restart would fail. `report`, which must be empty, gets the cause or a note. */
+bool sidecar_reload(struct sidecar *sidecar, struct text *report);
+/* Handles SIGHUP: reloads, and passes the outcome to a waiting "systemctl reload". */
+void sidecar_reload_and_report(struct sidecar *sidecar);

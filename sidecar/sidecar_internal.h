@@ -38,6 +38,7 @@
 #include "sidecar/report/announcer.h"
 #include "sidecar/report/decision_log.h"
 #include "sidecar/report/snapshot.h"
+#include "sidecar/service/start_watch.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/operations_file.h"
 #include "sidecar/state/recorder.h"
@@ -54,6 +55,7 @@ struct sidecar {
     struct live_settings *settings;
     struct file_watch *certificates;
     struct password_watch *password_files;
+    struct start_watch *start_watch;
     struct sidecar_tls *tls; /* NULL without pgvigil.tls */
 
     struct machine machine;
@@ -126,6 +128,7 @@ struct sidecar {
 };
 
 /* reload.c */
+void sidecar_watch_start(struct sidecar *sidecar);
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 

@@ -15,6 +15,8 @@ static const struct known_alarm {
     { "version-mismatch", "alarms", LEVEL_CRITICAL,
       "Restore the previous PostgreSQL image or packages" },
     { "start-failed", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
+    { "restart-would-fail", "alarms", LEVEL_WARNING,
+      "Correct the file before the member restarts, and reload" },
     { "config-rejected", "alarms", LEVEL_WARNING,
       "Correct the setting with \"pgvigilctl edit-config\"" },
     { "hba-rejected", "alarms", LEVEL_WARNING, "Correct postgresql.pg_hba or postgresql.pg_ident" },

@@ -227,7 +227,7 @@ paths:
     post:
       tags: [configuration]
       security: *protected
-      description: Reloads this member's file; returns 202
+      description: Reloads this member's file; returns 202. 409 with the cause if it refuses a file, or could not start with one
       responses:
         "202": *message
         default: *message

@@ -10,6 +10,7 @@
     X(NAME_CONFLICT, "name-conflict")                                                              \
     X(VERSION_MISMATCH, "version-mismatch")                                                        \
     X(START_FAILED, "start-failed")                                                                \
+    X(RESTART_WOULD_FAIL, "restart-would-fail")                                                    \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
     X(CONFIG_INVALID, "config-invalid")                                                            \

@@ -43,6 +43,8 @@
 /* A client's time for a request that begins a major upgrade or a restore. The members first read the
  * repository, or each database. */
 enum { REST_SURVEY_MS = 270000 };
+/* The reply to REST_RELOAD, as Patroni's. A note may follow after "; ". */
+#define REST_RELOADED "reload scheduled"
 /* How long a member reads its databases before it responds to REST_INSTALLATION. */
 enum { REST_INSTALLATION_MS = 2000 };
 

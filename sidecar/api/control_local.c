@@ -6,6 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cluster/rest.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/operations/reinit.h"
 #include "json/json.h"
@@ -152,9 +153,14 @@ static void run_reload(void *arg, const struct api_control_request *request,
     struct control_local *local = arg;
     (void)request;
     local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_RELOAD });
-    if (local->spec.reload != NULL)
-        local->spec.reload(local->spec.arg);
-    api_pending_reply(pending, 202, "reload scheduled");
+    auto_text struct text report = text_new(LIMIT_LOG_LINE);
+    if (local->spec.reload != NULL && !local->spec.reload(local->spec.arg, &report)) {
+        api_pending_reply(pending, 409, text_str(&report));
+        return;
+    }
+    auto_text struct text reply = text_newf(LIMIT_LOG_LINE, REST_RELOADED "%s%s",
+                                            report.len > 0 ? "; " : "", text_str(&report));
+    api_pending_reply(pending, 202, text_str(&reply));
 }
 
 static void run_reinitialize(void *arg, const struct api_control_request *request,

@@ -14,7 +14,7 @@ struct control_local_spec {
     const struct machine *machine;
     machine_send_fn *send;
     api_state_fn *state;
-    loop_fn *reload; /* rereads the configuration for POST /reload, as SIGHUP does; may be NULL */
+    bool (*reload)(void *arg, struct text *report); /* as sidecar_reload; may be NULL */
     bool (*save)(void *arg); /* saves the journal; false while that is in progress */
     void *arg;               /* passed to the callbacks */
 };

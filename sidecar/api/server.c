@@ -233,9 +233,8 @@ static enum err_code start_server(struct api_server *server, struct err *err)
 {
     const struct api_settings *settings = &server->spec.settings;
     const char *host = settings->host != NULL ? settings->host : "";
-    if (settings->certfile != NULL && !settings->shares_certificate &&
-        server_tls_check(settings, err) != ERR_OK)
-        return err_wrap(err, "restapi");
+    if (api_settings_check_certificate(settings, err) != ERR_OK)
+        return ERR_INVALID;
     bool named = host[0] != '\0' && strcmp(host, "*") != 0 && strcmp(host, "localhost") != 0 &&
                  !text_is_address(host);
     enum err_code code = named ? listen_on_name(server, host, err) : listen_on(server, host, err);

@@ -46,6 +46,9 @@ struct api_settings {
 enum err_code api_settings_from_config(const struct config *config, char host[LIMIT_URL],
                                        struct api_settings *ret_settings, struct err *err);
 
+/* ERR_INVALID if a server would not start with the certificate of these settings. Blocks. */
+enum err_code api_settings_check_certificate(const struct api_settings *settings, struct err *err);
+
 /* Returns the state to report. Called for each request, so it can refresh borrowed data that
  * changes between cycles, such as etcd keys. Must not block or fail. */
 typedef const struct api_state *api_state_fn(void *arg);

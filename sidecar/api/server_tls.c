@@ -76,3 +76,11 @@ enum err_code server_tls_check(const struct api_settings *settings, struct err *
     SSL_CTX_free(context);
     return code;
 }
+
+enum err_code api_settings_check_certificate(const struct api_settings *settings, struct err *err)
+{
+    if (settings->certfile != NULL && !settings->shares_certificate &&
+        server_tls_check(settings, err) != ERR_OK)
+        return err_wrap(err, "restapi");
+    return ERR_OK;
+}

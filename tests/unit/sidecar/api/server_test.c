@@ -457,7 +457,10 @@ START_TEST(start_errors)
     struct api_server_spec spec = { .loop = loop, .settings = plain, .control = &control };
     spec.settings.certfile = "/nonexistent.pem";
     ck_assert_int_eq(api_server_new(&spec, &server, &err), ERR_INVALID);
-    ck_assert_ptr_nonnull(strstr(err.text, "/nonexistent.pem"));
+    ck_assert_ptr_nonnull(strstr(err.text, "/nonexistent.pem: No such file"));
+    spec.settings.certfile = "/etc/passwd";
+    ck_assert_int_eq(api_server_new(&spec, &server, &err), ERR_INVALID);
+    ck_assert_ptr_nonnull(strstr(err.text, "not in PEM format"));
     spec.settings = plain;
     ck_assert_int_eq(api_server_new(&spec, &server, &err), ERR_OK);
     spec.settings.port = api_server_port(server);
