@@ -332,6 +332,13 @@ static enum err_code build_components(struct sidecar *sidecar, struct err *err)
     build_etcd_member(sidecar);
     build_etcd_health(sidecar);
     sidecar->reach = primary_reach_new(sidecar->loop, sidecar->options.witness);
+    sidecar->drift_watch = drift_watch_new(&(struct drift_watch_spec){
+        .loop = sidecar->loop,
+        .http = sidecar->http,
+        .tls = sidecar->peer_tls,
+        .cluster = sidecar->cluster,
+        .config = &sidecar->config,
+    });
     sidecar->certificate_meter =
         certificate_meter_new(sidecar->loop, &sidecar->config, sidecar->postgres);
     sidecar->views = view_ring_new();
@@ -374,6 +381,7 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     password_watch_free(sidecar->password_files);
     sidecar_tls_free(sidecar);
     sidecar_rest_free(sidecar); /* runs the loop, which may schedule a cycle */
+    drift_watch_free(sidecar->drift_watch);
     certificate_meter_free(sidecar->certificate_meter);
     etcd_health_free(sidecar->etcd_health);
     view_ring_free(sidecar->views);

@@ -171,6 +171,7 @@ static void add_common_alarms(const struct sidecar *sidecar, struct alarms *alar
                     sidecar->unapplied);
     etcd_member_add_alarms(sidecar->etcd_member, sidecar->config, alarms);
     start_watch_add_alarm(sidecar->start_watch, alarms);
+    drift_watch_add_alarm(sidecar->drift_watch, alarms);
     certificate_meter_add_alarm(sidecar->certificate_meter, alarms);
 }
 

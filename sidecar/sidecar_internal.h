@@ -28,6 +28,7 @@
 #include "sidecar/hooks/callbacks.h"
 #include "sidecar/installation/installation.h"
 #include "sidecar/observe/cluster.h"
+#include "sidecar/observe/drift_watch.h"
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/node_probe.h"
 #include "sidecar/observe/peers.h"
@@ -87,6 +88,7 @@ struct sidecar {
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
     struct primary_reach *reach;
+    struct drift_watch *drift_watch;
     struct certificate_meter *certificate_meter;
     struct decision_log decisions;
     struct view_ring *views;

@@ -70,3 +70,5 @@ check_fn check_other_alarms;                                              /* che
 void check_add_alarms(struct check *check, const char *id);
 /* Adds the members' pg_hba lines that trust a superuser (check_trust.c). */
 void check_add_trust_lines(struct check *check);
+/* Adds the differences between the members' files (check_drift.c). */
+void check_add_drift(struct check *check);

@@ -27,6 +27,7 @@ static const struct known_alarm {
     { "restart-pending", "pending-restart", LEVEL_WARNING, "Restart the members one at a time" },
     { "voter-not-configured", "quorum", LEVEL_WARNING, "Follow the message" },
     { "certificate-expiring", "certificates", LEVEL_WARNING, "Follow the message" },
+    { "members-differ", "members", LEVEL_WARNING, "Follow the message" },
     { "plaintext", "alarms", LEVEL_WARNING,
       "Turn TLS on for all members, or set pgvigil.tls.mode to off" },
     { "left-behind", "alarms", LEVEL_WARNING, WARNINGS_REMEDY },

@@ -134,6 +134,7 @@ void check_members(struct check *check)
         else if (!json_true_at(member, "witness"))
             check_data_member(check, member);
     }
+    check_add_drift(check);
     advise_rewind(check);
     text_addf(&check->summary, "%zu of %zu members are up", answered,
               json_array_size(check->members));

@@ -113,26 +113,42 @@ static void on_installation(void *arg, const struct http_result *result)
     request_done(request);
 }
 
-static void query_installations(struct collector *collector)
+static void on_login(void *arg, const struct http_result *result)
+{
+    const struct request *request = arg;
+    if (result->code == ERR_OK && (result->status == 200 || result->status == 401))
+        json_object_set_new(request->target, "accepts_password",
+                            json_boolean(result->status == 200));
+    request_done(request);
+}
+
+static void start_protected_get(struct collector *collector, json_t *member, const char *path,
+                                int64_t timeout_ms, http_done_fn *done)
 {
     struct ctl *ctl = collector->ctl;
+    auto_free char *url = ctl_url_with_path(json_string_or_empty(member, "api_url"), path);
+    const struct http_request http = { .url = url,
+                                       .member = name_of(member),
+                                       .timeout_ms = timeout_ms,
+                                       .tls = ctl->tls,
+                                       .upgrade = ctl_needs_https(ctl, url),
+                                       .user = ctl->username,
+                                       .password = ctl->password };
+    struct request *request = request_new(collector, member);
+    request->http = http_start(ctl->http, &http, done, request);
+}
+
+/* Patroni has no details, and would take the login for a health check. */
+static void query_protected_routes(struct collector *collector)
+{
     size_t i;
     json_t *member;
     json_array_foreach (collector->members, i, member) {
-        if (!is_running(member))
-            continue;
-        auto_free char *url =
-            ctl_url_with_path(json_string_or_empty(member, "api_url"), REST_INSTALLATION);
-        const struct http_request http = { .url = url,
-                                           .member = name_of(member),
-                                           .timeout_ms =
-                                               collector->timeout_ms + REST_INSTALLATION_MS,
-                                           .tls = ctl->tls,
-                                           .upgrade = ctl_needs_https(ctl, url),
-                                           .user = ctl->username,
-                                           .password = ctl->password };
-        struct request *request = request_new(collector, member);
-        request->http = http_start(ctl->http, &http, on_installation, request);
+        if (is_running(member))
+            start_protected_get(collector, member, REST_INSTALLATION,
+                                collector->timeout_ms + REST_INSTALLATION_MS, on_installation);
+        if (collector->ctl->username != NULL && json_at_path(member, "status.details") != NULL)
+            start_protected_get(collector, member, REST_LOGIN, collector->timeout_ms, on_login);
     }
     wait_for_requests(collector);
 }
@@ -360,7 +376,7 @@ json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
     }
     roster_merge_aliases(members);
     cluster_sort_members(members);
-    query_installations(&collector);
+    query_protected_routes(&collector);
 
     doctor_collect_certificates(survey, ctl->config, timeout_ms);
     json_object_set_new(survey, "scope", json_string(ctl->scope != NULL ? ctl->scope : ""));

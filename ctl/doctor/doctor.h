@@ -4,7 +4,8 @@
  * The survey is a JSON object:
  *   scope, now     the cluster's name; seconds since 1970
  *   members        a roster (cluster/roster_json.h); every entry has `status` or `error`. A running
- *                  one has `installation`: its reply to that request, or {code, error}
+ *                  one has `installation`: its reply to that request, or {code, error}. One that
+ *                  has accepted or refused doctor's REST password has the boolean `accepts_password`
  *   etcd           absent with -d. `error` and `denied` if a linearizable read failed, else
  *                  `leader`, `pause`, `pause_unreadable`, `stopped` and `controller` (cluster/problems.h);
  *                  `endpoints`: [{url, error} or {url, cluster, has_leader, learner, alarms}]

@@ -161,6 +161,14 @@ paths:
           description: The overview.
           content: {application/json: {schema: {$ref: "#/components/schemas/Overview"}}}
         default: *message
+  /pgvigil/login:
+    get:
+      tags: [status]
+      security: *protected
+      description: Returns 200 and does nothing else. Members and `doctor` find a differing password with it
+      responses:
+        "200": *message
+        default: *message
   /pgvigil/installation:
     get:
       tags: [status]
@@ -716,6 +724,10 @@ components:
             `ttl`, `synchronous_mode`, `synchronous_mode_strict`, `synchronous_node_count`, `maximum_lag_on_failover`, `failsafe_mode`
             and, in quorum mode, `quorum_commit`. `synchronous_mode_unset` is true if the cluster's settings lack that mode
         guard_connected: {type: boolean, description: Whether a data member's sidecar is connected to its guard}
+        sections:
+          type: object
+          properties: {backup: *boolean, pooler: *boolean}
+          description: Whether a data member has `backup` enabled, and a `pooler` password. A standby that is tagged `nofailover` omits it
         warnings:
           type: array
           description: On the primary, what an import or a major upgrade has [left behind](../runbook.md#left-behind)

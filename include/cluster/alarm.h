@@ -63,6 +63,7 @@
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(VOTER_NOT_CONFIGURED, "voter-not-configured")                                                \
     X(CERTIFICATE_EXPIRING, "certificate-expiring")                                                \
+    X(MEMBERS_DIFFER, "members-differ")                                                            \
     X(COMMITS_UNPROTECTED, "commits-unprotected")                                                  \
     X(RESTART_PENDING, "restart-pending")                                                          \
     X(PLAINTEXT, "plaintext")                                                                      \

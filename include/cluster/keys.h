@@ -43,3 +43,5 @@
 
 /* In a standby's key: it has lagged for seconds, and is about to fail the chart's readiness probe. */
 #define MEMBER_LAGS "pgvigil_lags"
+/* In a data member's key: see cluster/drift_json.h. */
+#define MEMBER_SECTIONS "pgvigil_sections"

@@ -30,6 +30,7 @@
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_INSTALLATION REST_PGVIGIL "/installation"
+#define REST_LOGIN REST_PGVIGIL "/login"
 #define REST_MEMBERS REST_PGVIGIL "/members/"      /* + member name */
 #define REST_OPERATIONS REST_PGVIGIL "/operations" /* + "/" and an ID, for one record */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"

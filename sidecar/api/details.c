@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "cluster/cluster_json.h"
+#include "cluster/drift_json.h"
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/routes.h"
+#include "sidecar/core/health/lasting_drift.h"
 #include "sidecar/core/view/cluster_kind.h"
 #include "json/json.h"
 
@@ -187,6 +189,13 @@ static json_t *etcd_json(const struct details_input *input)
                      etcd->external, "tls", tls);
 }
 
+json_t *details_sections(const struct config *config, const struct view *view)
+{
+    return drift_publishes_sections(view)
+               ? drift_sections_to_json(config->backup.enabled, config->pooler_password != NULL)
+               : NULL;
+}
+
 json_t *details_status(const struct details_input *input)
 {
     const struct api_state *state = input->state;
@@ -196,7 +205,9 @@ json_t *details_status(const struct details_input *input)
     if (view != NULL && view->dcs.loaded)
         add_cluster_details(details, input);
     if (view != NULL && !state->witness)
-        json_object_set_new(details, "guard_connected", json_boolean(view->guard.connected));
+        json_object_update_new(details,
+                               json_pack("{s:b,s:o*}", "guard_connected", view->guard.connected,
+                                         "sections", details_sections(input->config, view)));
     if (view != NULL && state->postgres.queryable && member_role_leads(state->postgres.role))
         json_object_set_new(details, "replication", replication_json(view));
     if (state->postgres.queryable && state->postgres.subscriptions > 0)

@@ -16,3 +16,6 @@ struct details_input {
 json_t *details_status(const struct details_input *input);
 /* Every member that this one knows of, itself included (cluster/roster_json.h). New reference. */
 json_t *details_roster(const struct api_state *state, const struct config *config);
+
+/* Which sections a data member's file has (new reference), or NULL if it publishes none. */
+json_t *details_sections(const struct config *config, const struct view *view);

@@ -377,6 +377,8 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
                    : parse_pooler_poll(request);
     if (strcmp(request->path, REST_INSTALLATION) == 0)
         return reply_with_control_request(API_INSTALLATION);
+    if (strcmp(request->path, REST_LOGIN) == 0)
+        return reply_text(200, "accepted");
     if (strcmp(request->path, REST_VIEWS) == 0)
         return reply_with_recorded_views(state);
     if (strcmp(request->path, REST_ETCD) == 0) {

@@ -9,6 +9,7 @@
 #include "cluster/rest.h"
 #include "cluster/tls_json.h"
 #include "settings/parameters.h"
+#include "sidecar/api/details.h"
 #include "sidecar/api/state.h"
 #include "sidecar/core/election/takeover.h"
 #include "sidecar/core/remote/remote.h"
@@ -137,6 +138,8 @@ void member_key_publish(struct publish *publish, const struct config *config,
     add_timeline_fork_point(machine->view, extras);
     primary_reach_add_finding(notes->reach, extras);
     json_object_set_new(extras, "pgvigil_format", json_integer(FORMAT_VERSION));
+    json_object_update_new(
+        extras, json_pack("{s:o*}", MEMBER_SECTIONS, details_sections(config, machine->view)));
     if (notes->lags)
         json_object_set_new(extras, MEMBER_LAGS, json_true());
     if (facts->queryable && facts->settings_revision != 0)

@@ -54,6 +54,7 @@ static const char healthy[] =
 #define BOTH_LACK(what)                                                                            \
     "members: {a: {installation: {lacks: [" what "]}}, b: {installation: {lacks: [" what "]}}}"
 #define CLIENT_TLS(yaml) "members: {a: {installation: {client_tls: {" yaml "}}}}"
+#define SECTIONS(a, b) "members: {a: {status: {details: {sections: {" a "}}}}, b: {status: {details: {sections: {" b "}}}}}"
 #define SILENT "{status: null, error: refused}"
 #define CUT_OFF "{status: {details: {etcd: {reachable: false}}}}"
 
@@ -65,6 +66,13 @@ static const struct {
 } cases[] = {
     { "{}", 0, "" },
     { "etcd: null", 0, "" },
+    { SECTIONS("backup: true, pooler: false", "backup: true, pooler: false"), 0, "" },
+    { SECTIONS("backup: true, pooler: true", ""), 0, "" },
+    { SECTIONS("backup: true", "backup: false"), 3, "members=warning(members-differ)" },
+    { SECTIONS("pooler: false", "pooler: true"), 3, "members=warning(members-differ)" },
+    { "members: {a: {accepts_password: false}, w: {accepts_password: false}}", 0, "" },
+    { "members: {a: {accepts_password: true}, w: {accepts_password: false}}", 3,
+      "members=warning(members-differ)" },
     { "members: {a: {installation: {unlogged: [t in database d]}}}", 3,
       "installation=warning(unlogged-table)" },
     { DETAILS("a", "settings: {synchronous_mode: false, synchronous_mode_unset: true}"), 3,
