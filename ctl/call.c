@@ -22,7 +22,8 @@ static void on_done(void *arg, const struct http_result *result)
     blocking_call->answer.code = result->code;
     blocking_call->answer.status = result->status;
     blocking_call->answer.body = mem_strdup(result->body != NULL ? result->body : "");
-    (void)text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error), result->error);
+    (void)text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error),
+                    result->error);
     loop_stop(blocking_call->loop);
 }
 

@@ -62,7 +62,8 @@ static bool may_use_plaintext(const struct config *config)
     return config != NULL && config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external;
 }
 
-#define CA_HINT(key) "; name its CA in " key " of the file for -c, or skip this check with --insecure"
+#define CA_HINT(key)                                                                               \
+    "; name its CA in " key " of the file for -c, or skip this check with --insecure"
 
 static enum err_code load_tls(struct ctl *ctl, struct err *err)
 {

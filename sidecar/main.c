@@ -221,8 +221,8 @@ static int run(const struct arguments *args)
                                              .guard_path = guard_path(guard, sizeof(guard)),
                                              .former_name = former_name,
                                              .witness = args->witness,
- .systemd = systemd,
- .cpu_limited = cpu_limit_is_set(CPU_LIMIT_FILE) };
+                                             .systemd = systemd,
+                                             .cpu_limited = cpu_limit_is_set(CPU_LIMIT_FILE) };
     struct loop *loop = loop_new();
     struct sidecar *sidecar;
     if (sidecar_new(loop, &options, config, &sidecar, &err) != ERR_OK) {

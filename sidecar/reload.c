@@ -72,7 +72,8 @@ static void add_to_report(struct text *report, const char *text)
 
 static void refuse(struct text *refusals, const char *cause, const char *kept)
 {
-    auto_text struct text line = text_newf(LIMIT_LOG_LINE, "%s; keeping the previous %s", cause, kept);
+    auto_text struct text line =
+        text_newf(LIMIT_LOG_LINE, "%s; keeping the previous %s", cause, kept);
     log_error("reload: %s", text_str(&line));
     add_to_report(refusals, text_str(&line));
 }

@@ -88,8 +88,7 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
     const char *name;
     json_t *entry;
     void *next;
-    json_object_foreach_safe(slots, next, name, entry)
-    {
+    json_object_foreach_safe (slots, next, name, entry) {
         const json_t *wanted = json_object_get(json_object_get(now, "slots"), name);
         if (wanted != NULL && !json_is_null(wanted))
             continue;

@@ -42,7 +42,7 @@ static void check_certificate(struct check *check, const json_t *certificate)
                                             "Check the clocks of this machine and of the issuer." },
                           "%s is not valid before %s", text_str(&what), date_text(from, date));
     else if (certificate_needs_notice((struct certificate_validity){ from, until }, now,
- json_true_at(check->survey, "kubernetes")))
+                                      json_true_at(check->survey, "kubernetes")))
         check_add_finding(check,
                           (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
                           "%s expires on %s", text_str(&what), date_text(until, date));

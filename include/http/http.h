@@ -53,7 +53,7 @@ struct http_tls_files {
     const char *key_password; /* NULL: none */
     bool insecure;            /* accept any certificate */
     const char *remedy;       /* static text, logged when verification fails; NULL: no log */
-    const char *hint;         /* static text, added to the error when verification fails; may be NULL */
+    const char *hint; /* static text, added to the error when verification fails; may be NULL */
     /* Files that are unreadable at first are not an error; a reload may find them. */
     bool may_be_missing;
 };

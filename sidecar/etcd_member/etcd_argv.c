@@ -81,8 +81,9 @@ static void add_cluster_args(struct etcd_argv *argv, const struct etcd_argv_spec
  * because the client port admits every certificate of the same CA. */
 static const char *any_source_address_option(int series)
 {
-    return series >= member_series_parse("3.6") ? "--peer-skip-client-san-verification"
-                                                : "--experimental-peer-skip-client-san-verification";
+    return series >= member_series_parse("3.6")
+               ? "--peer-skip-client-san-verification"
+               : "--experimental-peer-skip-client-san-verification";
 }
 
 static void add_tls_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec)

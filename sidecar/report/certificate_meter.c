@@ -137,7 +137,8 @@ static void on_timer(void *arg)
     if (meter->work != NULL)
         return;
     struct job *job = mem_struct(struct job);
-    *job = (struct job){ .meter = meter, .files = configured_files(meter), .expiry = json_object() };
+    *job =
+        (struct job){ .meter = meter, .files = configured_files(meter), .expiry = json_object() };
     meter->work = loop_work(meter->loop, read_files, on_files_read, free_job, job);
 }
 

@@ -41,7 +41,8 @@ static void report_change(const struct start_watch *watch, const char *cause)
     systemd_set_status(watch->spec.systemd, text_str(&status));
 }
 
-static void note_result(struct start_watch *watch, const struct start_problem *problem, bool certain)
+static void note_result(struct start_watch *watch, const struct start_problem *problem,
+                        bool certain)
 {
     bool failed = problem->cause[0] != '\0';
     if ((!failed || certain) && !text_equal(problem->cause, watch->problem.cause)) {
@@ -93,10 +94,11 @@ const char *start_watch_check_now(struct start_watch *watch)
 void start_watch_add_alarm(const struct start_watch *watch, struct alarms *alarms)
 {
     if (watch->problem.cause[0] != '\0')
-        alarm_raise(alarms, ALARM_RESTART_WOULD_FAIL,
-                    "this member would not start with its present files: %s. Correct that before it "
-                    "restarts, and reload. Its log has the whole cause",
-                    watch->problem.public_cause);
+        alarm_raise(
+            alarms, ALARM_RESTART_WOULD_FAIL,
+            "this member would not start with its present files: %s. Correct that before it "
+            "restarts, and reload. Its log has the whole cause",
+            watch->problem.public_cause);
 }
 
 struct start_watch *start_watch_new(const struct start_watch_spec *spec)

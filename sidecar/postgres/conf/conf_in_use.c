@@ -48,8 +48,7 @@ static json_t *values_from_old_format(const struct pg_conf *conf, json_t *wanted
     const char *name;
     json_t *value;
     void *next;
-    json_object_foreach_safe(values, next, name, value)
-    {
+    json_object_foreach_safe (values, next, name, value) {
         if (json_object_get(fallback_saved_field(conf, "rejected"), name) == NULL)
             json_object_del(values, name);
     }

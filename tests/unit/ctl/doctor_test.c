@@ -54,7 +54,9 @@ static const char healthy[] =
 #define BOTH_LACK(what)                                                                            \
     "members: {a: {installation: {lacks: [" what "]}}, b: {installation: {lacks: [" what "]}}}"
 #define CLIENT_TLS(yaml) "members: {a: {installation: {client_tls: {" yaml "}}}}"
-#define SECTIONS(a, b) "members: {a: {status: {details: {sections: {" a "}}}}, b: {status: {details: {sections: {" b "}}}}}"
+#define SECTIONS(a, b)                                                                             \
+    "members: {a: {status: {details: {sections: {" a "}}}}, b: {status: {details: {sections: {" b  \
+    "}}}}}"
 #define SILENT "{status: null, error: refused}"
 #define CUT_OFF "{status: {details: {etcd: {reachable: false}}}}"
 

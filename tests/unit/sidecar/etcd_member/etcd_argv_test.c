@@ -123,7 +123,8 @@ START_TEST(tls)
                                               .series = member_series_parse("3.6.0"),
                                               .managed = &etcd },
                     &argv);
-    ck_assert(has(&argv, "--peer-skip-client-san-verification") && !mentions(&argv, "experimental"));
+    ck_assert(has(&argv, "--peer-skip-client-san-verification") &&
+              !mentions(&argv, "experimental"));
     etcd_argv_done(&argv);
 }
 END_TEST

@@ -19,12 +19,12 @@ static struct alarms alarms;
 
 static void write_config(const char *more, const char *pgvigil)
 {
-    auto_text struct text yaml = text_newf(
-        LIMIT_FILE,
-        "scope: demo\nname: n1\nrestapi: {listen: '*:8008', connect_address: 'n1:8008'}\n"
-        "postgresql: {listen: '*:5432', connect_address: n1, data_dir: /d/data}\n"
-        "etcd3: {hosts: [e]}\npgvigil: {%s}\n%s",
-        pgvigil, more);
+    auto_text struct text yaml =
+        text_newf(LIMIT_FILE,
+                  "scope: demo\nname: n1\nrestapi: {listen: '*:8008', connect_address: 'n1:8008'}\n"
+                  "postgresql: {listen: '*:5432', connect_address: n1, data_dir: /d/data}\n"
+                  "etcd3: {hosts: [e]}\npgvigil: {%s}\n%s",
+                  pgvigil, more);
     ck_assert_int_eq(file_replace(check.config_path, yaml.data, yaml.len, 0600, NULL), ERR_OK);
 }
 
@@ -48,7 +48,8 @@ static const struct {
     { "", NULL },
     { "unknown_key: 1\n", NULL },
     { "tags: [\n", "at line " },
-    { WITH_PASSWORD("password_file: " SECRET), "ctl.authentication.password_file (does not exist)" },
+    { WITH_PASSWORD("password_file: " SECRET),
+      "ctl.authentication.password_file (does not exist)" },
     { "log: {level: " SECRET "}\n", "at log.level" },
     { "bootstrap: {dcs: [" SECRET "]}\n", "at bootstrap.dcs" },
     { "ctl: {cacert: /nonexistent.pem}\n", "/nonexistent.pem" },
@@ -77,9 +78,9 @@ START_TEST(the_tls_section_counts_once_the_cluster_uses_tls)
     ck_assert_ptr_nonnull(strstr(problem.public_cause, "/no/a"));
 
     write_config("", "");
-    ck_assert_int_eq(file_replace(path_join(path, directory, "tls.json"), record, strlen(record),
-                                  0600, NULL),
-                     ERR_OK);
+    ck_assert_int_eq(
+        file_replace(path_join(path, directory, "tls.json"), record, strlen(record), 0600, NULL),
+        ERR_OK);
     problem = start_check_run(&check);
     ck_assert_ptr_nonnull(strstr(problem.cause, "cannot be turned off"));
 }
