@@ -248,7 +248,7 @@ ctl_cmd_fn ctl_cmd_dsn;
 ctl_cmd_fn ctl_cmd_query;
 ctl_cmd_fn ctl_cmd_compare;
 ctl_cmd_fn ctl_cmd_drill;
-ctl_cmd_fn ctl_cmd_remove;
+ctl_cmd_fn ctl_cmd_remove, ctl_cmd_remove_member;
 ctl_cmd_fn ctl_cmd_doctor;
 ctl_cmd_fn ctl_cmd_backup;
 ctl_cmd_fn ctl_cmd_switchover;

@@ -64,8 +64,8 @@ static void finish_removal(struct dcs_op *op, bool had_keys)
              had_slot ? "dropping its replication slot" : "it had no replication slot");
     control_dcs_notify_changed(control);
     dcs_op_endf(op, 200, "%s is removed%s", op->candidate,
-                has_vote(op) ? " as a data member, but keeps its vote in etcd; see "
-                               "docs/operate/maintenance.md#move-an-etcd-vote-to-a-new-machine"
+                has_vote(op) ? " as a data member, but keeps its vote in etcd until "
+                               "\"pgvigilctl remove-member\" ends it"
                              : "");
 }
 

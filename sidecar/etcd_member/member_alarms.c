@@ -1,10 +1,7 @@
 #include "sidecar/etcd_member/member_alarms.h"
 
-#include <inttypes.h>
-
-#include "base/clean.h"
+#include "base/text.h"
 #include "sidecar/core/membership/member_rules.h"
-#include "sidecar/etcd_member/etcd_argv.h"
 
 #define RESTART "Restart the members one at a time, the primary last and after a switchover"
 
@@ -38,20 +35,6 @@ static bool is_configured(const struct member_view *view, const struct member_li
     return false;
 }
 
-static void add_removal(struct text *to, const struct member_view *view,
-                        const struct config_managed_etcd *managed, uint64_t id)
-{
-    char url[LIMIT_URL];
-    const struct config_member *self = config_own_member(managed);
-    bool secure = member_url_is_secure(view->peers[view->self].peer_url);
-    (void)text_copy(url, sizeof(url), self != NULL ? self->client_url : "http://localhost:2379");
-    member_url_set_scheme(url, secure);
-    text_addf(to, "etcdctl --endpoints=%s", url);
-    if (secure && managed->ca != NULL && managed->cert != NULL && managed->key != NULL)
-        text_addf(to, " --cacert=%s --cert=%s --key=%s", managed->ca, managed->cert, managed->key);
-    text_addf(to, " member remove %" PRIx64, id);
-}
-
 /* With one configured member, the others were dropped by mistake; see member_rule_no_quorum. */
 void member_alarms_add_unconfigured(const struct member_view *view,
                                     const struct config_managed_etcd *managed,
@@ -61,14 +44,12 @@ void member_alarms_add_unconfigured(const struct member_view *view,
         const struct member_listed *listed = &view->list.members[at];
         if (listed->learner || !member_has_started(listed) || is_configured(view, listed, managed))
             continue;
-        auto_text struct text command = text_new(ALARM_TEXT_MAX);
-        add_removal(&command, view, managed, listed->id);
         alarm_raise(
             alarms, ALARM_VOTER_NOT_CONFIGURED,
             "%s votes in etcd, but this member's pgvigil.etcd.members lacks it. While it is "
             "down, it counts against the quorum, and etcd admits no new member. If it is new, "
-            "add it there. If it is retired, stop it and run \"%s\" on this member",
-            listed->name, text_str(&command));
+            "add it there. If it is retired, stop it and run \"pgvigilctl remove-member %s\"",
+            listed->name, listed->name);
         return;
     }
 }

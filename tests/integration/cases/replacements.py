@@ -92,7 +92,7 @@ def ca_replaced_without_restarts(context):
 
 
 def move_vote(context, cluster, lost):
-    """The steps of docs/operate/maintenance.md, and then the loss of the primary's machine."""
+    """The steps of docs/operate/members.md, and then the loss of the primary's machine."""
     *voters, new = cluster.data
     if cluster.wait_leader() is new:
         new.ctl("switchover", "--force", "--candidate", cluster.wait_sync()[0])
@@ -120,10 +120,10 @@ def move_vote(context, cluster, lost):
         found["message"] for found in findings(first)
         if (found["code"], found["member"]) == ("voter-not-configured", first.name)), 60, 0.5)
     assert f"{retired.name} votes" in message
-    wait_for("the removal", lambda: first.exec(*re.findall('"(etcdctl .*?)"', message)[0].split()), 30, 1)
+    assert "still registered" in first.ctl("remove-member", "--force", cluster.witness.name, ok=False)
+    command, = re.findall('"(pgvigilctl .*?)"', message)
+    wait_for("the removal", lambda: first.exec(*command.split(), "--force"), 60, 1)
     cluster.wait_three_voters(90)
-    wait_for("the removal of the data member",
-             lambda: first.rest(f"/pgvigil/members/{retired.name}", "DELETE")[0] == 200, 60, 1)
     cluster.nodes.remove(retired)
     wait_for("a clean doctor", lambda: not findings(first), 90, 1)
     cluster.wait_sync()
