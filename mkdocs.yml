@@ -45,6 +45,7 @@ nav:
       - backup/restore-in-place.md
       - operate/monitoring.md
       - operate/maintenance.md
+      - operate/members.md
       - upgrading.md
   - Install:
       - install/kubernetes-options.md

@@ -61,7 +61,7 @@ struct ctl_args {
     const char *uri_file, *duration, *max_gap; /* options of "drill" */
     bool switchover;
     struct ctl_list witnesses, poolers, alt_names; /* options of "init" */
-    const char *directory, *days;
+    const char *directory, *days, *from;
     bool add, renew;
     double watch_s;              /* repeat interval; 0 to run once */
     bool given[CTL_OPTIONS_MAX]; /* for each option in the table of usage.c */

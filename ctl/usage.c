@@ -187,6 +187,7 @@ static const struct ctl_option {
     { "witness", PARSED(add_witness) },
     { "pooler", PARSED(add_pooler) },
     { "alt-name", PARSED(add_alt_name) },
+    { "from", TEXT(from) },
     { "add", FLAG(add) },
     { "renew", FLAG(renew) },
     { "days", TEXT(days) },
@@ -374,6 +375,11 @@ static const char *init_error(const struct ctl_args *args)
         return "--directory: expected a path of 1 to 512 bytes";
     if (days < 1 || days > DAYS_MAX || (unit != NULL && *unit != '\0'))
         return "--days: expected 1 to 3650";
+    if (args->from != NULL && (args->n_names != 2 || others + args->alt_names.count > 0 ||
+                               args->add || args->renew || args->from[0] == '\0'))
+        return "--from takes one member, also if it is the witness, as in: init demo --from COPY n3=10.0.0.13";
+    if (args->from == NULL && args->replace != NULL)
+        return "--replace needs --from, with a copy of a data member's /etc/pgvigil";
     if (args->witnesses.count > 1)
         return "a cluster has one witness at most";
     if (args->renew && (args->add || others > 0))

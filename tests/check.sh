@@ -66,7 +66,7 @@ long=(
 )
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
-package="package|engine|$deb && tests/integration/run --record debian-package machines-closed machines-add-and-renew"
+package="package|engine|$deb && tests/integration/run --record debian-package machines-closed machines-add-and-renew machines-replace"
 soak="soak|engine|$nodes && tests/soak/run --short"
 features=(
 	"features|engine cases|$nodes && tests/integration/run --record --features"

@@ -44,12 +44,13 @@ static enum err_code prepare_cluster(struct site *site, const struct ctl_args *a
         inventory_assign_votes(inventory, err) != ERR_OK)
         return ERR_INVALID;
     if (!file_is_absent(site->directory))
-        return err_set(err, ERR_CONFLICT,
-                       "%s exists, and init overwrites nothing; use --add or --renew for that "
-                       "cluster, or --directory for a new one. To correct a cluster that has "
-                       "never formed, stop its members, remove %s and their files in " INSTALL_DIR
-                       ", and repeat the command",
-                       site->directory, site->directory);
+        return err_set(
+            err, ERR_CONFLICT,
+            "%s exists, and init overwrites nothing; use --from, --add or --renew for that "
+            "cluster, or --directory for a new one. To correct a cluster that has "
+            "never formed, stop its members, remove %s and their files in " INSTALL_DIR
+            ", and repeat the command",
+            site->directory, site->directory);
     enum err_code code = site_generate(site, err);
     for (size_t i = 0; i < inventory->n && code == ERR_OK; i++)
         code = site_prepare_folder(site, &inventory->machines[i], err);
@@ -112,6 +113,25 @@ static enum err_code load(struct site *site, const char *scope, struct err *err)
     return code;
 }
 
+static enum err_code write_successor(struct site *site, const struct ctl_args *args,
+                                     struct err *err)
+{
+    const struct successor_request request = { args->from, args->names[1], args->replace };
+    struct successor successor;
+    auto_text struct text steps = text_new(LIMIT_FILE);
+    enum err_code code = load(site, args->names[0], err);
+    if (code != ERR_OK)
+        return code;
+    code = successor_prepare(&successor, site, &request, err);
+    if (code == ERR_OK)
+        code = site_write(site, err);
+    if (code == ERR_OK)
+        next_steps_write_for_successor(&steps, site, &successor);
+    fputs(text_str(&steps), stdout);
+    successor_done(&successor);
+    return code;
+}
+
 static enum err_code run(struct site *site, const struct ctl_args *args, struct err *err)
 {
     bool exists = args->add || args->renew;
@@ -143,7 +163,8 @@ int ctl_cmd_init(struct ctl *ctl)
     int days = args->days != NULL ? (int)strtol(args->days, NULL, 10) : PKI_DAYS_OF_CA;
     struct site *site = site_new(directory, clock_wall(), days);
     struct err err;
-    enum err_code code = run(site, args, &err);
+    enum err_code code =
+        args->from != NULL ? write_successor(site, args, &err) : run(site, args, &err);
     site_free(site);
     if (code == ERR_OK)
         return CTL_OK;

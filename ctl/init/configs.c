@@ -4,9 +4,7 @@
 
 #include "json/json.h"
 
-#define MEMBER_SECRETS "member"
 #define POOLER_SECRETS "pooler"
-#define MEMBER_FILE(name) INSTALL_DIR "/" MEMBER_SECRETS "/" name
 #define POOLER_FILE(name) INSTALL_DIR "/" POOLER_SECRETS "/" name
 #define REST_USER "admin"
 
@@ -32,7 +30,7 @@ bool machine_needs_secret(const struct machine *machine, enum secret secret)
 
 const char *machine_config_name(const struct machine *machine)
 {
-    return machine->kind == MACHINE_POOLER ? "pooler.yml" : "pgvigil.yml";
+    return machine->kind == MACHINE_POOLER ? "pooler.yml" : FILE_MEMBER_CONFIG;
 }
 
 const char *machine_secrets_name(const struct machine *machine)
@@ -54,10 +52,14 @@ static json_t *address(const char *scheme, const struct machine *machine, int po
 }
 
 /* A host name may stand for either kind of address. */
+const char *machine_wildcard(const struct machine *machine)
+{
+    return text_is_address(machine->host) && !is_ipv6(machine) ? "0.0.0.0" : "*";
+}
+
 static json_t *listen_address(const struct machine *machine, int port)
 {
-    bool ipv4 = text_is_address(machine->host) && !is_ipv6(machine);
-    return json_sprintf("%s:%d", ipv4 ? "0.0.0.0" : "*", port);
+    return json_sprintf("%s:%d", machine_wildcard(machine), port);
 }
 
 static json_t *password_file(const char *folder, enum secret secret)
@@ -134,12 +136,18 @@ static json_t *member_config(const struct inventory *inventory, const struct mac
 
 /* ---- a pooler, and the administrator ---- */
 
-static json_t *pooler_config(const struct inventory *inventory, const struct machine *machine)
+json_t *configs_pooler_members(const struct inventory *inventory)
 {
     json_t *members = json_array();
     for (size_t i = 0; i < inventory->n; i++)
         if (inventory->machines[i].kind == MACHINE_DATA)
             json_array_append_new(members, address("https://", &inventory->machines[i], PORT_REST));
+    return members;
+}
+
+static json_t *pooler_config(const struct inventory *inventory, const struct machine *machine)
+{
+    json_t *members = configs_pooler_members(inventory);
     json_t *settings = json_pack("{s:s,s:s,s:s,s:s,s:s,s:s}", "client_tls_sslmode", "require",
                                  "client_tls_cert_file", POOLER_FILE(FILE_CERT),
                                  "client_tls_key_file", POOLER_FILE(FILE_KEY), "client_tls_ca_file",

@@ -7,6 +7,9 @@
 #include "ctl/init/inventory.h"
 
 #define INSTALL_DIR "/etc/pgvigil"
+#define MEMBER_SECRETS "member"
+#define MEMBER_FILE(name) INSTALL_DIR "/" MEMBER_SECRETS "/" name
+#define FILE_MEMBER_CONFIG "pgvigil.yml"
 #define FILE_CERT "tls.crt"
 #define FILE_KEY "tls.key"
 #define FILE_ADMIN_CONFIG "ctl.yml"
@@ -20,7 +23,11 @@ bool machine_needs_secret(const struct machine *machine, enum secret secret);
 const char *machine_config_name(const struct machine *machine);
 const char *machine_secrets_name(const struct machine *machine);
 
+/* The host in `listen` for all of the machine's addresses. */
+const char *machine_wildcard(const struct machine *machine);
+
 /* These return new references. */
+json_t *configs_pooler_members(const struct inventory *inventory);
 json_t *configs_for_machine(const struct inventory *inventory, const struct machine *machine);
 /* For pgvigilctl and patronictl. Its paths are relative, so that the folder can be moved. */
 json_t *configs_for_admin(const struct inventory *inventory, const char *rest_password);

@@ -75,7 +75,7 @@ static enum err_code parse_host(const char *text, char ret_host[INVENTORY_HOST_M
     return ERR_OK;
 }
 
-static bool is_loopback(const char *host)
+bool inventory_is_loopback(const char *host)
 {
     return text_equal(host, "localhost") || text_equal(host, "::1") ||
            (text_starts_with(host, "127.") && text_is_address(host));
@@ -102,7 +102,8 @@ static enum err_code check_pair(const struct machine *old, const struct machine 
         return err_set(err, ERR_INVALID,
                        "%s and %s both have the address %s; each needs a machine of its own",
                        old->name, new->name, new->host);
-    if (new->kind != MACHINE_POOLER && (is_loopback(old->host) || is_loopback(new->host)))
+    if (new->kind != MACHINE_POOLER &&
+        (inventory_is_loopback(old->host) || inventory_is_loopback(new->host)))
         return err_set(err, ERR_INVALID,
                        "%s and %s cannot reach each other by a loopback address; give addresses "
                        "of their network",
@@ -110,8 +111,8 @@ static enum err_code check_pair(const struct machine *old, const struct machine 
     return ERR_OK;
 }
 
-static enum err_code append(struct inventory *inventory, struct machine machine, const char *name,
-                            const char *host, struct err *err)
+enum err_code inventory_append(struct inventory *inventory, struct machine machine,
+                               const char *name, const char *host, struct err *err)
 {
     if (check_name(name, err) != ERR_OK || parse_host(host, machine.host, err) != ERR_OK)
         return ERR_INVALID;
@@ -129,6 +130,15 @@ static enum err_code append(struct inventory *inventory, struct machine machine,
                        LIMIT_MEMBERS, INVENTORY_MACHINES_MAX);
     inventory->machines[inventory->n++] = machine;
     return ERR_OK;
+}
+
+void inventory_remove(struct inventory *inventory, const char *name)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < inventory->n; i++)
+        if (!text_equal(inventory->machines[i].name, name))
+            inventory->machines[kept++] = inventory->machines[i];
+    inventory->n = kept;
 }
 
 /* Returns whether it had a vote. */
@@ -177,7 +187,7 @@ enum err_code inventory_add(struct inventory *inventory, enum machine_kind kind,
                            "this cluster has no witness that a new one could replace");
     }
     auto_free char *name = mem_strndup(argument, (size_t)(equals - argument));
-    return append(inventory, machine, name, equals + 1, err);
+    return inventory_append(inventory, machine, name, equals + 1, err);
 }
 
 enum err_code inventory_add_alt_name(struct inventory *inventory, const char *text, struct err *err)
@@ -251,7 +261,7 @@ static enum err_code read_machine(struct inventory *inventory, const json_t *jso
 {
     for (size_t kind = 0; kind < sizeof(kind_names) / sizeof(kind_names[0]); kind++)
         if (text_equal(json_string_at(json, "kind"), kind_names[kind]))
-            return append(
+            return inventory_append(
                 inventory,
                 (struct machine){ .kind = (enum machine_kind)kind,
                                   .votes = kind != MACHINE_POOLER && json_true_at(json, "votes") },

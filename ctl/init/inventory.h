@@ -37,11 +37,18 @@ enum err_code inventory_start(struct inventory *inventory, const char *scope, st
 /* `argument` is NAME=HOST. A witness takes the place of the former one. */
 enum err_code inventory_add(struct inventory *inventory, enum machine_kind kind,
                             const char *argument, struct err *err);
+/* Takes the kind and the vote from `machine`. */
+enum err_code inventory_append(struct inventory *inventory, struct machine machine,
+                               const char *name, const char *host, struct err *err);
 enum err_code inventory_add_alt_name(struct inventory *inventory, const char *host,
                                      struct err *err);
 /* For a new cluster: the witness, if there is one, and the first data members vote, three in all, or a single one. */
 enum err_code inventory_assign_votes(struct inventory *inventory, struct err *err);
 
+/* `name` must not point into the inventory. */
+void inventory_remove(struct inventory *inventory, const char *name);
+
+bool inventory_is_loopback(const char *host);
 const struct machine *inventory_find(const struct inventory *inventory, const char *name);
 size_t inventory_count(const struct inventory *inventory, enum machine_kind kind);
 

@@ -4,19 +4,26 @@
 
 #include "base/clean.h"
 #include "ctl/ctl.h"
+#include "ctl/init/derive.h"
+#include "settings/option.h"
 
 /* With -k, tar overwrites no file of a member that exists already, and fails. */
-static void add_installation(struct text *to, const struct machine *machine)
+static void add_installation(struct text *to, const struct site *site,
+                             const struct machine *machine)
 {
     static const char *const units[] = { [MACHINE_DATA] = "pgvigil",
                                          [MACHINE_WITNESS] = "pgvigil-witness",
                                          [MACHINE_POOLER] = "pgvigil-pooler" };
-    const char *config = machine_config_name(machine), *secrets = machine_secrets_name(machine);
+    auto_text struct text entries = text_new(LIMIT_FILE);
+    const char *name;
+    json_t *entry;
+    json_object_foreach (json_object_get(site->folders, machine->name), name, entry)
+        text_addf(&entries, " %s", name);
     text_addf(to,
-              "  tar -cC %s %s %s | ssh root@%s 'cd " INSTALL_DIR
-              " && tar -xk && chown -R %s: %s %s && systemctl enable --now %s'\n",
-              machine->name, config, secrets, machine->host,
-              machine->kind == MACHINE_WITNESS ? "etcd" : "postgres", config, secrets,
+              "  tar -cC %s%s | ssh root@%s 'cd " INSTALL_DIR
+              " && tar -xk && chown -R %s:%s && systemctl enable --now %s'\n",
+              machine->name, text_str(&entries), machine->host,
+              machine->kind == MACHINE_WITNESS ? "etcd" : "postgres", text_str(&entries),
               units[machine->kind]);
 }
 
@@ -50,17 +57,17 @@ static void add_commands(struct text *to, const struct site *site, bool renews)
         if (renews)
             add_renewal(&commands, site, machine);
         else if (json_object_get(site->folders, machine->name) != NULL)
-            add_installation(&commands, machine);
+            add_installation(&commands, site, machine);
     }
     if (commands.len > 0)
         text_addf(to, "\nWith pgvigil's package on each machine, run this in %s:\n\n%s",
                   site->directory, text_str(&commands));
 }
 
-static bool has_new_witness(const struct site *site)
+static bool has_new_member(const struct site *site)
 {
     for (size_t i = 0; i < site->inventory.n; i++)
-        if (site->inventory.machines[i].kind == MACHINE_WITNESS &&
+        if (site->inventory.machines[i].kind != MACHINE_POOLER &&
             json_object_get(site->folders, site->inventory.machines[i].name) != NULL)
             return true;
     return false;
@@ -78,16 +85,132 @@ void next_steps_write(struct text *to, const struct site *site, bool renews, boo
                   "\nFirst add this to pgvigil.yml on each data member, and run \"systemctl reload "
                   "pgvigil\" there:\n\n  pooler: {password_file: " INSTALL_DIR "/member/%s}\n",
                   secret_file_name(SECRET_POOLER));
-    if (!is_new && !renews && has_new_witness(site))
-        text_add(to, "\nIf the witness has a new name or address, first follow \"Move an etcd vote "
-                     "to a new machine\" in the manual.\n");
+    if (!is_new && !renews && has_new_member(site))
+        text_add(to,
+                 "\nWarning: these files lack every change that was made on the members, such as "
+                 "backups and new passwords. Use --from instead of --add; see "
+                 "docs/operate/members.md.\n");
     add_commands(to, site, renews);
     if (is_new)
-        text_addf(to,
-                  "\nClients verify the servers with " INVENTORY_CA
-                  ". The password of postgres is in " INVENTORY_PRIVATE "/%s.\n"
-                  "In " INVENTORY_ADMIN "/, \"pgvigilctl -c " FILE_ADMIN_CONFIG
-                  " list\" shows the cluster.\n"
-                  "Keep the directory secret, and keep a copy: --add and --renew need it.\n",
-                  secret_file_name(SECRET_SUPERUSER));
+        text_addf(
+            to,
+            "\nClients verify the servers with " INVENTORY_CA
+            ". The password of postgres is in " INVENTORY_PRIVATE "/%s.\n"
+            "In " INVENTORY_ADMIN "/, \"pgvigilctl -c " FILE_ADMIN_CONFIG
+            " list\" shows the cluster.\n"
+            "Keep the directory secret, and keep a copy: --from, --add and --renew need it.\n",
+            secret_file_name(SECRET_SUPERUSER));
+}
+
+/* ---- a member that is modeled on another ---- */
+
+static void add_list(struct text *to, const char *heading, const struct text *items)
+{
+    if (items->len > 0)
+        text_addf(to, "\n%s\n\n%s", heading, text_str(items));
+}
+
+static bool has_backups(const struct successor *successor)
+{
+    bool enabled;
+    return option_read_bool(json_at_path(successor->config, "backup.enabled"), &enabled) && enabled;
+}
+
+static void add_preparations(struct text *to, const struct site *site,
+                             const struct successor *successor)
+{
+    auto_text struct text items = text_new(LIMIT_FILE), keys = text_new(LIMIT_FILE);
+    const char *name = successor->machine->name, *path;
+    const char *model = json_string_or_empty(successor->model.config, "name");
+    json_t *key;
+    if (successor->predecessor.name[0] != '\0' && text_equal(successor->predecessor.name, name))
+        text_addf(&items, "- Make sure that the former %s is off, and stays off.\n", name);
+    if (successor->machine->kind == MACHINE_DATA && !text_equal(model, name))
+        text_addf(&items,
+                  "- If %s needs tags or a site, add them to %s/%s/" FILE_MEMBER_CONFIG
+                  ". It does not get those of %s.\n",
+                  name, site->directory, name, model);
+    derive_list_models_addresses(successor->config, successor->model.config, &keys);
+    if (keys.len > 0)
+        text_addf(&items, "- Check these keys, which have the address of %s: %s.\n", model,
+                  text_str(&keys));
+    json_object_foreach (successor->lacking, path, key)
+        text_addf(&items, "- Provide %s on the machine, for %s.\n", path, json_string_value(key));
+    if (has_backups(successor)) {
+        const char *file = json_text_at_path(successor->config, "backup.config_path");
+        text_addf(&items,
+                  "- Install pgBackRest on the machine, and copy %s from %s, readable only by "
+                  "postgres. If the repository is a directory, mount it.\n",
+                  file[0] != '\0' ? file : "/etc/pgbackrest/pgbackrest.conf", model);
+    }
+    add_list(to, "First:", &items);
+}
+
+static void add_voter_steps(struct text *to, const struct successor *successor)
+{
+    const char *name = successor->machine->name, *former = successor->predecessor.name;
+    const json_t *voter = derive_find_voter(successor->config, name);
+    if (voter != NULL && !json_equal(voter, derive_find_voter(successor->model.config, name)))
+        text_addf(
+            to,
+            "- On every other member and the witness, one at a time, put this entry in place "
+            "of %s in pgvigil.etcd.members, and run \"pkill -KILL -x pgvigil-sidecar\", which "
+            "keeps PostgreSQL and etcd running:\n"
+            "    {name: \"%s\", peer_url: \"%s\", client_url: \"%s\", api_url: \"%s\"}\n"
+            "- Correct its address in " INVENTORY_ADMIN "/" FILE_ADMIN_CONFIG ".\n",
+            former[0] != '\0' ? former : name, name, json_string_or_empty(voter, "peer_url"),
+            json_string_or_empty(voter, "client_url"), json_string_or_empty(voter, "api_url"));
+    if (former[0] != '\0' && !text_equal(former, name))
+        text_addf(
+            to,
+            "- If %s still runs, stop it for good once %s is up. Then run \"pgvigilctl remove-member %s\" on a member.\n",
+            former, name, former);
+}
+
+static void add_routing_steps(struct text *to, const struct site *site,
+                              const struct successor *successor)
+{
+    const struct machine *machine = successor->machine, *former = &successor->predecessor;
+    const json_t *voter = derive_find_voter(successor->model.config, machine->name);
+    if (text_equal(machine->name, former->name) && text_equal(machine->host, former->host) &&
+        (voter == NULL || derive_voter_is_at(voter, machine->host)))
+        return;
+    if (json_object_get(successor->config, "pooler") != NULL) {
+        auto_json json_t *members = configs_pooler_members(&site->inventory);
+        text_add(to, "- Set this in each pooler's " INSTALL_DIR "/pooler.yml:\n    members: ");
+        json_write_python(to, members);
+        text_add(to, "\n");
+    }
+    text_addf(
+        to, "- Name %s in %s.\n", machine->host,
+        machine->kind == MACHINE_DATA
+            ? "HAProxy's configuration, in the applications' lists of hosts, and in Prometheus"
+            : "Prometheus");
+}
+
+void next_steps_write_for_successor(struct text *to, const struct site *site,
+                                    const struct successor *successor)
+{
+    auto_text struct text items = text_new(LIMIT_FILE);
+    char time[CTL_UTC_MAX];
+    const char *name;
+    json_t *aside;
+    text_addf(to, "Wrote %s/%s, with the present files of %s. Its certificate expires on %.10s.\n",
+              site->directory, successor->machine->name,
+              json_string_or_empty(successor->model.config, "name"),
+              ctl_format_utc(site->expires.ms / 1000, time));
+    json_object_foreach (site->set_aside, name, aside)
+        text_addf(to, "The former folder %s is now %s.\n", name, json_string_value(aside));
+    add_preparations(to, site, successor);
+    add_commands(to, site, false);
+    add_voter_steps(&items, successor);
+    if (has_backups(successor))
+        text_addf(&items,
+                  "- On %s, run \"systemctl enable --now pgvigil-backup.timer\". Enable "
+                  "pgvigil-verify.timer too if it is to verify the backups.\n",
+                  successor->machine->name);
+    add_routing_steps(&items, site, successor);
+    text_addf(&items, "- Run \"pgvigilctl doctor\", and delete %s, which has passwords.\n",
+              successor->model.directory);
+    add_list(to, "Then:", &items);
 }

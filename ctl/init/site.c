@@ -17,6 +17,7 @@
 #include "json/json.h"
 
 #define FILE_CA_KEY "ca.key"
+#define FOLDER_FORMER INVENTORY_PRIVATE "/former"
 #define FILE_INVENTORY "cluster.yml"
 
 struct site *site_new(const char *directory, struct wall now, int days)
@@ -28,6 +29,7 @@ struct site *site_new(const char *directory, struct wall now, int days)
     site->lock = -1;
     site->folders = json_object();
     site->replaced = json_object();
+    site->set_aside = json_object();
     return site;
 }
 
@@ -42,6 +44,7 @@ struct site *site_free(struct site *site)
         password_free(site->passwords[i]);
     json_decref(site->folders);
     json_decref(site->replaced);
+    json_decref(site->set_aside);
     free(site);
     return NULL;
 }
@@ -220,7 +223,74 @@ enum err_code site_prepare_renewal(struct site *site, const struct machine *mach
     return ERR_OK;
 }
 
+enum err_code site_prepare_member(struct site *site, const struct machine *machine, json_t *config,
+                                  const char *trusted, json_t **ret_folder, struct err *err)
+{
+    char path[LIMIT_PATH];
+    auto_free char *key = NULL;
+    struct pki_pair pair;
+    enum err_code code =
+        read_text(site, path_join(path, machine->name, MEMBER_SECRETS "/" FILE_KEY), &key, err);
+    if (code == ERR_OK || code == ERR_NOT_FOUND)
+        code = issue(site, machine, key, &pair, err);
+    if (code != ERR_OK)
+        return code;
+    json_t *secrets = certificate_is_trusted(pair.cert, trusted)
+                          ? json_pack("{s:s,s:s,s:s}", INVENTORY_CA, trusted, FILE_CERT, pair.cert,
+                                      FILE_KEY, pair.key)
+                          : NULL;
+    pki_pair_done(&pair);
+    if (secrets == NULL)
+        return err_set(err, ERR_INVALID,
+                       "the member in the copy does not trust the CA in %s; name the directory of "
+                       "the cluster's present CA with --directory",
+                       site->directory);
+    *ret_folder = json_pack("{s:o,s:o}", FILE_MEMBER_CONFIG, yaml_file(json_incref(config)),
+                            MEMBER_SECRETS, secrets);
+    json_object_set_new(site->folders, machine->name, *ret_folder);
+    return ERR_OK;
+}
+
+void site_set_aside(struct site *site, const char *name)
+{
+    char path[LIMIT_PATH];
+    if (file_is_absent(path_join(path, site->directory, name)))
+        return;
+    for (unsigned number = 1;; number++) {
+        auto_json json_t *aside = json_sprintf(FOLDER_FORMER "/%s.%u", name, number);
+        json_object_set(site->set_aside, name, aside);
+        if (!file_exists(path_join(path, site->directory, json_string_value(aside))))
+            return;
+    }
+}
+
 /* ---- writing ---- */
+
+static enum err_code move_aside(const struct site *site, struct err *err)
+{
+    char folder[LIMIT_PATH], aside[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    const char *name;
+    json_t *target;
+    json_object_foreach (site->set_aside, name, target) {
+        if (code == ERR_OK)
+            code = dir_make(path_join(aside, site->directory, FOLDER_FORMER), 0700, err);
+        if (code == ERR_OK)
+            code = dir_rename(path_join(folder, site->directory, name),
+                              path_join(aside, site->directory, json_string_value(target)), err);
+    }
+    return code;
+}
+
+static void move_back(const struct site *site)
+{
+    char folder[LIMIT_PATH], aside[LIMIT_PATH];
+    const char *name;
+    json_t *target;
+    json_object_foreach (site->set_aside, name, target)
+        (void)dir_rename(path_join(aside, site->directory, json_string_value(target)),
+                         path_join(folder, site->directory, name), NULL);
+}
 
 static enum err_code write_new_directory(struct site *site, json_t *inventory, struct err *err)
 {
@@ -238,5 +308,10 @@ enum err_code site_write(struct site *site, struct err *err)
     if (site->lock < 0)
         return write_new_directory(site, inventory, err);
     json_object_set(site->replaced, INVENTORY_PRIVATE "/" FILE_INVENTORY, inventory);
-    return tree_update(site->directory, site->folders, site->replaced, err);
+    enum err_code code = move_aside(site, err);
+    if (code == ERR_OK)
+        code = tree_update(site->directory, site->folders, site->replaced, err);
+    if (code != ERR_OK)
+        move_back(site);
+    return code;
 }

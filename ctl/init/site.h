@@ -3,6 +3,7 @@
  *
  *   ca.crt      for clients
  *   private/    the CA's key, the passwords and the inventory; no machine gets it
+ *   private/former/   the folders of replaced members
  *   admin/      for pgvigilctl and patronictl
  *   NAME/       for each machine, see configs.h
  *
@@ -21,6 +22,7 @@ struct site {
     int lock;            /* the locked directory, or -1 for a new one */
     json_t *folders;     /* to be created: {name: {file: content, subfolder: {…}}} */
     json_t *replaced;    /* {path: content} */
+    json_t *set_aside;   /* {name of a folder: the path that it gets} */
     struct wall expires; /* of the last certificate that was issued */
 };
 
@@ -39,6 +41,14 @@ enum err_code site_prepare_folder(struct site *site, const struct machine *machi
 /* The key is kept, so that a running member never sees a certificate with the wrong key. */
 enum err_code site_prepare_renewal(struct site *site, const struct machine *machine,
                                    struct err *err);
+
+/* Prepares a member's folder with this configuration and these trusted CAs, and with no password.
+ * `ret_folder` is borrowed. The key of an existing folder is kept, because a machine may have it,
+ * and --renew certifies the folder's key. */
+enum err_code site_prepare_member(struct site *site, const struct machine *machine, json_t *config,
+                                  const char *trusted, json_t **ret_folder, struct err *err);
+/* If that folder exists, site_write moves it to private/former first. */
+void site_set_aside(struct site *site, const char *name);
 
 /* Writes what was prepared, and the inventory. A new directory or folder appears whole, or not at all. */
 enum err_code site_write(struct site *site, struct err *err);

@@ -10,7 +10,9 @@
 
 static enum err_code write_file(const char *path, const json_t *content, struct err *err)
 {
-    mode_t mode = text_equal(strrchr(path, '.'), ".crt") ? 0644 : 0600;
+    mode_t mode = text_equal(strrchr(path, '.'), ".crt")               ? 0644
+                  : text_starts_with(json_string_value(content), "#!") ? 0700
+                                                                       : 0600;
     return file_replace(path, json_string_value(content), json_string_length(content), mode, err);
 }
 

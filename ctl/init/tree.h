@@ -1,6 +1,6 @@
 #pragma once
 /* Writes a JSON object as a directory: a string is a file, and an object a subdirectory. Only the
- * owner can read them, except for certificates. These functions block. */
+ * owner can read them, except for certificates. Scripts are executable. These functions block. */
 #include <jansson.h>
 
 #include "base/err.h"

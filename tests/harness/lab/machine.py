@@ -6,7 +6,7 @@ import tempfile
 from typing import Any
 
 from .cluster import Node, wait_for
-from .docker import docker, run
+from .docker import docker, in_network_of, run
 
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 INSTALL = "apt-get install -y --no-install-recommends /root/pgvigil.deb"
@@ -16,14 +16,21 @@ RIGHTS = ("--cap-add", "SYS_ADMIN", "--cap-add", "SYS_PTRACE", "--security-opt",
 
 
 class Machine(Node):
+    first_ip: str | None = None  # with it, `ip` is the second address of the interface
+
     @property
     def unit(self) -> str:
         return "pgvigil-witness" if self.witness else "pgvigil"
 
     def create(self) -> None:
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
-               "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", *RIGHTS,
-               self.cluster.image)
+               "--ip", self.first_ip or self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m",
+               *RIGHTS, self.cluster.image)
+
+    def start(self) -> None:
+        super().start()
+        if self.first_ip:
+            in_network_of(self.container, "ip", "address", "add", f"{self.ip}/24", "dev", "eth0")
 
     def wait_booted(self) -> None:
         wait_for(f"systemd on {self}", lambda: self.shell("systemctl is-active multi-user.target"), 60, 0.3)

@@ -7,17 +7,18 @@ import ssl
 from unittest import mock
 
 import psycopg2
+import yaml
 
 from lab.cluster import PASSWORDS, Cluster, wait_for
 from lab.docker import CommandFailed, docker, run
 from lab.machine import INSTALL, REPOSITORY, Machine, base_image, with_package
 from lab.neighbor import Neighbor, capture, open_ports, request, unverified
-from scenarios.members import roles, scratch
+from scenarios.members import roles, scratch, wait_alarm, wait_no_alarms
 
 from . import case
 
 # The machines share one key, and n1 is also the administrator's.
-SSH = ("apt-get install -y --no-install-recommends openssh-server"
+SSH = ("apt-get install -y --no-install-recommends openssh-server procps"
        " && mkdir -p /root/.ssh && cd /root/.ssh && ssh-keygen -q -N '' -t ed25519 -f id_ed25519"
        " && cp id_ed25519.pub authorized_keys && echo StrictHostKeyChecking no >config")
 ROW, SETTING = "a-row-that-nobody-may-see", "a-key-in-the-settings"
@@ -37,12 +38,14 @@ def printed_commands(said):
 class Site:
     """The machines, and a copy of the directory that init wrote."""
 
-    def __init__(self, context, mistakes=False):
+    def __init__(self, context, mistakes=False, second_addresses=False):
         image = with_package(context, "debian-ssh", base_image(), f"{SSH} && {INSTALL}")
         cluster = self.cluster = context.cluster = Cluster(context.name, context.lane, image=image)
         cluster.nodes = [Machine(cluster, "n1", 1, False), Machine(cluster, "n2", 2, False),
                          Machine(cluster, "w", 9, True)]
         cluster.voters = list(cluster.nodes)
+        for number, node in enumerate(cluster.nodes if second_addresses else ()):
+            node.first_ip = f"{cluster.subnet}.{111 + number}"
         self.admin, self.scratch = cluster.nodes[0], scratch(context)
         self.files = self.scratch / "demo"
         cluster.make()
@@ -106,6 +109,12 @@ class Site:
             f"PGPASSWORD=app psql -Atc 'select 1' 'host={machine.ip} port=6432 user=app dbname=postgres"
             " sslmode=verify-full sslrootcert=demo/ca.crt'"), 60, 0.5)
         docker("cp", f"{self.admin.container}:/root/demo/p", str(self.files))
+
+    def write_member(self, arguments):
+        """Steps 2 and 3 of docs/operate/members.md."""
+        fetch, = re.findall(r"rm -rf present .*", (REPOSITORY / "docs/operate/members.md").read_text())
+        self.shell(fetch.replace("10.0.0.", f"{self.cluster.subnet}."))
+        return self.shell(f"pgvigilctl init demo --from present {arguments}")
 
     def basic(self):
         return base64.b64encode(f"admin:{self.passwords['restapi']}".encode()).decode()
@@ -250,11 +259,11 @@ def machines_add_and_renew(context):
     cluster.nodes.insert(2, third)
     third.wait_booted()
     try:
-        site.shell(f"pgvigilctl init demo --add n3={site.admin.ip}")
+        site.write_member(f"n3={site.admin.ip}")
         raise AssertionError("two members got one address")
     except CommandFailed as error:
         assert site.admin.ip in error.said, error
-    site.shell(printed_commands(site.shell("pgvigilctl init demo --add n3=n3")))
+    site.shell(printed_commands(site.write_member("n3=n3")))
     wait_for("n3 to stream", lambda: third.rest("/replica?replication_state=streaming")[0] == 200, 90, 0.5)
 
     servers, failures = servers_of(cluster), len(writer.failures)
@@ -273,3 +282,108 @@ def machines_add_and_renew(context):
     assert servers_of(cluster) == servers
     wait_for("a healthy report", lambda: site.ctl("doctor"), 60, 1)
     context.settle()
+
+
+def edit_file(node, path, change):
+    content = yaml.safe_load(node.shell(f"cat {path}"))
+    change(content)
+    node.shell(f"cat >{path}", stdin=yaml.safe_dump(content))
+
+
+def replace_machine(site, old, name, number, arguments):
+    """Follows what init prints, and returns the new machine."""
+    cluster = site.cluster
+    old.remove()
+    new = Machine(cluster, name, number, old.witness)
+    new.create()
+    new.start()
+    for nodes in (cluster.nodes, cluster.voters):
+        nodes[nodes.index(old)] = new
+    new.wait_booted()
+    said = site.write_member(f"{name}={new.ip} {arguments}")
+    assert not site.secrets_in(said.encode())
+    site.shell(printed_commands(said))
+    entry = yaml.safe_load(re.findall(r"^    ({name: .*)$", said, re.MULTILINE)[0])
+    restart, *others = re.findall(r'run "((?:pkill|pgvigilctl remove-member) .*?)"', said)
+    for node in cluster.nodes:
+        if node is not new:
+            edit_file(node, node.config_path, lambda config: config["pgvigil"]["etcd"].update(members=[
+                entry if voter["name"] == old.name else voter for voter in config["pgvigil"]["etcd"]["members"]]))
+            node.shell(restart)
+            wait_for(f"a sidecar on {node} that knows {new}", lambda n=node: any(
+                new.ip in member.get("etcd_url", "")
+                for member in n.rest("/patroni?details=1")[1]["details"]["members"]), 30, 0.3)
+    for command in others:
+        wait_for("the removal", lambda c=command: site.shell(f"{c} --force"), 60, 1)
+    for line in re.findall(r"^    (members: .*)$", said, re.MULTILINE):
+        edit_file(site.admin, "/etc/pgvigil/pooler.yml", lambda config, new=line: config.update(yaml.safe_load(new)))
+        site.shell("systemctl reload pgvigil-pooler")
+    cluster.wait_three_voters(90)
+    wait_for("a healthy report", lambda: site.shell("pgvigilctl doctor"), 90, 1)
+    return new
+
+
+def break_and_repair_files(site, standby):
+    """The reload, the alarm and systemd name the cause, before and after a restart."""
+    def status():
+        return standby.shell("systemctl show -P StatusText pgvigil")
+
+    password = "/etc/pgvigil/member/rewind.password"
+    standby.shell(f"cp {standby.config_path} /root/kept; echo 'tags: [' >>{standby.config_path}")
+    standby.shell("! systemctl reload pgvigil 2>&1")
+    assert "pgvigil.yml: line" in status()
+    wait_alarm(standby, "restart-would-fail", "at line")
+    assert "pgvigil.yml: line" in site.shell(f"! pgvigilctl reload --force {standby} 2>&1")
+    standby.shell(f"cat /root/kept >{standby.config_path}; systemctl reload pgvigil")
+    wait_no_alarms(standby)
+    assert status() == ""
+
+    standby.shell(f"chown root: {password}")
+    wait_alarm(standby, "restart-would-fail", "rewind.password_file (Permission denied)")
+    standby.shell("systemctl restart pgvigil")
+    wait_for("the cause in systemd", lambda: re.match(f"cannot start: .*{password}", status()), 30, 0.3)
+    standby.shell(f"chown postgres: {password}")
+    wait_for("the standby", lambda: standby.rest("/sync")[0] == 200, 90, 0.5)
+    assert status() == ""
+
+
+def lose_primary_under_a_session(site, primary):
+    """The guide's URI ends a session on the lost machine, and finds the next primary."""
+    uri, = re.findall(r"^postgresql://.*", (REPOSITORY / "docs/install/machines.md").read_text(), re.MULTILINE)
+    uri = uri.replace("10.0.0.", f"{site.cluster.subnet}.").replace("/app?", "/postgres?")
+    psql = f"cd demo; PGPASSWORD=app psql '{uri}' -Atc"
+    site.shell(f"({psql} 'select pg_sleep(600)' || touch /root/ended) >/dev/null 2>&1 &")
+    wait_for("the session", lambda: primary.sql("select from pg_stat_activity where wait_event = 'PgSleep'"), 30, 0.2)
+    primary.cut()
+    wait_for("the end of the session", lambda: site.shell("ls ended"), 20, 0.5)
+    wait_for("the next primary", lambda: site.shell(f"{psql} 'select pg_is_in_recovery()'") == "f", 60, 0.5)
+    primary.kill()
+
+
+@case("machines-replace")
+def machines_replace(context):
+    """On second addresses, and after later changes and mistakes, replaced machines are like their predecessors."""
+    site = Site(context, second_addresses=True)
+    cluster = site.cluster
+    first, second = cluster.data
+    site.add_pooler(first)
+    context.load()
+    break_and_repair_files(site, roles(cluster)[1])
+
+    for node in cluster.data:
+        node.shell("echo new-password >/etc/pgvigil/member/restapi.password; systemctl reload pgvigil")
+    assert "accepted on n1,n2 but not on w" in site.shell("! pgvigilctl doctor")
+    witness = replace_machine(site, cluster.witness, "v", 19, "--replace w")
+    assert request((witness.ip, 8008), unverified(), "GET", "/config", Authorization=f"Basic {site.basic()}")[0] == 401
+    assert witness.shell("cd /etc/pgvigil/member; echo *.password") == "restapi.password"
+
+    if cluster.wait_leader() is first:
+        site.shell("pgvigilctl switchover --force --candidate n2")
+    assert cluster.wait_leader(other_than=first) is second
+    cluster.wait_sync(standby=first)
+    lose_primary_under_a_session(site, second)
+    second = replace_machine(site, second, "n2", 12, "")
+    site.shell("pgvigilctl switchover --force --candidate n2")
+    wait_for("the pooler at the new machine",
+             lambda: second.rest("/patroni?details=1")[1]["details"].get("poolers"), 30, 0.5)
+    assert context.settle() is second

@@ -1,5 +1,6 @@
 /* pgvigilctl init, run in a temporary directory. */
 #include <check.h>
+#include <fcntl.h>
 #include <getopt.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -317,6 +318,159 @@ START_TEST(the_key_of_another_ca_is_refused)
 }
 END_TEST
 
+/* ---- --from ---- */
+
+static void put(const char *path, const char *text)
+{
+    ck_assert_int_eq(file_replace(path, text, strlen(text), 0600, NULL), ERR_OK);
+}
+
+/* Merges `yaml` into the configuration in the folder "copy". */
+static void edit_copy(const char *yaml)
+{
+    auto_json json_t *config = yaml_of("copy/pgvigil.yml"), *change;
+    auto_text struct text text = text_new(LIMIT_FILE);
+    ck_assert_int_eq(yaml_parse(yaml, strlen(yaml), "change", &change, NULL), ERR_OK);
+    json_object_update_recursive(config, change);
+    yaml_write(&text, config);
+    put("copy/pgvigil.yml", text_str(&text));
+}
+
+/* The folder of n1 becomes the copy of its machine, with a year's changes. */
+static void init_and_age(void)
+{
+    ck_assert_int_eq(init(DEMO " --pooler p=10.0.0.21"), CTL_OK);
+    ck_assert_int_eq(dir_rename("demo/n1", "copy", NULL), ERR_OK);
+    put("copy/member/restapi.password", "new-rest\n");
+    put("copy/member/superuser.password", "new-superuser\n");
+    put("copy/hook", "#!/bin/sh\n");
+    put("copy/own.key", "-----BEGIN PRIVATE KEY-----\nof-n1\n");
+    edit_copy(
+        "{tags: {nosync: true}, site: east, backup: {enabled: true}, ctl: {keyfile: /etc/pgvigil/own.key},"
+        " postgresql: {listen: '10.0.0.11,127.0.0.1:5433', connect_address: '10.0.0.11:5433',"
+        " proxy_address: '10.0.0.11:6432', callbacks: {on_start: /etc/pgvigil/hook a,"
+        " on_stop: /etc/pgvigil/../passwd}, authentication: {remote: {username: r, password: inline}}}}");
+}
+
+/* Returns what a successful command prints. */
+static char *output_of(const char *arguments)
+{
+    fflush(stdout);
+    auto_close int kept = dup(STDOUT_FILENO),
+                   file = open("said", O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    dup2(file, STDOUT_FILENO);
+    int status = init(arguments);
+    fflush(stdout);
+    dup2(kept, STDOUT_FILENO);
+    ck_assert_int_eq(status, CTL_OK);
+    return content("said");
+}
+
+START_TEST(a_replacement_has_the_present_files)
+{
+    init_and_age();
+    auto_free char *before = content("demo/n2/pgvigil.yml"),
+                   *said = output_of("demo --from copy n2");
+    auto_free char *kept = content("demo/private/former/n2.1/pgvigil.yml");
+    auto_json json_t *config = yaml_of("demo/n2/pgvigil.yml");
+    ck_assert_str_eq(before, kept);
+    ck_assert(same_content("demo/n2/member/tls.key", "demo/private/former/n2.1/member/tls.key"));
+    ck_assert(same_content("demo/n2/member/restapi.password", "copy/member/restapi.password"));
+    ck_assert(folder_has("demo/n2", "copy/member/superuser.password") &&
+              folder_has("demo/n2", "copy/member/pooler.password"));
+    ck_assert(!folder_has("demo/n2", "copy/own.key") &&
+              !folder_has("demo/n2", "copy/member/tls.key"));
+    ck_assert_int_eq(access("demo/n2/hook", X_OK), 0);
+    ck_assert(is_valid("demo/n2/member", "fd00::12"));
+    ck_assert(json_true_at_path(config, "backup.enabled"));
+    ck_assert(json_object_get(config, "tags") == NULL && json_object_get(config, "site") == NULL);
+    ck_assert_str_eq(json_text_at_path(config, "postgresql.listen"), "[fd00::12],127.0.0.1:5433");
+    ck_assert_str_eq(json_text_at_path(config, "postgresql.connect_address"), "[fd00::12]:5433");
+    ck_assert_str_eq(json_text_at_path(config, "restapi.listen"), "*:8008");
+    static const char *const named[] = { "pgBackRest",
+                                         "pgvigil-backup.timer",
+                                         "/etc/pgvigil/own.key",
+                                         "/etc/pgvigil/../passwd",
+                                         "postgresql.proxy_address",
+                                         "pgvigil.yml member hook |" };
+    for (size_t i = 0; i < sizeof(named) / sizeof(named[0]); i++)
+        ck_assert_msg(strstr(said, named[i]) != NULL, "%s", named[i]);
+    ck_assert(strstr(said, "pgvigil.etcd.members") == NULL && strstr(said, "HAProxy") == NULL);
+}
+END_TEST
+
+START_TEST(a_witness_gets_only_the_rest_password)
+{
+    init_and_age();
+    auto_free char *said = output_of("demo --from copy v=10.0.0.29 --replace w");
+    auto_text struct text all = text_new(LIMIT_FILE);
+    describe("demo/v", &all);
+    ck_assert(folder_has("demo/v", "copy/member/restapi.password"));
+    static const char *const absent[] = { "superuser", "replication", "rewind",
+                                          "pooler",    "inline",      "backup" };
+    for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++)
+        ck_assert_msg(strstr(text_str(&all), absent[i]) == NULL, "%s", absent[i]);
+    ck_assert_str_eq(voters_in("demo/v/pgvigil.yml"), "n1 n2 v ");
+    ck_assert(file_is_absent("demo/w") && strstr(said, "remove-member w") != NULL);
+
+    assert_refused("demo --from copy v"); /* it would lose the vote */
+    ck_assert_int_eq(init("demo --from copy v --replace w"), CTL_OK);
+    ck_assert(is_valid("demo/v/member", "10.0.0.29"));
+}
+END_TEST
+
+START_TEST(a_new_address_reaches_the_voters_and_the_poolers)
+{
+    init_and_age();
+    auto_free char *said = output_of("demo --from copy n2=10.0.0.22");
+    ck_assert(strstr(said, "peer_url: \"https://10.0.0.22:2380\"") != NULL);
+    ck_assert(strstr(said, "members: [\"https://10.0.0.11:8008\", \"https://10.0.0.22:8008\"]") !=
+              NULL);
+    ck_assert(strstr(said, "HAProxy") != NULL && strstr(said, "remove-member") == NULL);
+    assert_refused("demo --from copy n2"); /* the copy still has the former address */
+    ck_assert_int_eq(init("demo --renew n2"), CTL_OK);
+    ck_assert(is_valid("demo/n2/member", "10.0.0.22"));
+    ck_assert_int_eq(init("demo --from copy n3=10.0.0.13"), CTL_OK);
+    ck_assert_str_eq(voters_in("demo/n3/pgvigil.yml"), "n1 n2 w ");
+}
+END_TEST
+
+static const char *const mistakes_with_copy[] = {
+    "demo --from copy",
+    "demo --from copy n2 w",
+    "demo --from copy --add n3=10.0.0.13",
+    "demo --from copy --witness v=10.0.0.29",
+    "demo --replace n2 n3=10.0.0.13",
+    "demo --from nowhere n2",
+    "demo --from demo/n2 w",
+    "demo --from namesake/w n2",
+    "demo --from other/n1 n2",
+    "demo --from namesake/n1 n2",
+    "demo --from copy n3",
+    "demo --from copy p",
+    "demo --from copy n2=10.0.0.11",
+    "demo --from copy n2=10.0.0",
+    "demo --from copy ../n3=10.0.0.13",
+    "demo --from copy private=10.0.0.13",
+    "demo --from copy mine=10.0.0.13",
+    "demo --from copy n3=10.0.0.13 --replace n9",
+    "demo --from copy w --replace n2",
+};
+
+START_TEST(a_mistake_with_a_copy_changes_nothing)
+{
+    init_and_age();
+    ck_assert(init("other n1=a") == CTL_OK && init(DEMO " --directory namesake") == CTL_OK);
+    ck_assert_int_eq(dir_make("demo/mine", 0700, NULL), ERR_OK);
+    for (size_t i = 0; i < sizeof(mistakes_with_copy) / sizeof(mistakes_with_copy[0]); i++)
+        assert_refused(mistakes_with_copy[i]);
+    ck_assert_int_eq(file_remove("copy/member/rewind.password", NULL), ERR_OK);
+    assert_refused("demo --from copy n2");
+    ck_assert_int_eq(dir_rename("namesake/n1", "copy/pgvigil", NULL), ERR_OK);
+    assert_refused("demo --from copy w");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("init");
@@ -334,6 +488,10 @@ int main(void)
     tcase_add_loop_test(tcase, a_damaged_directory_changes_nothing, 0,
                         sizeof(needed) / sizeof(needed[0]));
     tcase_add_test(tcase, the_key_of_another_ca_is_refused);
+    tcase_add_test(tcase, a_replacement_has_the_present_files);
+    tcase_add_test(tcase, a_witness_gets_only_the_rest_password);
+    tcase_add_test(tcase, a_new_address_reaches_the_voters_and_the_poolers);
+    tcase_add_test(tcase, a_mistake_with_a_copy_changes_nothing);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
