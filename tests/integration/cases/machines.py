@@ -290,15 +290,13 @@ def edit_file(node, path, change):
     node.shell(f"cat >{path}", stdin=yaml.safe_dump(content))
 
 
-def replace_machine(site, old, name, number, arguments):
-    """Follows what init prints, and returns the new machine."""
-    cluster = site.cluster
-    old.remove()
-    new = Machine(cluster, name, number, old.witness)
+def replace_machine(site, new, name, number, arguments):
+    """Follows what init prints. The object of the former machine, which the writer has too, becomes the new one."""
+    cluster, former = site.cluster, new.name
+    new.remove()
+    new.name, new.ip, new.first_ip = name, f"{cluster.subnet}.{number}", None
     new.create()
     new.start()
-    for nodes in (cluster.nodes, cluster.voters):
-        nodes[nodes.index(old)] = new
     new.wait_booted()
     said = site.write_member(f"{name}={new.ip} {arguments}")
     assert not site.secrets_in(said.encode())
@@ -308,7 +306,7 @@ def replace_machine(site, old, name, number, arguments):
     for node in cluster.nodes:
         if node is not new:
             edit_file(node, node.config_path, lambda config: config["pgvigil"]["etcd"].update(members=[
-                entry if voter["name"] == old.name else voter for voter in config["pgvigil"]["etcd"]["members"]]))
+                entry if voter["name"] == former else voter for voter in config["pgvigil"]["etcd"]["members"]]))
             node.shell(restart)
             wait_for(f"a sidecar on {node} that knows {new}", lambda n=node: any(
                 new.ip in member.get("etcd_url", "")
@@ -320,7 +318,6 @@ def replace_machine(site, old, name, number, arguments):
         site.shell("systemctl reload pgvigil-pooler")
     cluster.wait_three_voters(90)
     wait_for("a healthy report", lambda: site.shell("pgvigilctl doctor"), 90, 1)
-    return new
 
 
 def break_and_repair_files(site, standby):
@@ -373,7 +370,8 @@ def machines_replace(context):
     for node in cluster.data:
         node.shell("echo new-password >/etc/pgvigil/member/restapi.password; systemctl reload pgvigil")
     assert "accepted on n1,n2 but not on w" in site.shell("! pgvigilctl doctor")
-    witness = replace_machine(site, cluster.witness, "v", 19, "--replace w")
+    witness = cluster.witness
+    replace_machine(site, witness, "v", 29, "--replace w")
     assert request((witness.ip, 8008), unverified(), "GET", "/config", Authorization=f"Basic {site.basic()}")[0] == 401
     assert witness.shell("cd /etc/pgvigil/member; echo *.password") == "restapi.password"
 
@@ -382,7 +380,7 @@ def machines_replace(context):
     assert cluster.wait_leader(other_than=first) is second
     cluster.wait_sync(standby=first)
     lose_primary_under_a_session(site, second)
-    second = replace_machine(site, second, "n2", 12, "")
+    replace_machine(site, second, "n2", 22, "")
     site.shell("pgvigilctl switchover --force --candidate n2")
     wait_for("the pooler at the new machine",
              lambda: second.rest("/patroni?details=1")[1]["details"].get("poolers"), 30, 0.5)
