@@ -59,8 +59,8 @@ static bool print_outcome(const json_t *member, const struct job *job,
     const char *name = json_string_or_empty(member, "name");
     if (answer->code == ERR_OK && (answer->status == 200 || answer->status == 202)) {
         print_success(job, name);
-        if (text_starts_with(answer->body, REST_RELOADED "; "))
-            printf("Note: %s\n", answer->body + strlen(REST_RELOADED "; "));
+        if (text_starts_with(answer->body, RELOAD_REPLY "; "))
+            printf("Note: %s\n", answer->body + strlen(RELOAD_REPLY "; "));
         return true;
     }
     if (answer->code != ERR_OK)

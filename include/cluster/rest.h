@@ -45,7 +45,7 @@
  * repository, or each database. */
 enum { REST_SURVEY_MS = 270000 };
 /* The reply to REST_RELOAD, as Patroni's. A note may follow after "; ". */
-#define REST_RELOADED "reload scheduled"
+#define RELOAD_REPLY "reload scheduled"
 /* How long a member reads its databases before it responds to REST_INSTALLATION. */
 enum { REST_INSTALLATION_MS = 2000 };
 

@@ -158,7 +158,7 @@ static void run_reload(void *arg, const struct api_control_request *request,
         api_pending_reply(pending, 409, text_str(&report));
         return;
     }
-    auto_text struct text reply = text_newf(LIMIT_LOG_LINE, REST_RELOADED "%s%s",
+    auto_text struct text reply = text_newf(LIMIT_LOG_LINE, RELOAD_REPLY "%s%s",
                                             report.len > 0 ? "; " : "", text_str(&report));
     api_pending_reply(pending, 202, text_str(&reply));
 }
