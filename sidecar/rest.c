@@ -67,9 +67,9 @@ static bool drop_slot(void *arg, const char *member)
     return sidecar->postgres != NULL && postgres_drop_slot(sidecar->postgres, member);
 }
 
-static void on_reload_request(void *arg)
+static bool on_reload_request(void *arg, struct text *report)
 {
-    sidecar_reload(arg);
+    return sidecar_reload(arg, report);
 }
 
 static bool save_operations(void *arg)
@@ -222,6 +222,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,
         .lag = &sidecar->lag,
+        .certificates = sidecar->certificate_meter,
         .timeline_skip = &sidecar->timeline_skip,
         .backups = sidecar->backups,
         .control_local = sidecar->control_local,

@@ -28,6 +28,7 @@
 #include "sidecar/hooks/callbacks.h"
 #include "sidecar/installation/installation.h"
 #include "sidecar/observe/cluster.h"
+#include "sidecar/observe/drift_watch.h"
 #include "sidecar/observe/etcd_health.h"
 #include "sidecar/observe/node_probe.h"
 #include "sidecar/observe/peers.h"
@@ -38,6 +39,7 @@
 #include "sidecar/report/announcer.h"
 #include "sidecar/report/decision_log.h"
 #include "sidecar/report/snapshot.h"
+#include "sidecar/service/start_watch.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/operations_file.h"
 #include "sidecar/state/recorder.h"
@@ -54,6 +56,7 @@ struct sidecar {
     struct live_settings *settings;
     struct file_watch *certificates;
     struct password_watch *password_files;
+    struct start_watch *start_watch;
     struct sidecar_tls *tls; /* NULL without pgvigil.tls */
 
     struct machine machine;
@@ -85,6 +88,8 @@ struct sidecar {
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
     struct primary_reach *reach;
+    struct drift_watch *drift_watch;
+    struct certificate_meter *certificate_meter;
     struct decision_log decisions;
     struct view_ring *views;
     struct snapshot *snapshot;
@@ -125,6 +130,7 @@ struct sidecar {
 };
 
 /* reload.c */
+void sidecar_watch_start(struct sidecar *sidecar);
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 

@@ -10,6 +10,7 @@
     X(NAME_CONFLICT, "name-conflict")                                                              \
     X(VERSION_MISMATCH, "version-mismatch")                                                        \
     X(START_FAILED, "start-failed")                                                                \
+    X(RESTART_WOULD_FAIL, "restart-would-fail")                                                    \
     X(CONFIG_REJECTED, "config-rejected")                                                          \
     X(HBA_REJECTED, "hba-rejected")                                                                \
     X(CONFIG_INVALID, "config-invalid")                                                            \
@@ -61,6 +62,8 @@
     X(SLOT_UNDECLARED, "slot-undeclared")                                                          \
     X(LIMIT_EXCEEDED, "limit-exceeded")                                                            \
     X(VOTER_NOT_CONFIGURED, "voter-not-configured")                                                \
+    X(CERTIFICATE_EXPIRING, "certificate-expiring")                                                \
+    X(MEMBERS_DIFFER, "members-differ")                                                            \
     X(COMMITS_UNPROTECTED, "commits-unprotected")                                                  \
     X(RESTART_PENDING, "restart-pending")                                                          \
     X(PLAINTEXT, "plaintext")                                                                      \

@@ -30,6 +30,7 @@
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_INSTALLATION REST_PGVIGIL "/installation"
+#define REST_LOGIN REST_PGVIGIL "/login"
 #define REST_MEMBERS REST_PGVIGIL "/members/"      /* + member name */
 #define REST_OPERATIONS REST_PGVIGIL "/operations" /* + "/" and an ID, for one record */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
@@ -43,6 +44,8 @@
 /* A client's time for a request that begins a major upgrade or a restore. The members first read the
  * repository, or each database. */
 enum { REST_SURVEY_MS = 270000 };
+/* The reply to REST_RELOAD, as Patroni's. A note may follow after "; ". */
+#define RELOAD_REPLY "reload scheduled"
 /* How long a member reads its databases before it responds to REST_INSTALLATION. */
 enum { REST_INSTALLATION_MS = 2000 };
 
