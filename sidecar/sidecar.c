@@ -91,6 +91,8 @@ static void observe(struct sidecar *sidecar)
 {
     struct view *view = &sidecar->view;
     observe_cluster(sidecar);
+    (void)text_copy(view->site, sizeof(view->site),
+                    sidecar->config->site != NULL ? sidecar->config->site : "");
     view->tags = sidecar->tags;
     fill_member_data_reports(sidecar, &view->dcs);
     view->dcs.failsafe_committed = publish_failsafe_committed(sidecar->publish);
@@ -228,13 +230,13 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts, &notes);
     if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
-        publish_status(sidecar->publish, view->pg.position,
-                       view_is_primary(view) ? view->self : "");
+        publish_status(sidecar->publish, view->pg.position, view_is_primary(view) ? view->self : "",
+                       view->site);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, is_only_etcd_voter(sidecar),
                              view);
     } else if (!view->lease.owns_key) {
         /* A retry could otherwise write the old position once this member holds the key again. */
-        publish_status(sidecar->publish, LSN_NONE, "");
+        publish_status(sidecar->publish, LSN_NONE, "", "");
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);

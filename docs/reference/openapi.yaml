@@ -812,6 +812,7 @@ components:
               pending_restart_reason: *pending
               scheduled_restart: *scheduled
               tags: *object
+              site: *string
               pgvigil_warming: {}
               receive_lsn: *string
               receive_lag: &lag {oneOf: [*integer, {const: unknown}]}

@@ -45,7 +45,8 @@ struct member {
     char name[LIMIT_NAME];
     char conn_url[LIMIT_URL];
     char api_url[LIMIT_URL];
-    bool takes_https; /* read from "tls" (cluster/tls.h), and not written */
+    char site[LIMIT_NAME]; /* "": none */
+    bool takes_https;      /* read from "tls" (cluster/tls.h), and not written */
     enum member_state state;
     enum member_role role;
     char version[LIMIT_NAME];

@@ -23,6 +23,7 @@ struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
     /* "pgvigil_primary": the primary that wrote this value; "": it does not say, or is a standby leader */
     char primary[LIMIT_NAME];
+    char site[LIMIT_NAME]; /* "current_site": the leader's; only Patroni reads it */
     size_t n_slots, slots_capacity;
     struct slot_position *slots; /* sorted by name */
     size_t n_retain, retain_capacity;

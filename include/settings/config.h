@@ -179,13 +179,15 @@ struct config_backup {
 };
 
 struct config {
-    char *name;               /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
-    char *scope;              /* the cluster's name */
-    char *namespace_;         /* with slashes at both ends: "/service/" */
-    char *prefix;             /* prefix of every etcd key: "/service/<scope>/" */
-    char *log_level;          /* debug, info, warn, error */
-    int log_type;             /* enum config_log_type */
-    char *log_dir, *log_mode; /* as they were written */
+    char *name;       /* the member's name; checked: fits LIMIT_NAME, no '/', not "*" */
+    char *scope;      /* the cluster's name */
+    char *namespace_; /* with slashes at both ends: "/service/" */
+    char *prefix;     /* prefix of every etcd key: "/service/<scope>/" */
+    char *site;       /* NULL: none; checked: fits LIMIT_NAME */
+    char *refused;    /* a line for each key that was skipped (settings/refused.h), or NULL */
+    char *log_level;  /* debug, info, warn, error */
+    int log_type;     /* enum config_log_type */
+    char *log_dir, *log_mode;      /* as they were written */
     struct log_file_spec log_file; /* borrows log_dir */
     struct config_restapi restapi;
     struct config_ctl ctl;

@@ -36,6 +36,8 @@ struct settings {
     int synchronous_mode;            /* enum sync_mode */
     bool synchronous_mode_strict;
     int64_t synchronous_node_count;
+    int synchronous_cross_site;     /* enum cross_site */
+    bool manage_synchronized_slots; /* only causes a warning */
     bool failsafe_mode;
     bool pause;
     json_t *stopped_members; /* {name: true}, or NULL */
@@ -88,8 +90,8 @@ json_t *settings_default_config(const struct config *config);
  * not changed. */
 json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_changed);
 
-/* Implements --check-config: validates the file, the environment, and bootstrap.dcs as if it were
- * /config. Warnings and a summary go to `report`. */
+/* Implements --check-config: validates the file, the environment, bootstrap.dcs as if it were
+ * /config, and the data directory's copy of /config. Warnings and a summary go to `report`. */
 enum err_code settings_check(const char *path, bool witness, struct text *report, struct err *err);
 
 /* Generate docs/reference/configuration.md and the option list of --help from the option table. */

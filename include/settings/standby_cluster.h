@@ -11,7 +11,7 @@ struct standby_cluster {
     struct text_list hosts;
     /* defaults to 5432 if a host is set */
     int64_t port;
-    char *primary_slot_name;
+    char *primary_slot_name, *application_name;
     char *restore_command, *archive_cleanup_command, *recovery_min_apply_delay;
     struct text_list create_replica_methods;
 

@@ -53,8 +53,8 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
                             const json_t *member)
 {
     static const char *const copied[] = {
-        "timeline", "pending_restart", "pending_restart_reason", "scheduled_restart",
-        "tags",     "pgvigil_warming"
+        "timeline", "pending_restart", "pending_restart_reason", "scheduled_restart", "tags",
+        "site",     "pgvigil_warming"
     };
     json_t *entry = json_object();
     const char *role = published_role(facts, name, member);

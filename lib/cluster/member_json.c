@@ -138,6 +138,8 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     member->log_blocked = json_true_at(reader.object, "pgvigil_log_blocked");
     (void)text_copy(member->backup, sizeof(member->backup),
                     json_string_or_empty(reader.object, "pgvigil_backup"));
+    (void)text_copy(member->site, sizeof(member->site),
+                    json_string_or_empty(reader.object, "site"));
     member->takes_https = tls_key_takes_https(reader.object);
     member->warming = json_true_at(reader.object, "pgvigil_warming");
     member->replay_ms = json_int_at(reader.object, "pgvigil_replay_ms");
@@ -202,6 +204,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_set_nonempty(object, "state", member_state_name(member->state));
     json_set_nonempty(object, "role", member_role_name(member->role));
     json_set_nonempty(object, "version", member->version);
+    json_set_nonempty(object, "site", member->site);
     if (member->checkpoint_pending)
         json_object_set_new(object, "checkpoint_after_promote", json_false());
     if (tags != NULL)

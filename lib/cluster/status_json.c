@@ -103,6 +103,7 @@ void status_write(struct text *to, const struct status *status)
     json_object_set_new(object, "optime", json_integer((json_int_t)status->optime));
     if (status->primary[0] != '\0')
         json_object_set_new(object, PRIMARY, json_string(status->primary));
+    json_set_nonempty(object, "current_site", status->site);
     if (status->n_slots > 0)
         json_object_set_new(object, "slots", status_slots_to_json(status));
     if (status->n_retain > 0) {

@@ -61,6 +61,10 @@ static const struct option rows[] = {
     ENV_ROW("scope", OPTION_TEXT, scope, "SCOPE", .required = true, .help = "cluster name"),
     ENV_ROW("namespace", OPTION_TEXT, namespace_, "NAMESPACE", .fallback = "service",
             .help = "prefix of all etcd keys"),
+    ENV_ROW(
+        "site", OPTION_TEXT, site, "SITE",
+        .help =
+            "name of this member's [site](../replication/standbys.md#sites), such as a data center"),
     ENV_ROW("log.level", OPTION_TEXT, log_level, "LOG_LEVEL", .fallback = "info",
             .help = "debug, info, warn or error; Python's level names are also accepted"),
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
@@ -424,6 +428,16 @@ static const struct option rows[] = {
             .help = "block commits while no synchronous standby is available"),
     DCS_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
             .max = LIMIT_MEMBERS - 1, .fallback = "1", .help = "number of synchronous standbys"),
+    DCS_ROW(
+        "synchronous_cross_site", OPTION_CHOICE, synchronous_cross_site,
+        .choices = "any|local_only|remote_only|prefer_local|prefer_remote", .fallback = "any",
+        .help =
+            "which [sites](../replication/standbys.md#sites) have the synchronous standbys, seen from the primary's"),
+    DCS_ROW(
+        "manage_synchronized_standby_slots", OPTION_BOOL, manage_synchronized_slots,
+        .fallback = "false",
+        .help =
+            "accepted for compatibility with Patroni; synchronized_standby_slots is always managed, unless you set that parameter"),
     DCS_ROW("isolated", OPTION_BOOL, isolated, .fallback = "false",
             .help = "turn off WAL archiving, `restore_command`, backups, subscriptions and "
                     "`standby_cluster`. `pgvigilctl relocate copy` sets it"),
@@ -472,6 +486,10 @@ static const struct option rows[] = {
             .help = "port of the remote server; default: 5432"),
     DCS_ROW("standby_cluster.primary_slot_name", OPTION_TEXT, standby.primary_slot_name,
             .help = "existing physical slot on the remote server"),
+    DCS_ROW(
+        "standby_cluster.application_name", OPTION_TEXT, standby.application_name,
+        .help =
+            "the name that the remote server sees, which no member there may have; default: `standby:<member>`"),
     DCS_ROW("standby_cluster.restore_command", OPTION_TEXT, standby.restore_command,
             .help = "makes this a standby cluster that reads WAL from an archive"),
     DCS_ROW("standby_cluster.archive_cleanup_command", OPTION_TEXT, standby.archive_cleanup_command,

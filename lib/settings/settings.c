@@ -197,6 +197,15 @@ static void warn_ignored_slots(const struct settings *settings, struct text *war
     slot_specs_done(&specs);
 }
 
+static void warn_own_synchronized_slots(const struct settings *settings, struct text *warnings)
+{
+    const json_t *own = parameters_find(settings->parameters, "synchronized_standby_slots");
+    if (settings->manage_synchronized_slots && !is_empty(own))
+        text_add(warnings,
+                 "config: manage_synchronized_standby_slots: does not override your parameter "
+                 "synchronized_standby_slots; remove that parameter to have it managed\n");
+}
+
 static bool parameter_is(const json_t *parameters, const char *name, const char *value)
 {
     const char *set = json_string_value(parameters_find(parameters, name));
@@ -226,9 +235,11 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     settings->wal_logical = parameter_is(settings->dcs_parameters, "wal_level", "logical");
     if (code == ERR_OK)
         code = standby_cluster_complete(&settings->standby, err);
-    if (code == ERR_OK)
-        warn_ignored_slots(settings, warnings);
-    return code == ERR_OK ? validate_settings(settings, err) : code;
+    if (code != ERR_OK)
+        return code;
+    warn_ignored_slots(settings, warnings);
+    warn_own_synchronized_slots(settings, warnings);
+    return validate_settings(settings, err);
 }
 
 enum err_code settings_new(const json_t *dcs_config, const struct config *config,

@@ -331,7 +331,7 @@ void publish_set_slots(struct publish *publish, const struct status *slots)
     publish->slots = slots;
 }
 
-void publish_status(struct publish *publish, lsn_t optime, const char *primary)
+void publish_status(struct publish *publish, lsn_t optime, const char *primary, const char *site)
 {
     struct pub_key *pub_key = &publish->keys[TOPIC_STATUS];
     if (optime == LSN_NONE) {
@@ -343,6 +343,7 @@ void publish_status(struct publish *publish, lsn_t optime, const char *primary)
     struct status status = publish->slots != NULL ? *publish->slots : (struct status){ 0 };
     status.optime = optime;
     (void)text_copy(status.primary, sizeof(status.primary), primary);
+    (void)text_copy(status.site, sizeof(status.site), site);
     auto_text struct text value = text_new(LIMIT_FILE);
     status_write(&value, &status);
     set_desired_value(pub_key, text_str(&value));

@@ -43,7 +43,7 @@ bool publish_failsafe_committed(const struct publish *publish);
 /* Sets the slot positions that publish_status adds to /status; borrowed. */
 void publish_set_slots(struct publish *publish, const struct status *slots);
 /* Writes /status with this optime, at most once a second. LSN_NONE leaves the key alone. */
-void publish_status(struct publish *publish, lsn_t optime, const char *primary);
+void publish_status(struct publish *publish, lsn_t optime, const char *primary, const char *site);
 /* Writes the keys of cluster/archive.h. A NULL argument leaves its key alone. */
 void publish_archive(struct publish *publish, const struct archive_ledger *ledger,
                      const struct archive_report *report);

@@ -113,6 +113,22 @@ static void add_cluster_metrics(struct metrics *to, const struct api_state *stat
               api_paused(state));
 }
 
+static void add_failover_metrics(struct metrics *to, const struct api_state *state)
+{
+    const struct view *view = state->view;
+    bool may_lead = view != NULL && !state->witness && !view->tags.nofailover;
+    add_gauge(to, "patroni_failsafe_mode_enabled",
+              "Value is 1 if failsafe_mode is on, 0 otherwise.",
+              view != NULL && view->policy.failsafe);
+    add_gauge(to, "patroni_failsafe_member",
+              "Value is 1 if /failsafe names this member, 0 otherwise.",
+              view != NULL && names_has(&view->dcs.failsafe, state->name));
+    add_gauge(to, "patroni_failover_priority",
+              "The tag failover_priority, or 0 if this member may not lead.",
+              may_lead && view->tags.failover_priority > 0 ? (uint64_t)view->tags.failover_priority
+                                                           : 0);
+}
+
 static void append_lowercase(struct text *text, const char *name)
 {
     for (; *name != '\0'; name++)
@@ -148,6 +164,7 @@ static void add_patroni_metrics(struct metrics *to, const struct api_state *stat
     add_role_metrics(to, state);
     add_server_metrics(to, state);
     add_cluster_metrics(to, state);
+    add_failover_metrics(to, state);
     add_state_metric(to, state);
 }
 

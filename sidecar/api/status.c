@@ -172,6 +172,8 @@ json_t *status_json(const struct api_state *state, const struct request *request
     else if (state->view != NULL && state->view->pg.standby.read_from_files)
         add_closed_standby_fields(body, &state->view->pg);
     add_flags(body, state);
+    /* No "site": with equal WAL, a Patroni member in another site would wait for this one, which may
+     * be waiting for it because of its priority or name. */
     if (state->view != NULL)
         add_tags(body, &state->view->tags);
     add_identity_and_restart_fields(body, state);

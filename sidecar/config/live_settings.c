@@ -264,6 +264,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .sync_quorum = settings->synchronous_mode == SYNC_QUORUM,
         .sync_strict = settings->synchronous_mode_strict,
         .sync_count = (int)settings->synchronous_node_count,
+        .cross_site = (enum cross_site)settings->synchronous_cross_site,
         .max_lag_on_failover = settings->maximum_lag_on_failover,
         .check_timeline = settings->check_timeline,
         .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,

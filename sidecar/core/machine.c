@@ -162,6 +162,7 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
 void machine_fill_member(const struct machine *machine, struct member *member)
 {
     const struct view *view = machine->view;
+    memcpy(member->site, view->site, sizeof(member->site));
     member->tags = view->tags;
     if (view_distrusts_dcs(view) ||
         (view->dcs.recording && state_record_write_is_failing(&machine->record)))

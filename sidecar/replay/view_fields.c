@@ -74,6 +74,9 @@ DESCRIBE_ENUM(member_role, [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
               [MEMBER_ROLE_DEMOTED] = "demoted", [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader");
 DESCRIBE_ENUM(replay_wait_stage, [REPLAY_WAIT_NONE] = "none", [REPLAY_WAIT_RUNNING] = "running",
               [REPLAY_WAIT_GIVEN_UP] = "given_up", [REPLAY_WAIT_PASSED] = "passed");
+DESCRIBE_ENUM(cross_site, [CROSS_SITE_ANY] = "any", [CROSS_SITE_LOCAL_ONLY] = "local_only",
+              [CROSS_SITE_REMOTE_ONLY] = "remote_only", [CROSS_SITE_PREFER_LOCAL] = "prefer_local",
+              [CROSS_SITE_PREFER_REMOTE] = "prefer_remote");
 #define BASIS_TEXT(name, text) [BASIS_##name] = (text),
 DESCRIBE_ENUM(race_basis, RACE_BASES(BASIS_TEXT));
 #define PHASE_TEXT(name, text) [UPGRADE_##name] = (text),
@@ -120,6 +123,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     TEXT(name, LIMIT_NAME)                                                                         \
     TEXT(conn_url, LIMIT_URL)                                                                      \
     TEXT(api_url, LIMIT_URL)                                                                       \
+    TEXT(site, LIMIT_NAME)                                                                         \
     FIELD(bool, takes_https)                                                                       \
     FIELD(enum member_state, state)                                                                \
     FIELD(enum member_role, role)                                                                  \

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "tests/sim/cross_site.h"
 #include "tests/sim/sim.h"
 
 enum { THAW_US = 250000 }; /* what a guard may need to be scheduled and to kill */
@@ -407,13 +408,18 @@ static void check_stall(struct sim *sim)
     }
 }
 
+static bool can_change_sync(const struct sim *sim, int i)
+{
+    return i != NODE_NONE && is_supervised(sim, i) && sim->node[i].alive &&
+           sim->node[i].view.dcs.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
+           sim->loss_permille == 0;
+}
+
 /* S13: what a restart has shown reaches the standbys of /sync, or they leave it. */
 static void check_shown(struct sim *sim)
 {
     int i = leading_primary(sim);
-    bool able = i != NODE_NONE && is_supervised(sim, i) && sim->node[i].alive &&
-                sim->node[i].view.dcs.reachable && sim_lives(sim, i, PROC_SIDECAR) &&
-                sim->loss_permille == 0 && sync_covers(sim, sim->pg[i].branch);
+    bool able = can_change_sync(sim, i) && sync_covers(sim, sim->pg[i].branch);
     int lacking = able ? lacking_in_sync(sim, sim->pg[i].branch, sim->pg[i].shown) : NODE_NONE;
     if (lacking == NODE_NONE)
         sim->exposed_us = sim->now_us;
@@ -477,6 +483,7 @@ void check_tick(struct sim *sim)
     check_stall(sim);
     check_shown(sim);
     check_woken(sim);
+    cross_site_check(sim, can_change_sync(sim, leading_primary(sim)));
     if (sim->healed_us != 0 && !sim->paused.began)
         check_healed(sim);
 }

@@ -25,6 +25,7 @@ struct focus {
     bool short_lease; /* in every run whose ttl allows one */
     bool alone;       /* no other fault happens, so nothing excuses a release by the grantor (N4) */
     bool wide;        /* five data members, three of them synchronous standbys */
+    bool sites;       /* at least three data members, in two sites (cross_site.h) */
     int ttl_ms;       /* 0: drawn as usual */
     /* etcd never ends a lease early, so the rules must hold without the trace of renewals. */
     bool exact_expiry;

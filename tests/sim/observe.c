@@ -4,6 +4,7 @@
 
 #include "cluster/tested.h"
 #include "sidecar/core/election/vote.h"
+#include "tests/sim/cross_site.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/site_promotion.h"
 
@@ -212,6 +213,7 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     put_name(peer->member.name, p);
     peer->has_key = member->exists;
     put_name(peer->member.api_url, p);
+    copy_member_name(peer->member.site, member->exists ? cross_site_of(sim, p) : "");
     peer->member.state = member->state;
     peer->member.role = member->role;
     peer->member.pause = member->pause;
@@ -472,6 +474,8 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->policy.sync_quorum = view->policy.sync_on && sim->quorum != setting[SETTING_OTHER_MODE];
     view->policy.sync_count =
         setting[SETTING_SYNC_COUNT] != 0 ? (int)setting[SETTING_SYNC_COUNT] : sim_sync_count(sim);
+    view->policy.cross_site = cross_site_rule(sim);
+    copy_member_name(view->site, cross_site_of(sim, i));
     keeper_before_cycle(sim, i);
     view->lease = node->keeper.lease;
     view->guard = node->guard_seen;

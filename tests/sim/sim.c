@@ -191,7 +191,7 @@ static void reset(struct sim *sim)
     sim->delay_us = 0;
     sim->tainted = false;
     sim->restored = false;
-    sim->upgraded = false;
+    sim->upgraded = sim->any_site_allowed = false;
     sim->restored_branch = 0;
     sim->restored_rev = 0;
     sim->quiet = false;
@@ -229,7 +229,7 @@ static void apply_focus(struct sim *sim)
     sim->quorum = sim->focus->quorum;
     if (sim->focus->wide)
         sim->n = DATA_MAX;
-    if (sim->quorum && sim->n < 3)
+    if ((sim->quorum || sim->focus->sites) && sim->n < 3)
         sim->n = 3 + (int)(sim->seed % 2);
 }
 

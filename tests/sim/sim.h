@@ -108,6 +108,8 @@ struct sim {
     bool healed_primary, healed_copies; /* seen since then */
     int64_t stalled_us[DATA_MAX];
     int64_t exposed_us;    /* since when /sync lacks a commit that a restart has shown */
+    bool any_site_allowed; /* at some time of this run */
+    int64_t misplaced_us;  /* since when it names a standby in a forbidden site */
     int64_t overlooked_us; /* since when commits wait for an answer that was given */
     bool loss_forgiven;
     int64_t forgiven_mod; /* of `confirmed`, which a person gave up */

@@ -9,6 +9,7 @@
 #include "sidecar/core/health/stall.h"
 #include "sidecar/core/remote/conflict.h"
 #include "sidecar/core/remote/promotion.h"
+#include "sidecar/core/sync/site.h"
 #include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/sync/sync.h"
 #include "sidecar/core/upgrade/upgrade.h"
@@ -38,12 +39,21 @@ static void raise_sync_alarm(struct alarms *alarms, const struct view *view)
     if (view->pg.state != PG_UP)
         return;
     const struct peer *stalled = sync_find_stalled_standby(view);
+    const char *where = site_restriction_text(view);
     if (stalled != NULL && stalled->replay_owed)
         alarm_raise(
             alarms, ALARM_SYNC_STALLED,
             "standby %s is not replaying WAL that remote_apply commits wait for, so it cannot serve as a "
             "synchronous standby; resume its replay or cancel the query that blocks it",
             stalled->member.name);
+    else if (where[0] != '\0' && view->policy.sync_strict &&
+             (stalled != NULL || sync_commits_lack_any_standby(view)))
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "commits are waiting for a standby%s, as synchronous_cross_site and strict mode require; repair or start one, and check its key \"site\". "
+            "A cancel does not release them. To accept a standby in any site, run \"pgvigilctl edit-config -s synchronous_cross_site=%s\"",
+            where,
+            view->policy.cross_site == CROSS_SITE_LOCAL_ONLY ? "prefer_local" : "prefer_remote");
     else if (stalled != NULL)
         alarm_raise(
             alarms, ALARM_SYNC_STALLED,

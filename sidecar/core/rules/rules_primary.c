@@ -10,6 +10,7 @@
 #include "sidecar/core/rules/rules.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/shown.h"
+#include "sidecar/core/sync/site.h"
 #include "sidecar/core/sync/stranger.h"
 #include "sidecar/core/sync/sync.h"
 
@@ -257,19 +258,21 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_SYNC_REMOVE,
                             "synchronous_standby_names does not include all standbys in /sync");
     /* Remove no standby if this primary may be the one that is stalled: it needs a successor
-     * (H1). But a stranger's confirmations (S11) or a restart (S13) would make that lose commits. */
-    bool deceived = stranger_is_synchronous(view);
-    if (stall_is_suspected(view) && !deceived)
+     * (H1). But a stranger's confirmations (S11) or a restart (S13) would make that lose commits,
+     * and a standby in the wrong site must confirm none (S14). */
+    bool misplaces = stranger_is_synchronous(view) || site_excludes_synchronous(view);
+    if (stall_is_suspected(view) && !misplaces)
         return remove_lacking_standbys(view, decision);
     char why[LIMIT_REASON];
     struct names keep = view->policy.sync_quorum ? quorum_voters_to_keep(view, why)
                                                  : sync_standbys_to_keep(view, why);
     /*
      * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it, it
-     * needs a clone, or a stranger would confirm them. Commits also block while the set is empty.
+     * needs a clone, or they would be confirmed by a stranger or in the wrong site. Commits also block
+     * while the set is empty.
      */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_standby_to_add(view) &&
-                  !sync_standby_needs_clone(view) && !deceived;
+                  !sync_standby_needs_clone(view) && !misplaces;
     if (blocks && remove_lacking_standbys(view, decision))
         return true;
     int any = blocks ? quorum_size_in_sync_key(view) : quorum_size_for_standbys(view, &keep);

@@ -5,6 +5,7 @@
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/remote/remote.h"
 #include "sidecar/core/rules/rules.h"
+#include "sidecar/core/sync/site.h"
 #include "sidecar/core/sync/sync.h"
 
 /* How long a shutdown that no plan supervises, as after a sidecar restart, may take until a
@@ -167,8 +168,9 @@ static bool report_primary_status(const struct view *view, struct decision *deci
     char why[LIMIT_REASON];
     if (view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER)
         return set_decision(decision, ACT_WAIT,
-                            "leading; no commit is acknowledged until a standby is "
+                            "leading; no commit is acknowledged until a standby%s is "
                             "synchronous%s",
+                            site_restriction_text(view),
                             view->policy.sync_strict ? " (synchronous_mode_strict)"
                                                      : ", or the attempt to add one ends");
     const struct sync_backoff *backoff = sync_find_backoff(view);
@@ -179,7 +181,8 @@ static bool report_primary_status(const struct view *view, struct decision *deci
             "in time (%u in a row); retrying when it has flushed, or after a delay",
             backoff->name, backoff->times);
     if (view->pg.primary.sync_names != SYNC_NAMES_LIST)
-        return set_decision(decision, ACT_WAIT, "leading with no synchronous standby");
+        return set_decision(decision, ACT_WAIT, "leading with no synchronous standby%s",
+                            site_restriction_text(view));
     if (sync_standbys_to_keep(view, why).n == 0 && view->dcs.sync.standbys.n > 0)
         return set_decision(decision, ACT_WAIT,
                             "leading; no commit is acknowledged "

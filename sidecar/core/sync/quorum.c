@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "sidecar/core/sync/site.h"
 #include "sidecar/core/sync/sync.h"
 
 static int min_int(int a, int b)
@@ -55,6 +56,8 @@ static bool is_better_extra_voter(const struct view *view, const struct peer *a,
         return can_lead(a);
     if (sync_is_last_resort(view, a) != sync_is_last_resort(view, b))
         return sync_is_last_resort(view, b);
+    if (site_is_preferred(view, a) != site_is_preferred(view, b))
+        return site_is_preferred(view, a);
     if (names_has(voters, a->member.name) != names_has(voters, b->member.name))
         return names_has(voters, a->member.name);
     return peer_flush_lsn(view, a) > peer_flush_lsn(view, b);
@@ -65,7 +68,8 @@ static struct names preferred_voters(const struct view *view, const struct names
     struct names preferred = { .n = 0 };
     for (size_t i = 0; i < pool->n; i++) {
         const struct peer *peer = view_peer(view, pool->name[i]);
-        if (is_regular_voter(view, peer) && !sync_is_last_resort(view, peer))
+        if (is_regular_voter(view, peer) && !sync_is_last_resort(view, peer) &&
+            site_is_preferred(view, peer))
             names_add(&preferred, pool->name[i]);
     }
     return preferred;
@@ -112,6 +116,15 @@ static struct names choose_voters(const struct view *view, const struct names *p
     return chosen;
 }
 
+static const char *why_not_preferred(const struct view *view, const struct peer *peer)
+{
+    if (sync_standby_lags(view, peer))
+        return "lags more than maximum_lag_on_syncnode";
+    if (is_regular_voter(view, peer) && !site_is_preferred(view, peer))
+        return "is not in a site that synchronous_cross_site prefers";
+    return "cannot take part in a failover";
+}
+
 struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_REASON])
 {
     const struct names *voters = &view->dcs.sync.standbys;
@@ -127,9 +140,7 @@ struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_R
             continue;
         const char *why = sync_standby_fault(view, name);
         if (why == NULL)
-            why = sync_standby_lags(view, view_peer(view, name))
-                      ? "lags more than maximum_lag_on_syncnode"
-                      : "cannot take part in a failover";
+            why = why_not_preferred(view, view_peer(view, name));
         (void)snprintf(ret_why, LIMIT_REASON, "%s %s", name, why);
     }
     return keep;

@@ -7,6 +7,7 @@
 #include "sidecar/core/rejoin/cascade.h"
 #include "sidecar/core/sync/senders.h"
 #include "sidecar/core/sync/shown.h"
+#include "sidecar/core/sync/site.h"
 #include "sidecar/core/sync/stranger.h"
 
 static const struct peer *best_replacement(const struct view *view, const struct names *present);
@@ -101,6 +102,8 @@ const char *sync_standby_fault(const struct view *view, const char *name)
         return "shares its name with another replication client, which could confirm commits";
     if (shown_is_withheld_from(view, peer))
         return SHOWN_WITHHELD;
+    if (site_excludes(view, name))
+        return "publishes no site that synchronous_cross_site allows";
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
     if (!cascade_streams_from_leader(view, name))
@@ -139,6 +142,8 @@ static bool outranks(const struct view *view, const struct peer *a, const struct
         return cannot_lead(b);
     if (sync_is_last_resort(view, a) != sync_is_last_resort(view, b))
         return sync_is_last_resort(view, b);
+    if (site_is_preferred(view, a) != site_is_preferred(view, b))
+        return site_is_preferred(view, a);
     return a->member.tags.sync_priority > b->member.tags.sync_priority;
 }
 
@@ -319,7 +324,8 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     if (!peer->has_key || !usable || peer->member.tags.nosync ||
         peer->unanswered_probes >= SYNC_PROBES)
         return false;
-    if (!cascade_streams_from_leader(view, peer->member.name))
+    if (!cascade_streams_from_leader(view, peer->member.name) ||
+        site_excludes(view, peer->member.name))
         return false;
     /* A member must be in /failsafe before it joins /sync, which lets it become leader (L6). */
     if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
@@ -333,8 +339,8 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
            sender->flush + (lsn_t)max_lag_to_join_bytes(view) >= view->pg.position;
 }
 
-/* Ranks failover candidates first, then those that accept sessions, then by sync_priority, flush
- * position and name. */
+/* Ranks failover candidates first, then those that accept sessions, then by site, sync_priority,
+ * flush position and name. */
 static bool is_better_standby_to_add(const struct view *view, const struct peer *a,
                                      const struct peer *b)
 {
@@ -342,6 +348,8 @@ static bool is_better_standby_to_add(const struct view *view, const struct peer 
         return b->member.tags.nofailover;
     if (a->member.state != b->member.state)
         return a->member.state == MEMBER_RUNNING;
+    if (site_is_preferred(view, a) != site_is_preferred(view, b))
+        return site_is_preferred(view, a);
     if (a->member.tags.sync_priority != b->member.tags.sync_priority)
         return a->member.tags.sync_priority > b->member.tags.sync_priority;
     lsn_t flush_a = view_walsender(view, a->member.name)->flush;
@@ -385,12 +393,13 @@ bool sync_expects_standby_soon(const struct view *view)
         mono_diff(view->now, view->memory.promoted_at) >= SYNC_EXPECTED_MS)
         return false;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (view->dcs.peers[i].member.state == MEMBER_RUNNING)
+        if (view->dcs.peers[i].member.state == MEMBER_RUNNING &&
+            !site_excludes(view, view->dcs.peers[i].member.name))
             return true;
     return false;
 }
 
-/* Adds a member to a full set if it has a higher sync_priority, or replaces a last resort.
+/* Adds a member to a full set if it has a better site or sync_priority, or replaces a last resort.
  * sync_standbys_to_keep then removes the lowest ranked. In that order, no commit is acknowledged with
  * fewer copies than synchronous_node_count. */
 static void add_better_standby(const struct view *view, struct names *expanded)
@@ -406,6 +415,7 @@ static void add_better_standby(const struct view *view, struct names *expanded)
     const struct peer *lowest = lowest_ranked(view, expanded);
     if (outranks(view, joiner, lowest) &&
         (sync_is_last_resort(view, lowest) ||
+         (site_is_preferred(view, joiner) && !site_is_preferred(view, lowest)) ||
          joiner->member.tags.sync_priority > lowest->member.tags.sync_priority))
         names_add(expanded, joiner->member.name);
 }
@@ -523,12 +533,17 @@ const struct peer *sync_find_stalled_standby(const struct view *view)
 bool sync_commits_lack_any_standby(const struct view *view)
 {
     int64_t long_ms = view->policy.ttl_ms / 2;
-    for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (!is_silent_for(view, &view->dcs.peers[i], long_ms))
+    size_t allowed = 0;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (site_excludes(view, peer->member.name))
+            continue;
+        if (!is_silent_for(view, peer, long_ms))
             return false;
+        allowed++;
+    }
     return view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER && view->policy.sync_strict &&
-           view->dcs.sync.standbys.n == 0 &&
-           (view->dcs.n_peers > 0 || view->pg.primary.stalled_ms > long_ms);
+           view->dcs.sync.standbys.n == 0 && (allowed > 0 || view->pg.primary.stalled_ms > long_ms);
 }
 
 /* A standby that shuts down also sets nosync, but is still connected then, so it does not count. */

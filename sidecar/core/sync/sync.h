@@ -49,7 +49,7 @@ struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_R
 
 /*
  * Returns the standbys of /sync and those that may join them now: at most synchronous_node_count,
- * or one more if that one is to replace a last resort or a member with a lower sync_priority.
+ * or one more if that one is to replace a last resort or a member with a worse site or sync_priority.
  */
 struct names sync_set_with_new_standbys(const struct view *view);
 

@@ -12,6 +12,7 @@
 #include "base/limits.h"
 #include "cluster/lease.h"
 #include "cluster/replay_time.h"
+#include "cluster/site.h"
 #include "cluster/tags.h"
 #include "sidecar/core/view/view_dcs.h"
 #include "sidecar/core/view/view_drain.h"
@@ -58,6 +59,7 @@ struct guard_view {
     FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                            \
     FIELD(bool, sync_strict)                                                                           \
     FIELD(int, sync_count) /* synchronous_node_count */                                                \
+    FIELD(enum cross_site, cross_site)                                                                 \
     FIELD(int64_t, max_lag_on_failover)                                                                \
     FIELD(bool, check_timeline)                                                                        \
     FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                \
@@ -326,6 +328,7 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
     FIELD(struct mono, now)                                                                        \
     FIELD(bool, no_time_jump) /* the event loop ran on time and no clock jumped */                 \
     TEXT(self, LIMIT_NAME)                                                                         \
+    TEXT(site, LIMIT_NAME) /* "": none */                                                          \
     FIELD(struct tags, tags)                                                                       \
     FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
     FIELD(uint32_t, origin)      /* the ORIGIN_ facts that bar a bootstrap */                      \

@@ -318,15 +318,24 @@ static void override_restore_command(struct text *conf, const struct conf_input 
     }
 }
 
+/* The application_name of the WAL receiver. PostgreSQL shortens a longer one in the same way. */
+static struct text streaming_name(const struct conf_input *input)
+{
+    const char *chosen = input->settings->standby.application_name;
+    if (!is_remote_primary_name(input->role->upstream))
+        return text_newf(LIMIT_PATH, "%s", input->config->name);
+    if (chosen != NULL && chosen[0] != '\0')
+        return text_newf(LIMIT_PATH, "%.*s", LIMIT_NAME - 1, chosen);
+    return text_newf(LIMIT_PATH, REMOTE_PREFIX "%s", input->config->name);
+}
+
 static void add_standby_settings(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     char slot[LIMIT_NAME] = "";
     struct config_login login;
-    auto_text struct text name =
-        text_newf(LIMIT_PATH, "%s%s", is_remote_primary_name(role->upstream) ? REMOTE_PREFIX : "",
-                  input->config->name);
+    auto_text struct text name = streaming_name(input);
     struct conf_target upstream = {
         .login = &input->config->postgresql.replication,
         .host = role->upstream_host,

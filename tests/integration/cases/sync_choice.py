@@ -1,7 +1,9 @@
-"""Which standby is synchronous: sync_priority and maximum_lag_on_syncnode (design part 5)."""
+"""Which standby is synchronous: sync_priority, maximum_lag_on_syncnode and synchronous_cross_site."""
+import json
+
 from lab.cluster import PASSWORDS, wait_for
 from scenarios import evidence
-from scenarios.members import streaming, up_three
+from scenarios.members import streaming, up_three, wait_alarm, wait_no_alarms
 from scenarios.sync_choice import set_tags
 
 from . import case, now, within
@@ -61,3 +63,35 @@ def lag_in_pause(context):
     context.settle()
     assert not first.missing(primary) and not first.missing(stuck)
     return words
+
+
+@case("sync-other-site")
+def sync_other_site(context):
+    """With strict remote_only, no commit is acknowledged while the other site is cut off, whichever member leads."""
+    cluster, primary, local, remote = up_three(context, dcs={"synchronous_mode_strict": True})
+    writer = context.load()
+    cluster.move_raft_leader(cluster.witness)
+    assert primary.rest("/config", "PATCH", {"synchronous_cross_site": "balanced"})[0] == 400
+    assert primary.rest("/config", "PATCH", {"synchronous_cross_site": "remote_only"})[0] == 200
+    wait_alarm(primary, "config-invalid", "site: not set")
+    for node in (remote, local, primary):
+        node.configure({**cluster.config_of(node), "site": "west" if node is remote else "east"})
+        assert node.rest("/reload", "POST")[0] == 202
+    wait_for(f"only {remote} is in /sync", lambda: cluster.sync_standbys() == [remote.name], 20)
+    wait_no_alarms(*cluster.nodes)
+    assert "site" not in primary.rest("/patroni")[1], "Patroni's members would wait for this one in a leader race"
+    assert sorted(member["site"] for member in local.rest("/cluster")[1]["members"]) == ["east", "east", "west"]
+    wait_for("the site in /status", lambda: json.loads(cluster.key("status"))["current_site"] == "east", 10)
+
+    remote.cut([primary, local])
+    wait_alarm(primary, "sync-stalled", "a standby in another site")
+    wait_for("the end of its WAL sender", lambda: streaming(primary) == [local.name], 20)
+    assert not writer.missing(remote), "a commit was acknowledged without the other site"
+    assert cluster.sync_standbys() == [remote.name]
+    remote.heal()
+    writer.wait_writes(30)
+
+    cluster.wait_sync(standby=remote)
+    primary.ctl("switchover", "--candidate", remote.name, "--force")
+    assert cluster.wait_leader(other_than=primary) is remote
+    context.settle()

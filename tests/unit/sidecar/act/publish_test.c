@@ -116,15 +116,15 @@ END_TEST
 /* Only who holds the key writes the leader's keys, and /status not more than once a second. */
 START_TEST(status_is_the_leaders)
 {
-    publish_status(a.publish, 100, "");
+    publish_status(a.publish, 100, "", "");
     run_for(loop, 200);
     ck_assert_str_eq(key_of(&a, "status").value, "(none)");
     ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
     struct mono began = clock_mono();
-    publish_status(a.publish, 101, "");
+    publish_status(a.publish, 101, "", "");
     wait_for_key((struct expected){ "status", "{\"optime\":101}" });
     for (lsn_t lsn = 102; lsn <= 250; lsn++)
-        publish_status(a.publish, lsn, "");
+        publish_status(a.publish, lsn, "", "");
     wait_for_key((struct expected){ "status", "{\"optime\":250}" });
     ck_assert_int_ge(mono_diff(clock_mono(), began), 1000);
 }
@@ -140,14 +140,14 @@ START_TEST(positions_rest_after_two_slow_writes)
         etcd_server_signal(&servers, 0, SIGSTOP);
         publish_member_paced(a.publish,
                              slow == 0 ? "{\"xlog_location\":9}" : "{\"xlog_location\":1}");
-        publish_status(a.publish, slow == 0 ? 9 : 1, "");
+        publish_status(a.publish, slow == 0 ? 9 : 1, "", "");
         run_for(loop, 400);
         etcd_server_signal(&servers, 0, SIGCONT);
         resumed = clock_mono();
         wait_for_key(
             (struct expected){ "status", slow == 0 ? "{\"optime\":9}" : "{\"optime\":1}" });
     }
-    publish_status(a.publish, 2, "");
+    publish_status(a.publish, 2, "", "");
     if (_i == 0)
         wait_for_key((struct expected){ "status", "{\"optime\":2}" });
     else

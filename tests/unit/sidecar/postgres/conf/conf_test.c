@@ -398,12 +398,28 @@ START_TEST(one_of_several_standbys_leaves_its_restart_to_the_sidecar)
 }
 END_TEST
 
+START_TEST(only_the_remote_sees_the_chosen_application_name)
+{
+    struct conf_role role = follower();
+    struct conf_files files;
+    use_settings("{\"standby_cluster\":{\"host\":\"a\",\"application_name\":\"west\"}}");
+    render(&role, &files);
+    ck_assert_ptr_nonnull(strstr(files.conf, "application_name=''node-1''"));
+    conf_files_done(&files);
+    (void)text_copy(role.upstream, sizeof(role.upstream), REMOTE_NAME);
+    render(&role, &files);
+    ck_assert_ptr_nonnull(strstr(files.conf, "application_name=''west''"));
+    conf_files_done(&files);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conf");
     TCase *tcase = tcase_create("texts");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, test_standby);
+    tcase_add_test(tcase, only_the_remote_sees_the_chosen_application_name);
     tcase_add_test(tcase, test_names_of_a_primary);
     tcase_add_test(tcase, test_end_blockers);
     tcase_add_test(tcase, test_tls);

@@ -1,0 +1,189 @@
+/* The choice of synchronous standbys by site (S14). */
+#include "sidecar/core/sync/site.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "sidecar/core/health/alarms.h"
+#include "sidecar/core/sync/sync.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static struct view view;
+
+/* One letter for each member. */
+static struct names names_of(const char *letters)
+{
+    struct names names = { .n = 0 };
+    for (; *letters != '\0'; letters++)
+        names_add(&names, (const char[]){ *letters, '\0' });
+    return names;
+}
+
+static void settled(const char *letters)
+{
+    const struct names names = names_of(letters);
+    int any = view.policy.sync_quorum && names.n > 0;
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list = names;
+    view.dcs.sync.quorum = any ? (int)names.n - 1 : 0;
+    view.pg.primary.sync_names_any = view.pg.sync_names_disk_any = any;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = sync_names_kind_for(&view, &names);
+}
+
+/* a leads in the east, in strict mode. b is in the east too, c and d are in the west, and e has no site. */
+static void leads(enum cross_site rule, bool quorum, const char *standbys, const char *in_sync)
+{
+    const struct names names = names_of(standbys);
+    view_of_leader(&view);
+    view.dcs.n_peers = view.pg.n_walsenders = 0;
+    view.policy.cross_site = rule;
+    view.policy.sync_strict = true;
+    view.policy.sync_quorum = quorum;
+    copy_member_name(view.site, "east");
+    for (size_t i = 0; i < names.n; i++) {
+        struct member *member = &view_add_peer(&view, names.name[i])->member;
+        char letter = names.name[i][0];
+        copy_member_name(member->site, letter == 'b' ? "east" : letter == 'e' ? "" : "west");
+        member->votes = quorum;
+        view_add_walsender(&view, names.name[i]);
+    }
+    settled(in_sync);
+}
+
+static void expect(enum action action, const char *letters)
+{
+    const struct names names = names_of(letters);
+    struct decision decision =
+        DECIDES(&view, action == ACT_SYNC_ADD ? "sync-grow" : "sync-shrink", action);
+    ck_assert(names_equal(&decision.names, &names));
+    settled(letters);
+}
+
+static void expect_idle(const char *words)
+{
+    struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
+    SAYS(decision, words);
+}
+
+static const struct {
+    enum cross_site rule;
+    const char *standbys, *chosen, *voters;
+} choices[] = {
+    { CROSS_SITE_ANY, "bce", "b", "bce" },        { CROSS_SITE_REMOTE_ONLY, "bcde", "c", "cd" },
+    { CROSS_SITE_LOCAL_ONLY, "ecb", "b", "b" },   { CROSS_SITE_PREFER_REMOTE, "bcde", "c", "cd" },
+    { CROSS_SITE_PREFER_LOCAL, "ecb", "b", "b" }, { CROSS_SITE_PREFER_REMOTE, "b", "b", "b" },
+    { CROSS_SITE_PREFER_LOCAL, "cd", "c", "c" },  { CROSS_SITE_PREFER_REMOTE, "e", "e", "e" },
+};
+
+START_TEST(the_rule_chooses_and_then_rests)
+{
+    for (int quorum = 0; quorum < 2; quorum++) {
+        leads(choices[_i].rule, quorum, choices[_i].standbys, "");
+        expect(ACT_SYNC_ADD, quorum ? choices[_i].voters : choices[_i].chosen);
+        expect_idle("leading");
+    }
+}
+END_TEST
+
+START_TEST(strict_mode_blocks_rather_than_use_the_wrong_site)
+{
+    leads(CROSS_SITE_REMOTE_ONLY, _i, "be", "b");
+    expect(ACT_SYNC_REMOVE, "");
+    expect_idle("until a standby in another site is synchronous");
+    leads(CROSS_SITE_LOCAL_ONLY, _i, "ce", "e");
+    expect(ACT_SYNC_REMOVE, "");
+    expect_idle("until a standby in this site is synchronous");
+}
+END_TEST
+
+START_TEST(a_lost_site_stays_in_sync_and_nobody_replaces_it)
+{
+    leads(CROSS_SITE_REMOTE_ONLY, _i, "bc", "c");
+    struct peer *lost = view_edit_peer(&view, "c");
+    view.pg.primary.waiters = 1;
+    lost->progress_at = mono_add(view.now, -VIEW_TTL_MS - 1);
+    expect_idle("no commit is acknowledged");
+    lost->has_key = false;
+    expect_idle("no commit is acknowledged");
+    view.pg.n_walsenders = 1;
+    lost->walsender_gone = lost->progress_at;
+    expect_idle("no commit is acknowledged");
+}
+END_TEST
+
+START_TEST(a_standby_of_unknown_site_confirms_nothing)
+{
+    leads(CROSS_SITE_REMOTE_ONLY, false, "c", "c");
+    view_edit_peer(&view, "c")->has_key = false;
+    expect(ACT_SYNC_REMOVE, "");
+    leads(CROSS_SITE_PREFER_REMOTE, false, "c", "c");
+    view_edit_peer(&view, "c")->has_key = false;
+    expect_idle("leading");
+}
+END_TEST
+
+START_TEST(a_primary_without_a_site_has_no_rule)
+{
+    leads(CROSS_SITE_LOCAL_ONLY, _i, "c", "c");
+    view.site[0] = '\0';
+    expect_idle("leading");
+}
+END_TEST
+
+START_TEST(a_preferred_standby_joins_before_the_other_leaves)
+{
+    leads(CROSS_SITE_PREFER_REMOTE, false, "bc", "b");
+    view_edit_peer(&view, "b")->member.tags.sync_priority = 9;
+    expect(ACT_SYNC_ADD, "bc");
+    expect(ACT_SYNC_REMOVE, "c");
+    expect_idle("leading");
+    leads(CROSS_SITE_PREFER_REMOTE, true, "bc", "b");
+    expect(ACT_SYNC_ADD, "c");
+    leads(CROSS_SITE_PREFER_REMOTE, true, "bc", "bc");
+    expect(ACT_SYNC_REMOVE, "c");
+}
+END_TEST
+
+START_TEST(a_preference_yields_to_a_failover_candidate)
+{
+    leads(CROSS_SITE_PREFER_REMOTE, _i, "bc", "b");
+    view_edit_peer(&view, "c")->member.tags.nofailover = true;
+    expect_idle("leading");
+}
+END_TEST
+
+static const char *stall_alarm(void)
+{
+    static struct alarms alarms;
+    memset(&alarms, 0, sizeof(alarms));
+    alarms_from_view(&alarms, &view, &(struct decision){ .action = ACT_WAIT });
+    return alarms.message[ALARM_SYNC_STALLED];
+}
+
+START_TEST(a_standby_in_the_wrong_site_does_not_hide_the_stall)
+{
+    leads(CROSS_SITE_REMOTE_ONLY, false, "b", "");
+    ck_assert_str_eq(stall_alarm(), "");
+    view.pg.primary.waiters = 1;
+    view.pg.primary.stalled_ms = VIEW_TTL_MS;
+    view_edit_peer(&view, "b")->progress_at = view.now;
+    ck_assert_ptr_nonnull(strstr(stall_alarm(), "synchronous_cross_site=prefer_remote"));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("site");
+    TCase *tests = tcase_create("site");
+    tcase_add_loop_test(tests, the_rule_chooses_and_then_rests, 0,
+                        sizeof(choices) / sizeof(choices[0]));
+    tcase_add_loop_test(tests, strict_mode_blocks_rather_than_use_the_wrong_site, 0, 2);
+    tcase_add_loop_test(tests, a_lost_site_stays_in_sync_and_nobody_replaces_it, 0, 2);
+    tcase_add_test(tests, a_standby_of_unknown_site_confirms_nothing);
+    tcase_add_loop_test(tests, a_primary_without_a_site_has_no_rule, 0, 2);
+    tcase_add_test(tests, a_preferred_standby_joins_before_the_other_leaves);
+    tcase_add_loop_test(tests, a_preference_yields_to_a_failover_candidate, 0, 2);
+    tcase_add_test(tests, a_standby_in_the_wrong_site_does_not_hide_the_stall);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
