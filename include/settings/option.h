@@ -54,6 +54,7 @@ struct option {
     enum option_apply apply;
     bool required;    /* must be set on data members */
     bool unsupported; /* a Patroni option that is ignored; `help` gives the reason */
+    unsigned refused; /* set of option_where in which it is an error (settings/refused.h) */
     const char *env;  /* "RESTAPI_LISTEN"; NULL: none */
     const char *help; /* one line */
 };

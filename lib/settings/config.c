@@ -11,6 +11,7 @@
 #include "config_sections.h"
 #include "settings/backup.h"
 #include "settings/password.h"
+#include "settings/refused.h"
 #include "json/json.h"
 
 static enum err_code read_config_tree(const char *path, bool unset, json_t **ret_tree,
@@ -64,11 +65,20 @@ static void move_postgresql_name(json_t *tree)
     json_object_del(section, "name");
 }
 
+static void skip_refused_keys(struct config *config, const char *name)
+{
+    auto_text struct text problems = text_new(LIMIT_FILE);
+    refused_remove_local(config->tree, name, &problems);
+    if (problems.len > 0)
+        config->refused = mem_strdup(text_str(&problems));
+}
+
 static enum err_code read_config(struct config *config, const char *path, const char *name,
                                  bool unset, struct text *warnings, struct err *err)
 {
     enum err_code code = read_config_tree(path, unset, &config->tree, warnings, err);
     move_postgresql_name(config->tree);
+    skip_refused_keys(config, name);
     if (code == ERR_OK && config_split_auth(config->tree, err) != ERR_OK)
         code = err_wrap(err, "%s", name);
     if (code == ERR_OK)
@@ -153,6 +163,7 @@ struct config *config_free(struct config *config)
     password_free(config->postgresql.rewind.previous_password);
     free(config->postgresql.superuser.krbsrvname);
     free(config->postgresql.rewind.krbsrvname);
+    free(config->refused);
     free(config->prefix);
     free(config->managed.marker_dir);
     free(config);

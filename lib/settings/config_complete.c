@@ -422,6 +422,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         code = check_name("name", config->name, err);
     if (code == ERR_OK)
         code = check_name("scope", config->scope, err);
+    if (code == ERR_OK && config->site != NULL && strlen(config->site) >= LIMIT_NAME)
+        code = err_set(err, ERR_INVALID, "site: longer than %d bytes", LIMIT_NAME - 1);
     if (code == ERR_OK)
         code = validate_log_settings(config, err);
     if (code == ERR_OK)

@@ -28,6 +28,21 @@
 #define IGNORED_DCS(path_, help_)                                                                  \
     { .path = (path_), .where = OPTION_DCS, .unsupported = true, .help = (help_) }
 
+#define IGNORED_BOTH(path_, help_)                                                                 \
+    { .path = (path_), .where = OPTION_FILE | OPTION_DCS, .unsupported = true, .help = (help_) }
+
+#define REFUSED(path_, where_, help_)                                                              \
+    { .path = (path_),                                                                             \
+      .where = (where_),                                                                           \
+      .unsupported = true,                                                                         \
+      .refused = (where_),                                                                         \
+      .help = (help_) }
+#define REFUSED_BY_ROLE(key_, help_)                                                               \
+    REFUSED("postgresql." key_ "_primary", OPTION_FILE | OPTION_DCS, help_),                       \
+        REFUSED("postgresql." key_ "_replica", OPTION_FILE | OPTION_DCS, help_),                   \
+        REFUSED("postgresql." key_ "_standby_leader", OPTION_FILE | OPTION_DCS, help_)
+#define NO_PG_HOSTS "pg_hosts.conf is not managed; write that file yourself"
+
 #define BIN_NAME(name_, NAME_)                                                                     \
     ENV_ROW("postgresql.bin_name." #name_, OPTION_TEXT, postgresql.bin_name.name_,                 \
             "POSTGRESQL_BIN_" NAME_, .help = "another name for the executable " #name_)
@@ -127,6 +142,9 @@ static const struct option rows[] = {
                     "in pending_restart_reason; if it is stated, the numbers too"),
     IGNORED("restapi.request_queue_size", "the kernel's limit is used"),
     IGNORED("restapi.thread_pool_size", "the REST API has no thread pool"),
+    IGNORED("restapi.handshake_timeout", "the REST API has fixed limits"),
+    IGNORED("restapi.request_timeout", "the REST API has fixed limits"),
+    IGNORED("restapi.max_request_body_size", "the REST API has fixed limits"),
 
     ENV_ROW("ctl.cacert", OPTION_TEXT, ctl.cacert, "CTL_CACERT",
             .help = "the only CA trusted for the members' REST API certificates; host names "
@@ -173,6 +191,10 @@ static const struct option rows[] = {
     ENV_ROW("etcd3.proxy", OPTION_TEXT, etcd.proxy, "ETCD3_PROXY",
             .help = "external etcd: URL of a proxy, used if no other endpoint is configured"),
     IGNORED("etcd3.use_proxies", "only the configured endpoints are used"),
+    IGNORED("etcd3.verify", "etcd's certificate is always verified"),
+    IGNORED("etcd3.verify_hostname", "etcd's certificate must always name its host"),
+    IGNORED("etcd3.hostname_checks_common_name",
+            "the common name counts only in a certificate without alternative names"),
 
     ENV_ROW("pgvigil.guard.postgres_socket", OPTION_TEXT, postgres_socket, "GUARD_POSTGRES_SOCKET",
             .help = "socket of the PostgreSQL guard; if not set, the sidecar starts a guard"),
@@ -284,7 +306,7 @@ static const struct option rows[] = {
         "postgresql.database", OPTION_TEXT, postgresql.database, .fallback = "postgres",
         .help =
             "database that pgvigil connects to; the chart's value of this name is the application's instead"),
-    FILE_ROW("postgresql.custom_conf", OPTION_TEXT, postgresql.custom_conf,
+    FILE_ROW("postgresql.custom_conf", OPTION_TEXT, postgresql.custom_conf, .refused = OPTION_DCS,
              .help = "file that postgresql.conf includes in place of postgresql.base.conf"),
     FILE_ROW("postgresql.use_unix_socket", OPTION_BOOL, postgresql.use_unix_socket,
              .fallback = "false",
@@ -317,7 +339,7 @@ static const struct option rows[] = {
              .help = "callback after a reload of the configuration"),
     FILE_ROW("postgresql.callbacks.on_role_change", OPTION_TEXT, scripts.on_role_change,
              .help = "callback after a promotion or demotion"),
-    FILE_ROW("postgresql.pre_promote", OPTION_TEXT, scripts.pre_promote,
+    FILE_ROW("postgresql.pre_promote", OPTION_TEXT, scripts.pre_promote, .refused = OPTION_DCS,
              .help = "command to run before a promotion; a failure cancels the promotion"),
     FILE_ROW("postgresql.before_stop", OPTION_TEXT, scripts.before_stop,
              .help = "command to run before a planned stop of PostgreSQL"),
@@ -371,7 +393,8 @@ static const struct option rows[] = {
     IGNORED("exhibitor", "only etcd is supported"),
     IGNORED("raft", "only etcd is supported"),
     IGNORED("kubernetes", "only etcd is supported; pgvigil-controller labels the pods"),
-    IGNORED("citus", "not implemented"),
+    REFUSED("citus", OPTION_FILE,
+            "a Citus group keeps its leader key under another prefix; stay with Patroni"),
     IGNORED("thread_pool_size", "threads are not configurable"),
     IGNORED("thread_stack_size", "threads are not configurable"),
 
@@ -519,10 +542,9 @@ static const struct option rows[] = {
              clone_on_divergence, .fallback = "false", .apply = OPTION_LIVE,
              .help = "if timelines have diverged and pg_rewind is disabled, delete the data "
                      "directory and clone again"),
-    { .path = "postgresql.pg_ctl_timeout",
-      .where = OPTION_FILE | OPTION_DCS,
-      .unsupported = true,
-      .help = "recovery has no time limit; see primary_start_timeout" },
+    IGNORED_BOTH("postgresql.pg_ctl_timeout",
+                 "recovery has no time limit; see primary_start_timeout"),
+    IGNORED_BOTH("postgresql.rewind", "pgvigil chooses the options of pg_rewind"),
     BOTH_ROW("postgresql.parameters", OPTION_TREE, parameters, .shape = OPTION_OBJECT,
              .apply = OPTION_RELOAD, .help = "PostgreSQL parameters; null removes a parameter"),
     BOTH_ROW("postgresql.pg_hba", OPTION_LIST, pg_hba, .shape = OPTION_TEXTS,
@@ -532,6 +554,11 @@ static const struct option rows[] = {
              .max = LIMIT_HBA_LINES, .apply = OPTION_RELOAD, .help = "all lines of pg_ident.conf"),
     BOTH_ROW("postgresql.recovery_conf", OPTION_TREE, recovery_conf, .shape = OPTION_OBJECT,
              .apply = OPTION_RELOAD, .help = "recovery parameters such as restore_command"),
+    REFUSED_BY_ROLE("parameters", "use postgresql.parameters, which applies in every role"),
+    REFUSED_BY_ROLE("pg_hba", "use postgresql.pg_hba, which applies in every role"),
+    REFUSED_BY_ROLE("pg_ident", "use postgresql.pg_ident, which applies in every role"),
+    REFUSED("postgresql.pg_hosts", OPTION_FILE | OPTION_DCS, NO_PG_HOSTS),
+    REFUSED_BY_ROLE("pg_hosts", NO_PG_HOSTS),
 };
 
 /* clang-format on */

@@ -135,12 +135,12 @@ static void print_local_file_options(FILE *to)
     }
 }
 
-static void print_ignored_options(FILE *to)
+static void print_unsupported_options(FILE *to, bool refused)
 {
     struct option_table table = option_table();
     fputs("| Key | Reason |\n|---|---|\n", to);
     for (size_t i = 0; i < table.n; i++)
-        if (table.rows[i].unsupported) {
+        if (table.rows[i].unsupported && (table.rows[i].refused != 0) == refused) {
             fprintf(to, "| `%s` |", table.rows[i].path);
             print_cell(to, table.rows[i].help);
             fputs("\n", to);
@@ -190,7 +190,12 @@ void settings_print_reference(FILE *to)
           "local file.\n",
           to);
     fputs("\n## Patroni settings that are ignored with a warning\n\n", to);
-    print_ignored_options(to);
+    print_unsupported_options(to, false);
+    fputs(
+        "\n## Patroni settings that are refused\n\n"
+        "These keys restrict access or place commits, so they are [refused](patroni.md#refused-settings).\n\n",
+        to);
+    print_unsupported_options(to, true);
 }
 
 void settings_print_help(FILE *to)

@@ -56,6 +56,8 @@ static json_t *values_of(const char *choices)
 
 static json_t *describe_option(const struct option *option)
 {
+    if (option->unsupported && option->refused != 0)
+        return json_pack("{s:s+,s:{}}", "description", "refused: ", option->help, "not");
     if (option->unsupported)
         return json_pack("{s:s+,s:b}", "description", "ignored: ", option->help, "deprecated",
                          true);

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
+#include "postgres/files.h"
 #include "settings/data_dir.h"
 #include "settings/initdb.h"
 #include "settings/parameters.h"
@@ -139,6 +141,48 @@ static enum err_code check_tls_files_readable(const struct config *config, struc
     return ERR_OK;
 }
 
+/* Checks the dynamic settings that the data directory's last manager has saved, if it has any. */
+static void add_saved_problems(const char *data_dir, struct text *report, struct text *problems)
+{
+    auto_text struct text path = text_newf(LIMIT_PATH, "%s/" DATADIR_DYNAMIC, data_dir);
+    auto_text struct text bytes = text_new(LIMIT_HTTP_BODY);
+    auto_json json_t *saved = NULL;
+    struct err err;
+    enum err_code code = file_read(text_str(&path), &bytes, &err);
+    if (code == ERR_OK)
+        code = settings_parse(text_str(&bytes), bytes.len, &saved, &err);
+    if (code != ERR_OK) {
+        if (code != ERR_NOT_FOUND)
+            text_addf(report, "the dynamic settings were not checked: %s\n", err.text);
+        return;
+    }
+    struct settings_repair repair;
+    const char *key;
+    json_t *problem;
+    settings_repair(saved, NULL, &repair);
+    json_object_foreach (repair.problems, key, problem)
+        text_addf(problems, "%s: %s. Change it with edit-config\n", text_str(&path),
+                  json_string_at(problem, "error"));
+    settings_repair_done(&repair);
+}
+
+/* A member starts despite these, but does not do what they say. */
+static enum err_code check_unenforced_keys(const struct config *config, bool witness,
+                                           struct text *report, struct err *err)
+{
+    auto_text struct text problems = text_new(LIMIT_FILE);
+    if (config->refused != NULL)
+        text_add(&problems, config->refused);
+    if (!witness)
+        add_saved_problems(config->postgresql.data_dir, report, &problems);
+    if (problems.len == 0)
+        return ERR_OK;
+    text_add(report, text_str(&problems));
+    return err_set(
+        err, ERR_INVALID,
+        "the settings above would not be enforced. A member starts without them, and raises config-invalid");
+}
+
 enum err_code settings_check(const char *path, bool witness, struct text *report, struct err *err)
 {
     struct config *config;
@@ -148,6 +192,8 @@ enum err_code settings_check(const char *path, bool witness, struct text *report
     code = check_tls_files_readable(config, err);
     if (code == ERR_OK)
         code = check_settings(config, witness, report, err);
+    if (code == ERR_OK)
+        code = check_unenforced_keys(config, witness, report, err);
     config_free(config);
     return code;
 }

@@ -2,6 +2,7 @@
 
 #include "base/clean.h"
 #include "settings/parameters.h"
+#include "settings/refused.h"
 #include "settings/repair.h"
 #include "settings/settings.h"
 #include "json/json.h"
@@ -19,6 +20,7 @@ static const struct {
     { "synchronous_mode", "true", "using on" },
     { "synchronous_mode_strict", "true", "using true" },
     { "synchronous_node_count", "15", "all standbys are synchronous" },
+    { "synchronous_cross_site", "\"prefer_remote\"", "using prefer_remote" },
     { "slots", "[]", "declared slots are left as they are" },
     { "permanent_slots", "[]", "declared slots are left as they are" },
     { "permanent_replication_slots", "[]", "declared slots are left as they are" },
@@ -228,6 +230,18 @@ static void repair_entry(struct settings_repair *repair, const char *path, const
     add_problem(repair, path, value, err.text, outcome);
 }
 
+/* The key stays in `known`, so that the data directory's copy still shows it. */
+static void skip_refused_entry(struct settings_repair *repair, const struct option *option)
+{
+    struct err err;
+    if (refused_check(option, repair->usable, OPTION_DCS, &err) == ERR_OK)
+        return;
+    err_wrap(&err, "config");
+    add_problem(repair, option->path, json_at_path(repair->usable, option->path), err.text,
+                "not enforced");
+    set_at_path(repair->usable, option->path, NULL);
+}
+
 /* Rejects entries that no PostgreSQL version could read. parameters_build() checks the rest. */
 static enum err_code check_parameter(const char *source, const char *name, const json_t *value,
                                      struct err *err)
@@ -291,7 +305,7 @@ static json_t *safest_config(void)
 void settings_repair(const json_t *stored, const json_t *last, struct settings_repair *ret_repair)
 {
     struct settings_repair repair = { .problems = json_object() };
-    struct option_table table = settings_options();
+    const struct option_table table = settings_options(), all = option_table();
     if (!json_is_object(stored)) {
         repair.guessed = repair.forced_pause = !json_is_object(last);
         add_problem(&repair, "", stored, "config: expected a mapping of settings as JSON",
@@ -302,6 +316,8 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
     repair.usable = repair.forced_pause ? safest_config() : json_deep_copy(stored);
     for (const char *const *path = other_paths; *path != NULL; path++)
         repair_entry(&repair, *path, last);
+    for (size_t i = 0; i < all.n; i++)
+        skip_refused_entry(&repair, &all.rows[i]);
     for (size_t i = 0; i < table.n; i++)
         repair_entry(&repair, table.rows[i].path, last);
     repair_parameters(&repair, last);

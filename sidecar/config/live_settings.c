@@ -31,12 +31,33 @@ struct live_settings {
     struct live_settings_spec spec;
     struct settings *settings;
     int64_t revision; /* mod_revision of the /config that the settings came from; 0: defaults */
-    struct settings_repair repair; /* the result of validating that /config */
-    bool kept_seen;                /* the data directory's copy has been available */
-    bool no_data;                  /* the data directory was empty when it was last inspected */
-    bool reloaded;                 /* the local file has changed since the last update */
-    char alarm[ALARM_TEXT_MAX];
+    struct settings_repair repair;    /* the result of validating that /config */
+    bool kept_seen;                   /* the data directory's copy has been available */
+    bool no_data;                     /* the data directory was empty when it was last inspected */
+    bool reloaded;                    /* the local file has changed since the last update */
+    char alarm[ALARM_TEXT_MAX];       /* about /config */
+    char local_alarm[ALARM_TEXT_MAX]; /* about the local file */
 };
+
+/* Reports what the local file says, or lacks, that keeps a setting from being enforced. */
+static void set_local_alarm(struct live_settings *live, const struct config *local)
+{
+    const struct settings *settings = live->settings;
+    auto_text struct text problems = text_new(LIMIT_FILE), text = text_new(ALARM_TEXT_MAX - 1);
+    if (local->refused != NULL)
+        text_add(&problems, local->refused);
+    if (settings->synchronous_mode != SYNC_OFF &&
+        settings->synchronous_cross_site != CROSS_SITE_ANY &&
+        (local->site == NULL || local->site[0] == '\0') && local->postgresql.data_dir != NULL)
+        text_add(&problems,
+                 "site: not set in the local file, but synchronous_cross_site needs it\n");
+    alarm_summarize(
+        &text, text_str(&problems),
+        "That is not enforced. Correct this member's file, and run \"pgvigilctl reload\"");
+    if (!text_equal(live->local_alarm, text_str(&text)))
+        log_warn_lines("settings", text_str(&problems));
+    text_copy(live->local_alarm, sizeof(live->local_alarm), text_str(&text));
+}
 
 enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
                                 struct live_settings **ret_live, struct err *err)
@@ -50,6 +71,7 @@ enum err_code live_settings_new(const struct live_settings_spec *spec, const str
     log_warn_lines("settings", text_str(&warnings));
     *ret_live = mem_struct(struct live_settings);
     **ret_live = (struct live_settings){ .spec = *spec, .settings = settings };
+    set_local_alarm(*ret_live, local);
     return ERR_OK;
 }
 
@@ -163,6 +185,7 @@ static void apply_dynamic_config(struct live_settings *live, const struct config
                  "renewal can demote the primary. Set ttl to at least 5 s or remove the limit",
                  (int)settings->ttl_s);
     replace_settings(live, settings);
+    set_local_alarm(live, local);
 }
 
 /* Until a bootstrap has written /config, all settings come from the local file. */
@@ -226,6 +249,8 @@ void live_settings_update(struct live_settings *live, const struct config *local
     } else if (live->reloaded && live->settings->config == NULL) {
         apply_local_file(live, local);
     }
+    if (live->reloaded)
+        set_local_alarm(live, local);
     live->reloaded = false;
     if (config == NULL)
         return;
@@ -248,7 +273,7 @@ enum err_code live_settings_check_local(const struct live_settings *live,
 
 const char *live_settings_alarm(const struct live_settings *live)
 {
-    return live->alarm;
+    return live->alarm[0] != '\0' ? live->alarm : live->local_alarm;
 }
 
 struct policy live_settings_policy(const struct live_settings *live, const struct config *local)

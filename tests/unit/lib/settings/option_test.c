@@ -289,7 +289,7 @@ END_TEST
 START_TEST(names_unknown_keys)
 {
     json_t *tree = json_loads("{\"name\":\"a\",\"nmae\":1,\"ttl\":5,\"restapi\":{\"listen\":\"x\","
-                              "\"lsten\":1},\"etcd3\":5,\"ctl\":null,\"citus\":{\"group\":1},"
+                              "\"lsten\":1},\"etcd3\":5,\"ctl\":null,\"raft\":{\"group\":1},"
                               "\"restapi.listen\":1,"
                               "\"postgresql\":{\"parameters\":{\"anything\":1}}}",
                               0, NULL);
@@ -301,7 +301,7 @@ START_TEST(names_unknown_keys)
                      "edit-config)\n"
                      "f.yml: restapi.lsten: unknown, ignored\n"
                      "f.yml: etcd3: ignored: expected a section with keys\n"
-                     "f.yml: citus: ignored: not implemented\n"
+                     "f.yml: raft: ignored: only etcd is supported\n"
                      "f.yml: restapi.listen: unknown, ignored\n");
     text_clear(&warnings);
     option_check_unknown(option_table(), tree, OPTION_DCS, "config", &warnings);

@@ -73,6 +73,30 @@ START_TEST(each_revision_is_applied_once)
 }
 END_TEST
 
+START_TEST(what_the_local_file_cannot_enforce_raises_the_alarm)
+{
+    static char data_dir[] = "/data", site[] = "east", refused[] = "n1.yml: citus: not supported\n";
+    const char *rule = "{\"synchronous_mode\": true, \"synchronous_cross_site\": \"remote_only\"}";
+    local.postgresql.data_dir = data_dir;
+    update("{\"synchronous_mode\": true}", 6);
+    ck_assert_str_eq(live_settings_alarm(live), "");
+    update(rule, 7);
+    ck_assert_ptr_nonnull(strstr(live_settings_alarm(live), "site: not set"));
+    local.site = site;
+    local.refused = refused;
+    live_settings_invalidate(live);
+    update(rule, 7);
+    ck_assert_ptr_nonnull(
+        strstr(live_settings_alarm(live), "n1.yml: citus: not supported. That is not enforced"));
+    local.refused = NULL;
+    live_settings_invalidate(live);
+    update(rule, 7);
+    ck_assert_str_eq(live_settings_alarm(live), "");
+    local.name = site;
+    ck_assert_int_eq(live_settings_policy(live, &local).cross_site, CROSS_SITE_REMOTE_ONLY);
+}
+END_TEST
+
 START_TEST(the_role_of_the_cluster_follows_config)
 {
     ck_assert(!live_settings_policy(live, &local).standby_cluster);
@@ -170,6 +194,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, each_revision_is_applied_once);
     tcase_add_test(tcase, the_role_of_the_cluster_follows_config);
+    tcase_add_test(tcase, what_the_local_file_cannot_enforce_raises_the_alarm);
     tcase_add_test(tcase, a_pause_ends_with_its_dcs);
     tcase_add_test(tcase, without_a_readable_config_the_role_is_the_kept_one);
     tcase_add_test(tcase, an_invalid_entry_keeps_its_last_valid_value);
