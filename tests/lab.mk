@@ -20,7 +20,7 @@
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
 PORTABLE += check-quick check-long check-ci check-clusters integration demo results
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
-OUTER += dev-shell demo-down kube-programs etcd-next other-postgres upgrade-postgres s3-server release-tools
+OUTER += dev-shell demo-down kube-programs etcd-next patroni-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += applications-image drivers-image debezium-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
@@ -72,6 +72,8 @@ endif
 
 etcd-next:
 	@scripts/setup/etcd.sh --optional 3.6 >/dev/null
+patroni-next:
+	@scripts/setup/pip.sh patroni-5.0.0 --no-deps patroni==5.0.0 >/dev/null || true
 compose-program:
 	@scripts/setup/conda.sh docker-compose=5.5 >/dev/null || true
 cloud-emulators:

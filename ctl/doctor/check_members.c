@@ -250,7 +250,10 @@ static void check_primary(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         candidates += member != check->primary && may_fail_over_to(member);
-    if (json_int_at_path(check->primary, "status.pgvigil.lease_left_ms") <= 0)
+    bool runs_patroni = json_at_path(check->primary, "status.pgvigil") == NULL;
+    if (runs_patroni)
+        (void)check_require_details(check, check->primary);
+    else if (json_int_at_path(check->primary, "status.pgvigil.lease_left_ms") <= 0)
         check_add_finding(
             check,
             (struct finding){ LEVEL_WARNING, "no-lease", name,
@@ -266,8 +269,9 @@ static void check_primary(struct check *check)
     if (is_standby_leader(check->primary))
         check_promotion_waits(check);
     check_poolers(check, name);
-    text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
-              is_standby_leader(check->primary) ? "standby leader" : "primary");
+    text_addf(&check->summary, "%s is the %s%s", name,
+              is_standby_leader(check->primary) ? "standby leader" : "primary",
+              runs_patroni ? "" : " and holds the leader lease");
 }
 
 void check_leader(struct check *check)

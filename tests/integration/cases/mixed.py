@@ -1,6 +1,7 @@
-"""Debian's Patroni and pgvigil in one cluster, on one configuration file: docs/install/migration.md."""
+"""Patroni, from Debian or PyPI, and pgvigil in one cluster, on one configuration file: docs/install/migration.md."""
 import json
 import os
+import pathlib
 import re
 import select
 import signal
@@ -13,16 +14,20 @@ import yaml
 from clusters import PATRONI, PATRONI_IMAGE, ClusterOnEtcd
 
 from lab.cluster import BIN, PASSWORDS, Node, wait_for
-from lab.docker import docker
+from lab.docker import CommandFailed, docker
+from lab.machine import REPOSITORY
 from scenarios import evidence
 from scenarios.etcd import theirs_etcd
 
 from . import case, now
 
+NEEDS = "patroni-next"
+NEXT = "5.0.0"
 CONFIG = "/etc/patroni/config.yml"
 HOME = "/var/lib/postgresql"
 PGDATA = f"{HOME}/17/main"
 SLOT = "changes"
+DECLARED = {SLOT: {"type": "logical", "database": "postgres", "plugin": "test_decoding"}}
 COMMANDS = {"patroni": f"patroni {CONFIG}", "pgvigil": f"pgvigil-guard --supervise -- pgvigil-sidecar {CONFIG}"}
 MAIN_PROCESS = {"patroni": PATRONI, "pgvigil": r"^pgvigil-guard --supervise"}
 LEADER_RECORDS = ("release", "renewed", "confirmed", "archive")
@@ -42,13 +47,14 @@ def patroni_yml(node):
         return {"username": name, "password": PASSWORDS[name]}
     return yaml.safe_dump({
         "scope": "demo", "namespace": "/service/", "name": node.name,
+        **({"site": f"site-of-{node.name}"} if node.patroni_folder else {}),
         "restapi": {"listen": "0.0.0.0:8008", "connect_address": f"{node.ip}:8008", "request_queue_size": 128,
                     "authentication": {"username": "admin", "password": "demo-rest"}},
         "etcd3": {"hosts": node.cluster.etcds.hosts},
         "bootstrap": {
             # Patroni can spend more than twice retry_timeout before it turns to failsafe mode.
             "dcs": {"ttl": 20, "loop_wait": 1, "retry_timeout": 5, "synchronous_mode": True, "failsafe_mode": True,
-                    "slots": {SLOT: {"type": "logical", "database": "postgres", "plugin": "test_decoding"}},
+                    "slots": DECLARED,
                     "postgresql": {
                         "use_pg_rewind": True, "use_slots": True,
                         "parameters": {"wal_level": "logical", "archive_mode": "on",
@@ -76,6 +82,7 @@ class Host(Node):
     """A machine that has both managers installed and runs one of them."""
     config_path = CONFIG
     manager = None
+    patroni_folder = None  # replaces Debian's, whose dependencies suffice
 
     def create(self):
         label = f"pgvigil={self.cluster.name}"
@@ -84,6 +91,9 @@ class Host(Node):
                "--network", self.cluster.network, "--label", label, "--shm-size", "256m", "--workdir", "/",
                "-v", f"{self.cluster.name}-shared:/shared", PATRONI_IMAGE, "sleep", "infinity")
         self.exec("chown", "postgres", "/shared", user="root")
+        if self.patroni_folder:
+            self.exec("rm", "-r", "/usr/lib/python3/dist-packages/patroni", user="root")
+            docker("cp", str(self.patroni_folder), f"{self.container}:/usr/lib/python3/dist-packages/")
         for path, text in ((CONFIG, patroni_yml(self)), ("/etc/pgbackrest.conf", PGBACKREST),
                            ("/usr/local/bin/callback", CALLBACK)):
             self.exec("install", "/dev/stdin", path, stdin=text, user="root")
@@ -169,10 +179,11 @@ class Consumer:
         wait_for("the consumer has every acknowledged change", has_all, 60, 0.2)
 
 
-def under_patroni(context):
+def under_patroni(context, folder=None):
     """A loaded Patroni cluster whose standby was restored by pgBackRest, and the slot's consumer."""
     cluster = context.cluster = ClusterOnEtcd(context.name, context.lane, ttl=20)
     n1, n2 = cluster.nodes = [Host(cluster, f"n{number}", number, False) for number in (1, 2)]
+    n1.patroni_folder = n2.patroni_folder = folder
     cluster.voters = []
     cluster.etcd = lambda *argv, **_: theirs_etcd(cluster, *argv)
     cluster.make()
@@ -195,9 +206,7 @@ def under_patroni(context):
     return cluster, writer, consumer
 
 
-def wait_ready(cluster, primary, standby):
-    """As the manual asks: the standby streams and is synchronous, and its slot follows the primary's."""
-    wait_for(f"{primary} is primary", lambda: cluster.leader() is primary, 60, 0.2)
+def wait_slot_follows(primary, standby):
     wait_for(f"the slot on {primary}", primary.slot_position, 10)
     (position,), = wait_for("the end of the promotion", lambda: primary.sql("select pg_current_wal_lsn() - '0/0'"), 30)
 
@@ -205,6 +214,13 @@ def wait_ready(cluster, primary, standby):
         primary.sql("select pg_log_standby_snapshot()")
         return standby.slot_position() > position
     wait_for(f"the slot on {standby} has passed {position}", has_passed, 60, 0.5)
+
+
+def wait_ready(cluster, primary, standby, declared=True):
+    """As the manual asks: the standby streams and is synchronous, and its copy of a declared slot advances."""
+    wait_for(f"{primary} is primary", lambda: cluster.leader() is primary, 60, 0.2)
+    if declared:
+        wait_slot_follows(primary, standby)
 
     def is_listed_as_streaming():  # Patroni restarts its standby to copy the slot, and reports it a cycle later
         member = json.loads(cluster.key(f"members/{standby}") or "{}")
@@ -214,7 +230,7 @@ def wait_ready(cluster, primary, standby):
     primary.sql("select pg_switch_wal()")
 
 
-def switch_over(writer, consumer, program, primary, standby):
+def switch_over(writer, consumer, program, primary, standby, declared=True):
     """With changes in the slot that the consumer has not read yet. Returns the write gap."""
     consumer.stop()
     began = now()
@@ -223,7 +239,7 @@ def switch_over(writer, consumer, program, primary, standby):
     writer.wait_writes()
     gap = writer.gap(began)
     consumer.start()
-    wait_ready(primary.cluster, standby, primary)
+    wait_ready(primary.cluster, standby, primary, declared)
     consumer.wait_for_all(writer)
     return gap
 
@@ -290,6 +306,74 @@ def migrate_from_patroni(context):
         node.exec("test", "-e", f"{PGDATA}/original-{node.name}")
     assert called[n1] == ["on_start replica demo"], called
     assert called[n2] == ["on_start replica demo", "on_role_change primary demo"], called
+    return f"write gap {there:.1f} s to pgvigil, {back:.1f} s back; {len(consumer.seen)} changes consumed"
+
+
+def patch(node, settings):
+    status, said = node.rest("/config", "PATCH", settings, timeout=10)
+    assert status == 200, said
+
+
+def check_refused_key(primary, standby):
+    """Patroni accepts it. The check finds it on a member that still runs Patroni, and pgvigil raises the alarm."""
+    def refusal():
+        try:
+            primary.exec("pgvigil-sidecar", "--check-config", CONFIG)
+        except CommandFailed as error:
+            return "would not be enforced" in error.said
+        return False
+    patch(primary, {"postgresql": {"pg_ident_primary": ["admins root postgres"]}})
+    wait_for("the check to fail", refusal, 20, 0.5)
+    wait_for("the alarm", lambda: "use postgresql.pg_ident," in standby.alarms()["config-invalid"], 20, 0.3)
+    patch(standby, {"postgresql": {"pg_ident_primary": None}})
+    wait_for("the check to pass", lambda: not refusal(), 20, 0.5)
+
+
+@case("migrate-from-patroni-5")
+def migrate_from_patroni_5(context):
+    """A strict cluster in two sites moves from PyPI's Patroni 5.0 and back, with its logical slot, by the manual."""
+    cache = pathlib.Path(os.environ.get("PGVIGIL_CACHE") or pathlib.Path.home() / ".cache/pgvigil")
+    folder = cache / f"patroni-{NEXT}/patroni"
+    assert folder.is_dir(), 'run "make patroni-next" on the host'
+    cluster, writer, consumer = under_patroni(context, folder)
+    n1, n2 = cluster.nodes
+    assert n1.rest("/patroni")[1]["patroni"]["version"] == NEXT
+    patch(n1, {"synchronous_mode_strict": True, "synchronous_cross_site": "remote_only"})
+    for node in cluster.nodes:
+        node.exec("pgvigil-sidecar", "--check-config", CONFIG)
+        node.exec("touch", f"{PGDATA}/original-{node.name}")
+
+    n2.manage("pgvigil")
+    wait_ready(cluster, n1, n2)
+    writer.wait_writes()
+    report = n2.exec("pgvigilctl", "-c", CONFIG, "doctor", check=False)
+    assert "runs Patroni" in report and "leader lease" not in report, report
+    check_refused_key(n1, n2)
+    there = switch_over(writer, consumer, "patronictl", n1, n2)
+    n1.manage("pgvigil")
+    wait_ready(cluster, n2, n1)
+    wait_no_alarms(cluster)
+
+    patch(n2, {"slots": {SLOT: None}, "ignore_slots": [{"name": SLOT}]})
+    n1.manage("patroni")
+    wait_ready(cluster, n2, n1, declared=False)
+    back = switch_over(writer, consumer, "pgvigilctl", n2, n1, declared=False)
+    n2.manage("patroni")
+    wait_ready(cluster, n1, n2, declared=False)
+    consumer.stop()
+    wait_for("an idle slot", lambda: n1.sql("select from pg_replication_slots where slot_name = %s and not active", SLOT), 20)
+    script = (REPOSITORY / "docs/replication/slots.md").read_text().split("## Going back to Patroni")[1].split("```")[1]
+    n1.exec("env", "database=postgres", f"slot={SLOT}", "sh", "-ec", script.removeprefix("sh"))
+    patch(n1, {"slots": DECLARED, "ignore_slots": None})
+    consumer.start()
+    wait_ready(cluster, n1, n2)
+    assert n1.rest("/patroni")[1]["timeline"] == 3, "the primary changed more than once"
+    check_archive(n1)
+
+    context.settle()
+    consumer.wait_for_all(writer)
+    for node in cluster.nodes:
+        node.exec("test", "-e", f"{PGDATA}/original-{node.name}")
     return f"write gap {there:.1f} s to pgvigil, {back:.1f} s back; {len(consumer.seen)} changes consumed"
 
 
