@@ -29,10 +29,10 @@
 /* A cluster that has written less WAL than this is small: its checkpoint need not be spread. */
 static const lsn_t small_cluster = (lsn_t)1 << 30;
 
-static const char *const refused[] = { "pgdata", "format",   "wal-method", "xlog-method",
-                                       "gzip",   "version",  "dbname",     "host",
-                                       "port",   "username", "password",   "help",
-                                       NULL };
+static const char *const refused[] = { "pgdata",      "format",   "wal-method", "xlog-method",
+                                       "gzip",        "version",  "dbname",     "host",
+                                       "port",        "username", "password",   "help",
+                                       "create-slot", NULL };
 
 struct clone {
     size_t method;         /* index of the method that is being tried */
