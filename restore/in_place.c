@@ -10,12 +10,15 @@
 #include "base/file.h"
 #include "cluster/restored.h"
 #include "postgres/carry.h"
+#include "postgres/files.h"
 #include "postgres/warnings.h"
 #include "program/progress.h"
 #include "restore/in_place_check.h"
 #include "restore/options.h"
 #include "restore/restore.h"
 #include "restore/wal_search.h"
+#include "settings/source.h"
+#include "json/json.h"
 
 static const char list_leftovers[] =
     "SELECT 'the restore has brought back ' || count(*) || ' prepared transactions with their locks;"
@@ -73,6 +76,22 @@ enum err_code in_place_set_passwords(const struct server *server, struct err *er
     return code;
 }
 
+/* An undo has no backup, and so no settings. */
+static bool restores_predecessor(const struct recovery *recovery)
+{
+    return recovery->settings != NULL &&
+           recovery->catalog.system_id != options_number(recovery->options->system_id);
+}
+
+static void warn_of_lost_settings(const struct recovery *recovery, struct text *warnings)
+{
+    const char *data = recovery->options->old_data;
+    if (!restores_predecessor(recovery) || recovery->options->compare_settings == NULL)
+        return;
+    auto_json json_t *present = source_settings_read(data, DATADIR_DYNAMIC);
+    source_settings_warn(recovery->settings, present, data, warnings);
+}
+
 enum err_code in_place_adapt_catalogs(const struct server *server, struct err *err)
 {
     /* A publisher's slot is past the restored position. */
@@ -93,6 +112,7 @@ enum err_code in_place_adapt_catalogs(const struct server *server, struct err *e
         return code;
     if (restore_run_sql(server, list_leftovers, &warnings, err) != ERR_OK)
         return err_wrap(err, "could not query the restored data");
+    warn_of_lost_settings(server->arg, &warnings);
     warnings_add_sql(&sql, text_str(&warnings));
     return warnings.len > 0 ? restore_run_sql(server, text_str(&sql), NULL, err) : ERR_OK;
 }
@@ -128,6 +148,8 @@ enum err_code in_place_complete(const struct recovery *recovery, struct err *err
         progress_print("this member's present configuration files replace the recovered ones");
         code = carry_configuration(options->old_data, data, err);
     }
+    if (code == ERR_OK && restores_predecessor(recovery))
+        code = source_settings_keep(data, recovery->settings, err);
     if (code == ERR_OK)
         code = dir_sync_filesystem(data, err);
     if (code == ERR_OK)

@@ -11,12 +11,14 @@
 #include "base/mem.h"
 #include "cluster/failover.h"
 #include "pgbackrest/window.h"
+#include "postgres/files.h"
 #include "program/progress.h"
 #include "restore/inherited.h"
 #include "restore/lineage.h"
 #include "restore/options.h"
 #include "restore/prepared.h"
 #include "restore/repository.h"
+#include "settings/source.h"
 #include "json/json.h"
 
 /* ---- the timelines in the archive ---- */
@@ -408,6 +410,8 @@ static enum err_code restore_and_recover(struct recovery *recovery, struct err *
     enum err_code code =
         repository_restore(&options->source, backup->label, &recovery->destination, err);
     recovery->destination.is_retry = true;
+    json_decref(recovery->settings);
+    recovery->settings = source_settings_read(recovery->destination.data, DATADIR_DYNAMIC);
     if (code == ERR_OK)
         code = remove_inherited_config(recovery->destination.data, &recovery->auto_conf, err);
     if (code == ERR_OK)
@@ -436,4 +440,5 @@ void recovery_done(struct recovery *recovery)
     free(recovery->lineage.branches);
     catalog_done(&recovery->catalog);
     text_done(&recovery->auto_conf);
+    json_decref(recovery->settings);
 }

@@ -1,5 +1,7 @@
 #pragma once
 /* The steps shared by restore and verify, from reading the repository to running a server. */
+#include <jansson.h>
+
 #include "restore/lineage.h"
 #include "restore/server.h"
 
@@ -16,6 +18,7 @@ struct recovery {
     struct destination destination;
     struct server server;
     struct text auto_conf; /* the source's postgresql.auto.conf */
+    json_t *settings;      /* its dynamic settings at the time of the backup, or NULL */
 };
 
 /* Reads the repository, chooses a backup and finds PostgreSQL. Nothing is downloaded yet. Returns

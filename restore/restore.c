@@ -16,6 +16,7 @@
 #include "restore/inherited.h"
 #include "restore/options.h"
 #include "restore/recovery.h"
+#include "settings/source.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */
 
@@ -323,6 +324,8 @@ enum err_code command_restore(const struct options *options, struct err *err)
         code = restore_to_target(&recovery, finish_after_promotion, err);
     if (code == ERR_OK)
         code = record_source(&recovery, err);
+    if (code == ERR_OK)
+        code = source_settings_keep(options->datadir, recovery.settings, err);
     recovery_done(&recovery);
     return code;
 }

@@ -85,6 +85,10 @@ struct settings *settings_free(struct settings *settings);
  * defaults, which include ttl 10, synchronous_mode, use_pg_rewind and use_slots. */
 json_t *settings_default_config(const struct config *config);
 
+/* Adds require_https to the initial /config, if the cluster can have it. It is not among the defaults
+ * above, which also apply to an older cluster until its /config is read. */
+void settings_add_https_default(json_t *first, const struct config *config);
+
 /* Applies a PATCH /config: null deletes a key, objects are merged, and other values replace. Values
  * are compared as text, so "5" does not replace 5. Returns a new reference; `base` and `patch` are
  * not changed. */

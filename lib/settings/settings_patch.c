@@ -77,3 +77,9 @@ json_t *settings_default_config(const struct config *config)
         json_object_set_new(first, "postgresql", json_object());
     return first;
 }
+
+void settings_add_https_default(json_t *first, const struct config *config)
+{
+    if (config->tls.restapi && json_object_get(first, "require_https") == NULL)
+        json_object_set_new(first, "require_https", json_true());
+}

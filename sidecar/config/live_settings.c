@@ -339,10 +339,8 @@ void live_settings_format_config_key(const struct live_settings *live, const str
         if (created && json_object_get(config, CLIENT_TLS_SETTING) == NULL &&
             client_tls_suits_new_cluster(local, live->settings))
             json_object_set_new(config, CLIENT_TLS_SETTING, json_true());
-        /* Defaults would also apply to an older cluster, until its /config is read. */
-        if ((new_cluster || created) && local->tls.restapi &&
-            json_object_get(config, "require_https") == NULL)
-            json_object_set_new(config, "require_https", json_true());
+        if (new_cluster || created)
+            settings_add_https_default(config, local);
     }
     json_write(to, config);
 }

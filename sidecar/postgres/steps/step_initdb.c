@@ -11,10 +11,12 @@
 #include "settings/initdb.h"
 #include "settings/methods.h"
 #include "settings/password.h"
+#include "settings/settings.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/held_subscriptions.h"
 #include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/datadir/restored_settings.h"
 #include "sidecar/postgres/steps/step_import.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
@@ -32,9 +34,10 @@ static const char *pwfile_path(char *buffer, const struct pg_paths *paths)
 
 /* The input of complete_data_dir. Each string may be NULL. */
 struct complete_job {
-    char *hba;      /* lines for pg_hba.conf */
-    char *recovery; /* recovery settings */
-    char *trust;    /* see bootstrap_trust_line */
+    char *hba;        /* lines for pg_hba.conf */
+    char *recovery;   /* recovery settings */
+    char *trust;      /* see bootstrap_trust_line */
+    json_t *settings; /* the new cluster's /config */
     bool keep_recovery_conf, restored, by_command;
 };
 
@@ -44,6 +47,7 @@ static void drop_complete_job(void *arg)
     free(job->hba);
     free(job->recovery);
     free(job->trust);
+    json_decref(job->settings);
     free(job);
 }
 
@@ -108,8 +112,8 @@ static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, 
         code = write_recovery_settings(job->recovery, data, err);
     if (code == ERR_OK && job->keep_recovery_conf)
         code = convert_standby_signal(data, err);
-    if (code == ERR_OK) /* a restored backup has its source cluster's dynamic configuration */
-        code = file_remove(path_join(path, data, DATADIR_DYNAMIC), err);
+    if (code == ERR_OK)
+        code = restored_settings_keep(data, job->restored, job->settings, paths->data, err);
     if (code == ERR_OK) /* a restored database does not need post_bootstrap */
         code = job->restored ? file_remove(paths->post_bootstrap, err)
                              : file_replace(paths->post_bootstrap, "", 0, 0600, err);
@@ -176,6 +180,8 @@ static void finish_bootstrap(struct pg_op *op)
     if (job->by_command)
         job->trust = bootstrap_trust_line(&op->server->paths, &config->postgresql.superuser);
     job->restored = restore_is_bootstrap_method(&op->server->config->bootstrap);
+    job->settings = settings_default_config(config);
+    settings_add_https_default(job->settings, config);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->server->settings->pg_hba.n == 0)
         job->hba = initial_hba_lines(&op->server->config->bootstrap.pg_hba);

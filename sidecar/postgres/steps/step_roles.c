@@ -10,6 +10,7 @@
 #include "sidecar/postgres/conf/pgpass.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/held_subscriptions.h"
+#include "sidecar/postgres/datadir/restored_settings.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/steps/options.h"
@@ -17,8 +18,9 @@
 #include "sidecar/postgres/steps/step_list.h"
 
 struct role_creation {
-    bool trusted;             /* pg_hba.conf has the temporary line of bootstrap_trust.h */
-    bool holds_subscriptions; /* see held_subscriptions.h */
+    bool trusted;                 /* pg_hba.conf has the temporary line of bootstrap_trust.h */
+    bool holds_subscriptions;     /* see held_subscriptions.h */
+    char warning[3 * LIMIT_PATH]; /* see restored_settings.h; "": none */
 };
 
 /* Appends the SQL that creates a role. It has only the SCRAM verifier, never the password. */
@@ -41,6 +43,8 @@ static void reload_hba(struct pg_op *op, enum err_code code, const struct err *e
 static enum err_code end_bootstrap_markers(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = bootstrap_trust_end(paths, err);
+    if (code == ERR_OK)
+        code = restored_settings_forget_warning(paths->data, err);
     return code == ERR_OK ? held_subscriptions_release(paths, err) : code;
 }
 
@@ -57,7 +61,8 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
         return;
     const struct config_postgresql *pg = &op->server->config->postgresql;
     const struct role_creation *due = op_state(op, struct role_creation);
-    auto_text struct text sql = text_new(1 << 14);
+    auto_text struct text sql = text_new(LIMIT_FILE);
+    bool warns = due->warning[0] != '\0';
     passwords_forget(op->passwords);
     add_role(op, &sql, &pg->replication);
     if (!text_equal(pg->rewind.username, pg->replication.username))
@@ -67,18 +72,23 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
                                     NULL);
     if (due->holds_subscriptions)
         warnings_disable_subscriptions_sql(&sql, WARNINGS_COPIED_SUBSCRIPTION);
+    if (warns)
+        warnings_add_sql(&sql, due->warning);
     text_add(&sql, "RESET track_activities");
     op_query(op, text_str(&sql), SESSION_ANY,
-             due->trusted || due->holds_subscriptions ? after_password_set : op_finish_query);
+             due->trusted || due->holds_subscriptions || warns ? after_password_set
+                                                               : op_finish_query);
 }
 
 static enum err_code read_markers(const struct pg_paths *paths, void *arg, struct err *err)
 {
     struct role_creation *due = arg;
-    (void)err;
+    auto_text struct text warning = text_new(LIMIT_FILE);
+    enum err_code code = restored_settings_read_warning(paths->data, &warning, err);
+    (void)text_copy(due->warning, sizeof(due->warning), text_str(&warning));
     due->trusted = bootstrap_trust_is_on(paths);
     due->holds_subscriptions = held_subscriptions_exist(paths);
-    return ERR_OK;
+    return code;
 }
 
 static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/platform.h"
 #include "settings/backup.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/upgrade/obstacles.h"
@@ -67,6 +68,8 @@ void restore_in_place_build(const struct restore_in_place *command, const struct
     arguments_add(arguments, "--own-timeline=%u", command->timeline);
     arguments_add(arguments, "--used-timeline=%u", command->used_timeline);
     arguments_add(arguments, "--first-timeline=%u", command->first_timeline);
+    if (!platform_is_kubernetes()) /* where the settings come from the Helm values */
+        arguments_add(arguments, "--compare-settings=true");
     if (command->original == 0)
         return;
     arguments_add(arguments, "--original-timeline=%u", command->original);

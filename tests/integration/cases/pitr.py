@@ -8,6 +8,7 @@ from unittest import mock
 from lab import backup
 from lab.cluster import DATA, PASSWORDS, wait_for
 from lab.s3 import S3
+from scenarios.members import wait_alarm
 from scenarios.restore import SOURCE_CONFIG, Program, fail_over, lose_everything, now_on, rows_of
 
 from . import case
@@ -104,6 +105,10 @@ def backup_pitr(context):
         for name in ("max_connections", "work_mem", "archive_cleanup_command", "shared_buffers")
     ]
     assert shown == ["30", "7MB", "", "64MB"], shown
+    wait_alarm(primary, "left-behind")
+    report = " ".join(primary.exec("pgvigilctl", "doctor", check=False).split())
+    assert "these differ: postgresql.parameters.max_connections." in report, report
+    assert json.loads(primary.exec("cat", re.findall(r'--apply (\S+)"', report)[0]))["synchronous_mode"]
 
     backup.start(*cluster.data)
     context.load(table="load_after", pause=0.02)
