@@ -85,7 +85,7 @@ struct config_managed_etcd {
     struct config_member members[LIMIT_MEMBERS];
     char *data_dir;
     char *marker_dir;       /* directory of etcd's marker file; NULL until state_dir_claim runs */
-    char *bin;              /* default "etcd" */
+    char *bin;              /* NULL: sidecar/etcd_member/etcd_program.h chooses one */
     int64_t stop_timeout_s; /* longest shutdown delay while the quorum needs this member */
     char *cert, *key, *ca;
     json_t *tree; /* pgvigil.etcd.members as written */

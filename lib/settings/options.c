@@ -224,8 +224,11 @@ static const struct option rows[] = {
                     "first one bootstraps the cluster"),
     ENV_ROW("pgvigil.etcd.data_dir", OPTION_TEXT, managed.data_dir, "ETCD_DATA_DIR",
             .help = "managed etcd: data directory"),
-    ENV_ROW("pgvigil.etcd.bin", OPTION_TEXT, managed.bin, "ETCD_BIN", .fallback = "etcd",
-            .help = "managed etcd: name or path of the executable"),
+    ENV_ROW(
+        "pgvigil.etcd.bin", OPTION_TEXT, managed.bin, "ETCD_BIN",
+        .help =
+            "managed etcd: name or path of the executable; default: the newer of `etcd` in PATH and "
+            "[the package's](../install/hosts.md#the-packages-etcd)"),
     ENV_ROW("pgvigil.etcd.stop_patience", OPTION_DURATION, managed.stop_timeout_s,
             "ETCD_STOP_PATIENCE", .fallback = "0",
             .help = "managed etcd: how long to delay shutdown while the quorum depends on "

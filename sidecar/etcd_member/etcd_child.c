@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/etcd_member/etcd_program.h"
 #include "sidecar/guard_client/guard_client.h"
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/guard_client/guard_client_spawn.h"
@@ -30,7 +31,6 @@ enum {
     PAUSE_MS = 200,     /* restart delay after etcd exits; doubles up to the next value */
     PAUSE_MAX_MS = 10000,
     STEADY_MS = 10000, /* etcd must respond for this long before its failures are cleared */
-    PATHS_MAX = 16,
 };
 
 /* From 3.6 on etcd has an option for more than one learner at a time. */
@@ -57,13 +57,9 @@ struct etcd_child {
     bool was_connected;
     struct mono disconnected_since;
     struct source *work;
-    size_t n_paths;
-    char paths[PATHS_MAX][LIMIT_PATH]; /* candidate paths of the etcd program */
-    size_t path_index;
+    struct etcd_program program;
     bool probing;
-    char version[LIMIT_NAME]; /* "3.5.16" */
     struct text output;
-    bool known;
     struct source *probe_again;
 
     bool starting;
@@ -161,67 +157,6 @@ static void check_own_guard(void *arg)
 
 /* --- finding the etcd program and its version --- */
 
-static void add_program_path(struct etcd_child *child, const char *dir, size_t len,
-                             const char *name)
-{
-    if (child->n_paths == PATHS_MAX || len == 0 || dir[0] != '/')
-        return;
-    char *candidate = child->paths[child->n_paths];
-    int need = snprintf(candidate, LIMIT_PATH, "%.*s/%s", (int)len, dir, name);
-    for (size_t at = 0; at < child->n_paths; at++) {
-        if (strcmp(child->paths[at], candidate) == 0)
-            return;
-    }
-    /* Our own guard sees the same file system, so the path can be checked here. */
-    bool exists = !child->own || access(candidate, X_OK) == 0;
-    child->n_paths += need > 0 && need < LIMIT_PATH && exists ? 1 : 0;
-}
-
-/* Lists candidate paths of etcd: PATH, and the usual directories in case the guard's PATH
- * differs. */
-static void find_program_paths(struct etcd_child *child)
-{
-    const char *bin = child->spec.config->managed.bin;
-    if (strchr(bin, '/') != NULL) {
-        (void)text_copy(child->paths[0], LIMIT_PATH, bin);
-        child->n_paths = 1;
-        return;
-    }
-    const char *path = getenv("PATH");
-    while (path != NULL && *path != '\0') {
-        size_t len = strcspn(path, ":");
-        add_program_path(child, path, len, bin);
-        path += path[len] == ':' ? len + 1 : len;
-    }
-    static const char *const usual[] = { "/usr/local/bin", "/usr/bin", "/bin" };
-    for (size_t at = 0; at < sizeof(usual) / sizeof(usual[0]); at++)
-        add_program_path(child, usual[at], strlen(usual[at]), bin);
-}
-
-static void probe_next_path(struct etcd_child *child)
-{
-    if (child->n_paths > 0 && ++child->path_index < child->n_paths) {
-        probe_version(child);
-        return;
-    }
-    child->path_index = 0;
-    (void)snprintf(child->last_error, sizeof(child->last_error),
-                   "%s was not found by etcd's guard; install etcd or set pgvigil.etcd.bin",
-                   child->spec.config->managed.bin);
-    source_arm_in(child->probe_again, PROBE_AGAIN_MS);
-}
-
-static void read_version(struct etcd_child *child)
-{
-    static const char before[] = "etcd Version: ";
-    const char *at = strstr(text_str(&child->output), before);
-    size_t len = at == NULL ? 0 : strcspn(at + sizeof(before) - 1, " \r\n");
-    if (at != NULL && len < sizeof(child->version)) {
-        memcpy(child->version, at + sizeof(before) - 1, len);
-        child->version[len] = '\0';
-    }
-}
-
 static void on_version_output(void *arg, const char *bytes, size_t len)
 {
     struct etcd_child *child = arg;
@@ -232,18 +167,18 @@ static void on_version_probe_done(void *arg, enum err_code code, int wait_status
 {
     struct etcd_child *child = arg;
     child->probing = false;
-    if (code == ERR_SYSTEM || code == ERR_INVALID) {
-        probe_next_path(child);
-    } else if (code != ERR_OK || !WIFEXITED(wait_status) || WEXITSTATUS(wait_status) != 0) {
+    bool missing = code == ERR_SYSTEM || code == ERR_INVALID;
+    if (missing || (code == ERR_OK && WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 0)) {
+        etcd_program_note(&child->program, missing ? NULL : text_str(&child->output));
+        probe_version(child);
+    } else {
         log_debug("etcd-member: checking the etcd version: %s", err_code_name(code));
         source_arm_in(child->probe_again, code == ERR_REFUSED ? PROBE_SOON_MS : PROBE_AGAIN_MS);
-    } else {
-        read_version(child);
-        child->known = true;
+    }
+    if (child->program.chosen) {
         child->last_error[0] = '\0';
-        log_info("etcd-member: %s is version %s; learner limit is %d",
-                 child->paths[child->path_index], child->version,
-                 (int)etcd_child_max_learners(child));
+        log_info("etcd-member: %s is version %s; learner limit is %d", child->program.path,
+                 child->program.version, (int)etcd_child_max_learners(child));
     }
     notify_change(child);
 }
@@ -251,13 +186,17 @@ static void on_version_probe_done(void *arg, enum err_code code, int wait_status
 static void probe_version(void *arg)
 {
     struct etcd_child *child = arg;
-    if (child->known || child->probing || !guard_client_status(child->guard)->connected)
+    if (child->program.chosen || child->probing || !guard_client_status(child->guard)->connected)
         return;
-    if (child->n_paths == 0) {
-        probe_next_path(child);
+    const char *const argv[] = { etcd_program_candidate(&child->program), "--version", NULL };
+    if (argv[0] == NULL) {
+        const char *bin = child->spec.config->managed.bin;
+        (void)snprintf(child->last_error, sizeof(child->last_error),
+                       "%s was not found by etcd's guard; install etcd or set pgvigil.etcd.bin",
+                       bin != NULL ? bin : "etcd");
+        source_arm_in(child->probe_again, PROBE_AGAIN_MS);
         return;
     }
-    const char *const argv[] = { child->paths[child->path_index], "--version", NULL };
     const char *env[ETCD_ENV_MAX + 1];
     (void)etcd_env(environ, env);
     child->probing = true;
@@ -275,7 +214,7 @@ static void probe_version(void *arg)
 
 size_t etcd_child_max_learners(const struct etcd_child *child)
 {
-    return member_series_parse(child->version) >= member_series_parse("3.6") ? 2 : 1;
+    return member_series_parse(child->program.version) >= member_series_parse("3.6") ? 2 : 1;
 }
 
 /* --- the guard's status --- */
@@ -337,8 +276,8 @@ void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_gu
         .disconnected_ms = mono_diff(loop_now(child->spec.loop), child->disconnected_since),
         .alive = status->child != GUARD_CHILD_NONE || child->starting,
         .running = status->child == GUARD_CHILD_RUNNING || child->starting,
-        .program_known = child->known,
-        .series = member_series_parse(child->version),
+        .program_known = child->program.chosen,
+        .series = member_series_parse(child->program.version),
         .failures = child->failures,
         .data_failures = child->data_failures,
         .clean_exits = child->clean_exits,
@@ -398,7 +337,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
     char token[LIMIT_URL];
     make_cluster_token(child->spec.config->scope, token, sizeof(token));
     const struct etcd_argv_spec spec = {
-        .program = child->paths[child->path_index],
+        .program = child->program.path,
         .managed = &child->spec.config->managed,
         .begin = begin,
         .listens = listens,
@@ -461,7 +400,8 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
     child->guard_timer = loop_timer(spec->loop, check_own_guard, child);
     child->probe_again = loop_timer(spec->loop, probe_version, child);
     child->output = text_new(LIMIT_LOG_LINE);
-    find_program_paths(child);
+    etcd_program_find(&child->program, spec->config->managed.bin,
+                      child->own ? spec->guard_path : NULL);
     if (child->own) {
         (void)snprintf(own, sizeof(own), "%.900s/etcd-guard.sock", spec->config->state_dir);
         socket = own;

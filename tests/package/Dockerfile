@@ -5,8 +5,8 @@ ENV LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive container=docker
 RUN rm -f /etc/dpkg/dpkg.cfg.d/docker \
     && apt-get -o Acquire::Retries=3 update \
     && apt-get -o Acquire::Retries=3 install -y --no-install-recommends \
-        systemd dbus man-db bash-completion zsh postgresql-17 etcd-server etcd-client \
-    && systemctl disable postgresql etcd \
+        systemd dbus man-db bash-completion zsh postgresql-17 etcd-client \
+    && systemctl disable postgresql \
     && systemctl mask getty.target console-getty.service apt-daily.timer apt-daily-upgrade.timer man-db.timer \
         fstrim.timer e2scrub_all.timer e2scrub_reap.service systemd-binfmt.service systemd-sysctl.service \
         systemd-modules-load.service systemd-pstore.service systemd-random-seed.service systemd-remount-fs.service \

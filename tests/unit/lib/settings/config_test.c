@@ -209,7 +209,7 @@ START_TEST(managed_etcd)
     ck_assert_str_eq(config->etcd.endpoints.item[1], "http://2:2379");
     ck_assert_str_eq(config->etcd.cacert, "/tls/ca");
     ck_assert_str_eq(config->postgres_socket, "/run/pg.sock");
-    ck_assert_str_eq(config->managed.bin, "etcd");
+    ck_assert_ptr_null(config->managed.bin);
     config_free(config);
 }
 END_TEST
