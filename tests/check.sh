@@ -67,6 +67,7 @@ long=(
 # Never on a cluster that happens to be in KUBECONFIG.
 kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/run"
 package="package|engine|$deb && tests/integration/run --record debian-package machines-closed machines-add-and-renew"
+package_all="$package package-etcd machines-restore"
 soak="soak|engine|$nodes && tests/soak/run --short"
 features=(
 	"features|engine cases|$nodes && tests/integration/run --record --features"
@@ -87,7 +88,7 @@ rest=(
 	"simulation-long|one|make $jobs $BUILD/pgvigil-sim && $BUILD/pgvigil-sim --first 10001 --seeds 60000"
 	"mutations||make $jobs mutations QUICK=1"
 	"images|engine|tests/images/run"
-	"$package"
+	"$package_all"
 	"processes|cases|$build all pgbouncer && tests/integration/run --resume --processes"
 	"integration|engine cases|$nodes && tests/integration/run --resume --elastic"
 	"timed|engine cases|$nodes && tests/integration/run --resume --timed"

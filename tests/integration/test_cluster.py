@@ -54,7 +54,8 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
          *(name for name in CASES if name.startswith("partition-")))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
-OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew")
+OWN_STAGE = ("debian-package", "package-etcd", "machines-restore",
+             "machines-closed", "machines-add-and-renew")
 # These files use drivers that refuse fewer than 4096 iterations of SCRAM.
 STRICT_DRIVERS = {"commit_drivers", "pooler_advisories", "pooler_drivers", "pooler_logins", "pooler_parameters"}
 # The files about fencing and durability. Their cases write and poll at the full rate (lab/pace.py).

@@ -20,10 +20,10 @@ class Machine(Node):
     def unit(self) -> str:
         return "pgvigil-witness" if self.witness else "pgvigil"
 
-    def create(self) -> None:
+    def create(self, *options: str) -> None:
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m", *RIGHTS,
-               self.cluster.image)
+               *options, self.cluster.image)
 
     def wait_booted(self) -> None:
         wait_for(f"systemd on {self}", lambda: self.shell("systemctl is-active multi-user.target"), 60, 0.3)
