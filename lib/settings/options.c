@@ -28,6 +28,21 @@
 #define IGNORED_DCS(path_, help_)                                                                  \
     { .path = (path_), .where = OPTION_DCS, .unsupported = true, .help = (help_) }
 
+#define IGNORED_BOTH(path_, help_)                                                                 \
+    { .path = (path_), .where = OPTION_FILE | OPTION_DCS, .unsupported = true, .help = (help_) }
+
+#define REFUSED(path_, where_, help_)                                                              \
+    { .path = (path_),                                                                             \
+      .where = (where_),                                                                           \
+      .unsupported = true,                                                                         \
+      .refused = (where_),                                                                         \
+      .help = (help_) }
+#define REFUSED_BY_ROLE(key_, help_)                                                               \
+    REFUSED("postgresql." key_ "_primary", OPTION_FILE | OPTION_DCS, help_),                       \
+        REFUSED("postgresql." key_ "_replica", OPTION_FILE | OPTION_DCS, help_),                   \
+        REFUSED("postgresql." key_ "_standby_leader", OPTION_FILE | OPTION_DCS, help_)
+#define NO_PG_HOSTS "pg_hosts.conf is not managed; write that file yourself"
+
 #define BIN_NAME(name_, NAME_)                                                                     \
     ENV_ROW("postgresql.bin_name." #name_, OPTION_TEXT, postgresql.bin_name.name_,                 \
             "POSTGRESQL_BIN_" NAME_, .help = "another name for the executable " #name_)
@@ -61,6 +76,10 @@ static const struct option rows[] = {
     ENV_ROW("scope", OPTION_TEXT, scope, "SCOPE", .required = true, .help = "cluster name"),
     ENV_ROW("namespace", OPTION_TEXT, namespace_, "NAMESPACE", .fallback = "service",
             .help = "prefix of all etcd keys"),
+    ENV_ROW(
+        "site", OPTION_TEXT, site, "SITE",
+        .help =
+            "name of this member's [site](../replication/standbys.md#sites), such as a data center"),
     ENV_ROW("log.level", OPTION_TEXT, log_level, "LOG_LEVEL", .fallback = "info",
             .help = "debug, info, warn or error; Python's level names are also accepted"),
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
@@ -123,6 +142,9 @@ static const struct option rows[] = {
                     "in pending_restart_reason; if it is stated, the numbers too"),
     IGNORED("restapi.request_queue_size", "the kernel's limit is used"),
     IGNORED("restapi.thread_pool_size", "the REST API has no thread pool"),
+    IGNORED("restapi.handshake_timeout", "the REST API has fixed limits"),
+    IGNORED("restapi.request_timeout", "the REST API has fixed limits"),
+    IGNORED("restapi.max_request_body_size", "the REST API has fixed limits"),
 
     ENV_ROW("ctl.cacert", OPTION_TEXT, ctl.cacert, "CTL_CACERT",
             .help = "the only CA trusted for the members' REST API certificates; host names "
@@ -169,6 +191,10 @@ static const struct option rows[] = {
     ENV_ROW("etcd3.proxy", OPTION_TEXT, etcd.proxy, "ETCD3_PROXY",
             .help = "external etcd: URL of a proxy, used if no other endpoint is configured"),
     IGNORED("etcd3.use_proxies", "only the configured endpoints are used"),
+    IGNORED("etcd3.verify", "etcd's certificate is always verified"),
+    IGNORED("etcd3.verify_hostname", "etcd's certificate must always name its host"),
+    IGNORED("etcd3.hostname_checks_common_name",
+            "the common name counts only in a certificate without alternative names"),
 
     ENV_ROW("pgvigil.guard.postgres_socket", OPTION_TEXT, postgres_socket, "GUARD_POSTGRES_SOCKET",
             .help = "socket of the PostgreSQL guard; if not set, the sidecar starts a guard"),
@@ -198,8 +224,11 @@ static const struct option rows[] = {
                     "first one bootstraps the cluster"),
     ENV_ROW("pgvigil.etcd.data_dir", OPTION_TEXT, managed.data_dir, "ETCD_DATA_DIR",
             .help = "managed etcd: data directory"),
-    ENV_ROW("pgvigil.etcd.bin", OPTION_TEXT, managed.bin, "ETCD_BIN", .fallback = "etcd",
-            .help = "managed etcd: name or path of the executable"),
+    ENV_ROW(
+        "pgvigil.etcd.bin", OPTION_TEXT, managed.bin, "ETCD_BIN",
+        .help =
+            "managed etcd: name or path of the executable; default: the newer of `etcd` in PATH and "
+            "[the package's](../install/hosts.md#the-packages-etcd)"),
     ENV_ROW("pgvigil.etcd.stop_patience", OPTION_DURATION, managed.stop_timeout_s,
             "ETCD_STOP_PATIENCE", .fallback = "0",
             .help = "managed etcd: how long to delay shutdown while the quorum depends on "
@@ -280,7 +309,7 @@ static const struct option rows[] = {
         "postgresql.database", OPTION_TEXT, postgresql.database, .fallback = "postgres",
         .help =
             "database that pgvigil connects to; the chart's value of this name is the application's instead"),
-    FILE_ROW("postgresql.custom_conf", OPTION_TEXT, postgresql.custom_conf,
+    FILE_ROW("postgresql.custom_conf", OPTION_TEXT, postgresql.custom_conf, .refused = OPTION_DCS,
              .help = "file that postgresql.conf includes in place of postgresql.base.conf"),
     FILE_ROW("postgresql.use_unix_socket", OPTION_BOOL, postgresql.use_unix_socket,
              .fallback = "false",
@@ -313,7 +342,7 @@ static const struct option rows[] = {
              .help = "callback after a reload of the configuration"),
     FILE_ROW("postgresql.callbacks.on_role_change", OPTION_TEXT, scripts.on_role_change,
              .help = "callback after a promotion or demotion"),
-    FILE_ROW("postgresql.pre_promote", OPTION_TEXT, scripts.pre_promote,
+    FILE_ROW("postgresql.pre_promote", OPTION_TEXT, scripts.pre_promote, .refused = OPTION_DCS,
              .help = "command to run before a promotion; a failure cancels the promotion"),
     FILE_ROW("postgresql.before_stop", OPTION_TEXT, scripts.before_stop,
              .help = "command to run before a planned stop of PostgreSQL"),
@@ -367,7 +396,8 @@ static const struct option rows[] = {
     IGNORED("exhibitor", "only etcd is supported"),
     IGNORED("raft", "only etcd is supported"),
     IGNORED("kubernetes", "only etcd is supported; pgvigil-controller labels the pods"),
-    IGNORED("citus", "not implemented"),
+    REFUSED("citus", OPTION_FILE,
+            "a Citus group keeps its leader key under another prefix; stay with Patroni"),
     IGNORED("thread_pool_size", "threads are not configurable"),
     IGNORED("thread_stack_size", "threads are not configurable"),
 
@@ -424,6 +454,16 @@ static const struct option rows[] = {
             .help = "block commits while no synchronous standby is available"),
     DCS_ROW("synchronous_node_count", OPTION_INT, synchronous_node_count, .min = 1,
             .max = LIMIT_MEMBERS - 1, .fallback = "1", .help = "number of synchronous standbys"),
+    DCS_ROW(
+        "synchronous_cross_site", OPTION_CHOICE, synchronous_cross_site,
+        .choices = "any|local_only|remote_only|prefer_local|prefer_remote", .fallback = "any",
+        .help =
+            "which [sites](../replication/standbys.md#sites) have the synchronous standbys, seen from the primary's"),
+    DCS_ROW(
+        "manage_synchronized_standby_slots", OPTION_BOOL, manage_synchronized_slots,
+        .fallback = "false",
+        .help =
+            "accepted for compatibility with Patroni; synchronized_standby_slots is always managed, unless you set that parameter"),
     DCS_ROW("isolated", OPTION_BOOL, isolated, .fallback = "false",
             .help = "turn off WAL archiving, `restore_command`, backups, subscriptions and "
                     "`standby_cluster`. `pgvigilctl relocate copy` sets it"),
@@ -472,6 +512,10 @@ static const struct option rows[] = {
             .help = "port of the remote server; default: 5432"),
     DCS_ROW("standby_cluster.primary_slot_name", OPTION_TEXT, standby.primary_slot_name,
             .help = "existing physical slot on the remote server"),
+    DCS_ROW(
+        "standby_cluster.application_name", OPTION_TEXT, standby.application_name,
+        .help =
+            "the name that the remote server sees, which no member there may have; default: `standby:<member>`"),
     DCS_ROW("standby_cluster.restore_command", OPTION_TEXT, standby.restore_command,
             .help = "makes this a standby cluster that reads WAL from an archive"),
     DCS_ROW("standby_cluster.archive_cleanup_command", OPTION_TEXT, standby.archive_cleanup_command,
@@ -501,10 +545,9 @@ static const struct option rows[] = {
              clone_on_divergence, .fallback = "false", .apply = OPTION_LIVE,
              .help = "if timelines have diverged and pg_rewind is disabled, delete the data "
                      "directory and clone again"),
-    { .path = "postgresql.pg_ctl_timeout",
-      .where = OPTION_FILE | OPTION_DCS,
-      .unsupported = true,
-      .help = "recovery has no time limit; see primary_start_timeout" },
+    IGNORED_BOTH("postgresql.pg_ctl_timeout",
+                 "recovery has no time limit; see primary_start_timeout"),
+    IGNORED_BOTH("postgresql.rewind", "pgvigil chooses the options of pg_rewind"),
     BOTH_ROW("postgresql.parameters", OPTION_TREE, parameters, .shape = OPTION_OBJECT,
              .apply = OPTION_RELOAD, .help = "PostgreSQL parameters; null removes a parameter"),
     BOTH_ROW("postgresql.pg_hba", OPTION_LIST, pg_hba, .shape = OPTION_TEXTS,
@@ -514,6 +557,11 @@ static const struct option rows[] = {
              .max = LIMIT_HBA_LINES, .apply = OPTION_RELOAD, .help = "all lines of pg_ident.conf"),
     BOTH_ROW("postgresql.recovery_conf", OPTION_TREE, recovery_conf, .shape = OPTION_OBJECT,
              .apply = OPTION_RELOAD, .help = "recovery parameters such as restore_command"),
+    REFUSED_BY_ROLE("parameters", "use postgresql.parameters, which applies in every role"),
+    REFUSED_BY_ROLE("pg_hba", "use postgresql.pg_hba, which applies in every role"),
+    REFUSED_BY_ROLE("pg_ident", "use postgresql.pg_ident, which applies in every role"),
+    REFUSED("postgresql.pg_hosts", OPTION_FILE | OPTION_DCS, NO_PG_HOSTS),
+    REFUSED_BY_ROLE("pg_hosts", NO_PG_HOSTS),
 };
 
 /* clang-format on */

@@ -22,10 +22,10 @@ class Machine(Node):
     def unit(self) -> str:
         return "pgvigil-witness" if self.witness else "pgvigil"
 
-    def create(self) -> None:
+    def create(self, *options: str) -> None:
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.first_ip or self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m",
-               *RIGHTS, self.cluster.image)
+               *RIGHTS, *options, self.cluster.image)
 
     def start(self) -> None:
         super().start()
