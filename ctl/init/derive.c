@@ -132,6 +132,9 @@ json_t *derive_config(const json_t *model, const struct machine *machine, const 
     if (!text_equal(json_string_at(model, "name"), machine->name)) {
         json_object_del(config, "tags");
         json_object_del(config, "site");
+        /* It is safe only together with the tags. */
+        json_object_del(json_at_path(config, "postgresql.recovery_conf"),
+                        "recovery_min_apply_delay");
     }
     json_object_set_new(config, "name", json_string(machine->name));
     json_object_del(json_object_get(config, "postgresql"), "name");

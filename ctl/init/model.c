@@ -133,24 +133,29 @@ static bool copy_file(struct file_search *search, const char *key, const char *r
                                json_stringn_nocheck(text_str(&content), content.len)) == 0;
 }
 
-/* Of a command, only the program counts. Its arguments may be secret. */
-static void note_file(void *arg, const char *key, const char *value)
+/* Of a command, only the program and the files in INSTALL_DIR count. Other arguments may be secret. */
+static void note_files(void *arg, const char *key, const char *value)
 {
     static const char prefix[] = INSTALL_DIR "/";
     struct file_search *search = arg;
-    if (value[0] != '/' || needs_no_file(key) || text_starts_with(key, "bootstrap."))
+    if (needs_no_file(key) || text_starts_with(key, "bootstrap."))
         return;
-    auto_free char *path = mem_strndup(value, strcspn(value, " \t\n"));
-    const char *relative = text_starts_with(path, prefix) ? path + strlen(prefix) : "";
-    if (!is_plain_path(relative) || !copy_file(search, key, relative))
-        json_object_set_new(search->lacking, path, json_string(key));
+    auto_free char *words = mem_strdup(value);
+    for (char *rest = words, *path; (path = strsep(&rest, " \t\n\"';=")) != NULL;) {
+        bool is_ours = text_starts_with(path, prefix);
+        if (!is_ours && (path != words || path[0] != '/'))
+            continue;
+        const char *relative = is_ours ? path + strlen(prefix) : "";
+        if (!is_plain_path(relative) || !copy_file(search, key, relative))
+            json_object_set_new(search->lacking, path, json_string(key));
+    }
 }
 
 enum err_code model_copy_files(const struct model *model, json_t *config, json_t *folder,
                                json_t *lacking, struct err *err)
 {
     struct file_search search = { .model = model, .folder = folder, .lacking = lacking };
-    derive_visit_strings(config, note_file, &search);
+    derive_visit_strings(config, note_files, &search);
     return search.err.code == ERR_OK
                ? ERR_OK
                : err_set(err, ERR_INVALID,

@@ -126,10 +126,11 @@ static void add_preparations(struct text *to, const struct site *site,
     if (successor->predecessor.name[0] != '\0' && text_equal(successor->predecessor.name, name))
         text_addf(&items, "- Make sure that the former %s is off, and stays off.\n", name);
     if (successor->machine->kind == MACHINE_DATA && !text_equal(model, name))
-        text_addf(&items,
-                  "- If %s needs tags or a site, add them to %s/%s/" FILE_MEMBER_CONFIG
-                  ". It does not get those of %s.\n",
-                  name, site->directory, name, model);
+        text_addf(
+            &items,
+            "- If %s needs tags, a site or a replay delay, add them to %s/%s/" FILE_MEMBER_CONFIG
+            ". It does not get those of %s.\n",
+            name, site->directory, name, model);
     derive_list_models_addresses(successor->config, successor->model.config, &keys);
     if (keys.len > 0)
         text_addf(&items, "- Check these keys, which have the address of %s: %s.\n", model,
@@ -153,10 +154,11 @@ static void add_voter_steps(struct text *to, const struct successor *successor)
     if (voter != NULL && !json_equal(voter, derive_find_voter(successor->model.config, name)))
         text_addf(
             to,
-            "- On every other member and the witness, one at a time, put this entry in place "
-            "of %s in pgvigil.etcd.members, and run \"pkill -KILL -x pgvigil-sidecar\", which "
-            "keeps PostgreSQL and etcd running:\n"
-            "    {name: \"%s\", peer_url: \"%s\", client_url: \"%s\", api_url: \"%s\"}\n"
+            "- On the other members and the witness, but not on the machine that is replaced, put this entry in place "
+            "of %s in pgvigil.etcd.members:\n"
+            "    - {name: \"%s\", peer_url: \"%s\", client_url: \"%s\", api_url: \"%s\"}\n"
+            "  Then, on one at a time, run \"systemctl reload pgvigil && pkill -KILL -x pgvigil-sidecar\", with "
+            "pgvigil-witness as the witness's unit. That checks the file, and keeps PostgreSQL and etcd running.\n"
             "- Correct its address in " INVENTORY_ADMIN "/" FILE_ADMIN_CONFIG ".\n",
             former[0] != '\0' ? former : name, name, json_string_or_empty(voter, "peer_url"),
             json_string_or_empty(voter, "client_url"), json_string_or_empty(voter, "api_url"));

@@ -61,6 +61,27 @@ static enum err_code check_vote(const struct successor *successor, const char *n
     return ERR_OK;
 }
 
+/* A copy from before another voter's replacement would give the new member a wrong list. */
+static enum err_code check_other_voters(const struct successor *successor,
+                                        const struct inventory *inventory, const char *name,
+                                        struct err *err)
+{
+    const json_t *model = successor->model.config;
+    for (size_t i = 0; i < inventory->n && json_at_path(model, "pgvigil.etcd.members") != NULL;
+         i++) {
+        const struct machine *other = &inventory->machines[i];
+        if (other->votes && !text_equal(other->name, name) &&
+            !text_equal(other->name, successor->predecessor.name) &&
+            !derive_voter_is_at(derive_find_voter(model, other->name), other->host))
+            return err_set(
+                err, ERR_INVALID,
+                "init knows the voter %s at %s, but the copy's pgvigil.etcd.members does not. Give the members "
+                "that entry and fetch the copy again, or correct " INVENTORY_PRIVATE "/cluster.yml",
+                other->name, other->host);
+    }
+    return ERR_OK;
+}
+
 static enum err_code place_machine(struct successor *successor, struct inventory *inventory,
                                    const struct successor_request *request, struct err *err)
 {
@@ -74,7 +95,8 @@ static enum err_code place_machine(struct successor *successor, struct inventory
         return err_set(err, ERR_NOT_FOUND,
                        "cluster %s has no member \"%.80s\"; to add one, give NAME=ADDRESS",
                        inventory->scope, name);
-    if (check_vote(successor, name, equals != NULL, err) != ERR_OK)
+    if (check_vote(successor, name, equals != NULL, err) != ERR_OK ||
+        check_other_voters(successor, inventory, name, err) != ERR_OK)
         return ERR_INVALID;
     const struct machine kind = { .kind = former->kind,
                                   .votes = former->votes ||

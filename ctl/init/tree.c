@@ -10,10 +10,10 @@
 
 static enum err_code write_file(const char *path, const json_t *content, struct err *err)
 {
-    mode_t mode = text_equal(strrchr(path, '.'), ".crt")               ? 0644
-                  : text_starts_with(json_string_value(content), "#!") ? 0700
-                                                                       : 0600;
-    return file_replace(path, json_string_value(content), json_string_length(content), mode, err);
+    const char *bytes = json_string_value(content);
+    bool is_program = text_starts_with(bytes, "#!") || text_starts_with(bytes, "\177ELF");
+    mode_t mode = text_equal(strrchr(path, '.'), ".crt") ? 0644 : is_program ? 0700 : 0600;
+    return file_replace(path, bytes, json_string_length(content), mode, err);
 }
 
 static enum err_code write_entries(const char *directory, json_t *tree, struct err *err)

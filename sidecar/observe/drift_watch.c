@@ -47,13 +47,15 @@ static void end_round(struct drift_watch *watch)
     source_arm_with_slack(watch->timer, PERIOD_MS, SLACK_MS);
 }
 
-/* Any other response, or none, says nothing about the password. */
+/* Any other response, or none, says nothing about the password, so a refusal stands. */
 static void on_login(void *arg, const struct http_result *result)
 {
     struct login_test *test = arg;
     struct drift_watch *watch = test->watch;
     if (result->code == ERR_OK && (result->status == 200 || result->status == 401))
         drift_add(&watch->found[DRIFT_PASSWORD], test->member, result->status == 200);
+    else if (names_has(&watch->drift.sides[DRIFT_PASSWORD].without, test->member))
+        drift_add(&watch->found[DRIFT_PASSWORD], test->member, false);
     test->call = http_call_free(test->call);
     if (--watch->n_open == 0)
         end_round(watch);
@@ -101,6 +103,10 @@ static void read_keys(struct drift_watch *watch, const char *prefix)
 static void begin_round(void *arg)
 {
     struct drift_watch *watch = arg;
+    if (cluster_value(watch->spec.cluster, KEY_LEADER) == NULL) { /* no login would be tested */
+        source_arm_with_slack(watch->timer, FIRST_MS, SLACK_MS);
+        return;
+    }
     memset(watch->found, 0, sizeof(watch->found));
     watch->n_tests = 0;
     drift_add(&watch->found[DRIFT_PASSWORD], cluster_self(watch->spec.cluster), true);

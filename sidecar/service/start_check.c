@@ -31,10 +31,12 @@ static bool is_position(const char *part)
 
 /* An error is a chain of parts, such as "FILE: KEY: what is wrong". Only the first that is a position
  * or a known key is kept, and a reason of the system. */
-static void describe_without_values(const char *error, char ret_text[ERR_TEXT_MAX])
+static void describe_without_values(const char *what, const char *error,
+                                    char ret_text[ERR_TEXT_MAX])
 {
-    const char *const reasons[] = { strerror(EACCES), "does not exist", "no such file" };
-    auto_text struct text text = text_newf(ERR_TEXT_MAX - 1, "the configuration file");
+    const char *const reasons[] = { strerror(EACCES), strerror(ENOENT), "does not exist",
+                                    "no such file" };
+    auto_text struct text text = text_newf(ERR_TEXT_MAX - 1, "%s", what);
     auto_free char *parts = mem_strdup(error);
     for (char *part = parts, *end; (end = strstr(part, ": ")) != NULL; part = end + 2) {
         *end = '\0';
@@ -91,10 +93,10 @@ struct start_problem start_check_run(const struct start_check *check)
     struct err err = { .code = ERR_OK };
     if (config_load(path, check->witness, false, &config, &warnings, &err) != ERR_OK ||
         check_first_settings(config, &err) != ERR_OK)
-        describe_without_values(err.text, problem.public_cause);
+        describe_without_values("the configuration file", err.text, problem.public_cause);
     else if (check_sidecars_certificates(config, &err) != ERR_OK ||
              check_tls_section(check, config, &err) != ERR_OK)
-        (void)text_copy(problem.public_cause, sizeof(problem.public_cause), err.text);
+        describe_without_values("the files for TLS", err.text, problem.public_cause);
     if (problem.public_cause[0] != '\0')
         (void)text_copy(problem.cause, sizeof(problem.cause), err.text);
     config_free(config);

@@ -301,13 +301,13 @@ def replace_machine(site, new, name, number, arguments):
     said = site.write_member(f"{name}={new.ip} {arguments}")
     assert not site.secrets_in(said.encode())
     site.shell(printed_commands(said))
-    entry = yaml.safe_load(re.findall(r"^    ({name: .*)$", said, re.MULTILINE)[0])
-    restart, *others = re.findall(r'run "((?:pkill|pgvigilctl remove-member) .*?)"', said)
+    entry = yaml.safe_load(re.findall(r"^    - ({name: .*)$", said, re.MULTILINE)[0])
+    restart, *others = re.findall(r'run "((?:systemctl reload|pgvigilctl remove-member) .*?)"', said)
     for node in cluster.nodes:
         if node is not new:
             edit_file(node, node.config_path, lambda config: config["pgvigil"]["etcd"].update(members=[
                 entry if voter["name"] == former else voter for voter in config["pgvigil"]["etcd"]["members"]]))
-            node.shell(restart)
+            node.shell(restart.replace("pgvigil &&", "pgvigil-witness &&") if node.witness else restart)
             wait_for(f"a sidecar on {node} that knows {new}", lambda n=node: any(
                 new.ip in member.get("etcd_url", "")
                 for member in n.rest("/patroni?details=1")[1]["details"]["members"]), 30, 0.3)

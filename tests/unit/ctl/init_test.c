@@ -344,12 +344,14 @@ static void init_and_age(void)
     put("copy/member/restapi.password", "new-rest\n");
     put("copy/member/superuser.password", "new-superuser\n");
     put("copy/hook", "#!/bin/sh\n");
+    put("copy/fence", "#!/bin/sh\n");
     put("copy/own.key", "-----BEGIN PRIVATE KEY-----\nof-n1\n");
     edit_copy(
         "{tags: {nosync: true}, site: east, backup: {enabled: true}, ctl: {keyfile: /etc/pgvigil/own.key},"
         " postgresql: {listen: '10.0.0.11,127.0.0.1:5433', connect_address: '10.0.0.11:5433',"
         " proxy_address: '10.0.0.11:6432', callbacks: {on_start: /etc/pgvigil/hook a,"
-        " on_stop: /etc/pgvigil/../passwd}, authentication: {remote: {username: r, password: inline}}}}");
+        " on_stop: /etc/pgvigil/../passwd}, pre_promote: sudo /etc/pgvigil/fence,"
+        " recovery_conf: {recovery_min_apply_delay: 1h}, authentication: {remote: {username: r, password: inline}}}}");
 }
 
 /* Returns what a successful command prints. */
@@ -380,7 +382,8 @@ START_TEST(a_replacement_has_the_present_files)
               folder_has("demo/n2", "copy/member/pooler.password"));
     ck_assert(!folder_has("demo/n2", "copy/own.key") &&
               !folder_has("demo/n2", "copy/member/tls.key"));
-    ck_assert_int_eq(access("demo/n2/hook", X_OK), 0);
+    ck_assert(access("demo/n2/hook", X_OK) == 0 && access("demo/n2/fence", X_OK) == 0);
+    ck_assert_uint_eq(json_object_size(json_at_path(config, "postgresql.recovery_conf")), 0);
     ck_assert(is_valid("demo/n2/member", "fd00::12"));
     ck_assert(json_true_at_path(config, "backup.enabled"));
     ck_assert(json_object_get(config, "tags") == NULL && json_object_get(config, "site") == NULL);
@@ -392,7 +395,7 @@ START_TEST(a_replacement_has_the_present_files)
                                          "/etc/pgvigil/own.key",
                                          "/etc/pgvigil/../passwd",
                                          "postgresql.proxy_address",
-                                         "pgvigil.yml member hook |" };
+                                         "pgvigil.yml member hook fence |" };
     for (size_t i = 0; i < sizeof(named) / sizeof(named[0]); i++)
         ck_assert_msg(strstr(said, named[i]) != NULL, "%s", named[i]);
     ck_assert(strstr(said, "pgvigil.etcd.members") == NULL && strstr(said, "HAProxy") == NULL);
@@ -430,6 +433,9 @@ START_TEST(a_new_address_reaches_the_voters_and_the_poolers)
     assert_refused("demo --from copy n2"); /* the copy still has the former address */
     ck_assert_int_eq(init("demo --renew n2"), CTL_OK);
     ck_assert(is_valid("demo/n2/member", "10.0.0.22"));
+    assert_refused("demo --from copy n3=10.0.0.13"); /* it would get that address too */
+    ck_assert_int_eq(dir_remove("copy", NULL), ERR_OK);
+    ck_assert_int_eq(dir_rename("demo/n2", "copy", NULL), ERR_OK);
     ck_assert_int_eq(init("demo --from copy n3=10.0.0.13"), CTL_OK);
     ck_assert_str_eq(voters_in("demo/n3/pgvigil.yml"), "n1 n2 w ");
 }

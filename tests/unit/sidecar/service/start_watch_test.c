@@ -52,7 +52,7 @@ static const struct {
       "ctl.authentication.password_file (does not exist)" },
     { "log: {level: " SECRET "}\n", "at log.level" },
     { "bootstrap: {dcs: [" SECRET "]}\n", "at bootstrap.dcs" },
-    { "ctl: {cacert: /nonexistent.pem}\n", "/nonexistent.pem" },
+    { "ctl: {cacert: " SECRET "}\n", "the files for TLS" },
 };
 
 START_TEST(the_public_cause_names_the_place_but_no_value)
@@ -75,7 +75,7 @@ START_TEST(the_tls_section_counts_once_the_cluster_uses_tls)
     ck_assert_int_eq(start_check_run(&check).cause[0], '\0');
     check.uses_tls = true;
     struct start_problem problem = start_check_run(&check);
-    ck_assert_ptr_nonnull(strstr(problem.public_cause, "/no/a"));
+    ck_assert_ptr_nonnull(strstr(problem.cause, "/no/a"));
 
     write_config("", "");
     ck_assert_int_eq(
