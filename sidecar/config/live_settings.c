@@ -53,7 +53,7 @@ static void set_local_alarm(struct live_settings *live, const struct config *loc
                  "site: not set in the local file, but synchronous_cross_site needs it\n");
     alarm_summarize(
         &text, text_str(&problems),
-        "That is not enforced. Correct this member's file, and run \"pgvigilctl reload\"");
+        "That is not enforced. Correct this member's file, and run \"pgvigilctl reload\"; a setting of bootstrap.dcs also needs \"pgvigilctl edit-config\"");
     if (!text_equal(live->local_alarm, text_str(&text)))
         log_warn_lines("settings", text_str(&problems));
     text_copy(live->local_alarm, sizeof(live->local_alarm), text_str(&text));

@@ -20,7 +20,7 @@ static void add_path(struct etcd_program *program, const char *dir, size_t len, 
         if (strcmp(program->paths[at], candidate) == 0)
             return;
     }
-    bool exists = !visible || access(candidate, X_OK) == 0;
+    bool exists = !visible || access(candidate, F_OK) == 0;
     program->n_paths += need > 0 && need < LIMIT_PATH && exists ? 1 : 0;
 }
 

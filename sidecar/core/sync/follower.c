@@ -103,6 +103,10 @@ void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct 
             follower_init(follower, peer->member.name, view->now);
             follower_update(follower, primary, at);
         }
+        if (peer->has_key)
+            text_copy(follower->site, sizeof(follower->site), peer->member.site);
+        else
+            text_copy(peer->member.site, sizeof(peer->member.site), follower->site);
         peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
         peer->progress_at = mono_add(follower->progress_at, unseen_ms);
         peer->replays_stream = follower->replays_stream;

@@ -8,6 +8,7 @@
 
 struct follower {
     char name[LIMIT_NAME];
+    char site[LIMIT_NAME]; /* from its last member key (S14) */
     struct mono walsender_gone;
     struct mono progress_at;
     /* The highest flush LSN seen; LSN_NONE: none yet. A standby that reconnects can report a lower

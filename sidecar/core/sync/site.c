@@ -18,8 +18,7 @@ bool site_is_preferred(const struct view *view, const struct peer *peer)
     if (rule == CROSS_SITE_ANY)
         return true;
     bool wants_local = rule == CROSS_SITE_LOCAL_ONLY || rule == CROSS_SITE_PREFER_LOCAL;
-    return peer->has_key && peer->member.site[0] != '\0' &&
-           text_equal(peer->member.site, view->site) == wants_local;
+    return peer->member.site[0] != '\0' && text_equal(peer->member.site, view->site) == wants_local;
 }
 
 /* The WAL sender of a standby that is cut off can outlast its key. */
@@ -31,15 +30,15 @@ static bool may_confirm_commits(const struct view *view, const char *name)
     return view_walsender(view, name) != NULL && !silent;
 }
 
-/* Without its key, a standby's site is unknown. One that confirms nothing does no harm in /sync,
+/* A standby whose key this primary has never seen has no known site. One that confirms nothing does no harm in /sync,
  * where strict mode keeps it as a successor (S5). */
 bool site_excludes(const struct view *view, const char *name)
 {
     if (!restricts(rule_in_force(view)))
         return false;
     const struct peer *peer = view_peer(view, name);
-    return peer != NULL && peer->has_key ? !site_is_preferred(view, peer)
-                                         : may_confirm_commits(view, name);
+    bool is_known = peer != NULL && (peer->has_key || peer->member.site[0] != '\0');
+    return is_known ? !site_is_preferred(view, peer) : may_confirm_commits(view, name);
 }
 
 bool site_excludes_synchronous(const struct view *view)

@@ -3,7 +3,7 @@
 
 #include "sidecar/core/view/view.h"
 
-/* Does the peer's key state a site that the rule asks for? True for every peer if there is no rule. */
+/* Does the peer's key, or its last one, state a site that the rule asks for? True for every peer if there is no rule. */
 bool site_is_preferred(const struct view *view, const struct peer *peer);
 
 /* Does local_only or remote_only forbid this standby to confirm commits? */

@@ -27,7 +27,7 @@ enum { VOTE_OF_PATRONI = -1 };
 
 /* Another member of the cluster. */
 #define PEER_FIELDS(FIELD, TEXT, LIST)                                                             \
-    FIELD(struct member, member)     /* from its member key */                                     \
+    FIELD(struct member, member)     /* from its key, or only its last site */                     \
     FIELD(bool, has_key)             /* its member key exists, so its lease is alive */            \
     FIELD(int64_t, data_id_revision) /* mod_revision of pgvigil/data/<name> (S2); 0: none */       \
     /* On the primary: when its WAL sender disappeared; MONO_NEVER while there is one. */          \

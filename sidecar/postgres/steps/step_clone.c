@@ -29,10 +29,21 @@
 /* A cluster that has written less WAL than this is small: its checkpoint need not be spread. */
 static const lsn_t small_cluster = (lsn_t)1 << 30;
 
-static const char *const refused[] = { "pgdata",      "format",   "wal-method", "xlog-method",
-                                       "gzip",        "version",  "dbname",     "host",
-                                       "port",        "username", "password",   "help",
-                                       "create-slot", NULL };
+/* The first is refused only together with create-slot, because that slot then does not exist. */
+static const char *const refused[] = { "slot",     "create-slot", "no-slot",     "pgdata",
+                                       "format",   "wal-method",  "xlog-method", "gzip",
+                                       "version",  "dbname",      "host",        "port",
+                                       "username", "password",    "help",        NULL };
+
+static const char *const *refused_options(const json_t *options)
+{
+    auto_arguments struct arguments all = { .n = 0 };
+    arguments_add_options(&all, options, (const char *const[]){ NULL });
+    for (size_t i = 0; i < all.n; i++)
+        if (text_equal(all.item[i], "--create-slot"))
+            return refused;
+    return refused + 1;
+}
 
 struct clone {
     size_t method;         /* index of the method that is being tried */
@@ -281,7 +292,7 @@ static void run_base_backup(struct pg_op *op)
     arguments_add(&arguments, "--progress");
     if (op->server->settings->use_slots && clone_state(op)->slot_available)
         arguments_add(&arguments, "--slot=%s", slot);
-    arguments_add_options(&arguments, pg->basebackup, refused);
+    arguments_add_options(&arguments, pg->basebackup, refused_options(pg->basebackup));
     clone_state(op)->checkpoint_ms = checkpoint_wait_ms(op, &arguments);
     op_run_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_base_backup_line,
                 after_method);
@@ -583,7 +594,7 @@ char *pg_configured_waldir(const struct pg_op *op)
     static const char option[] = "--waldir=";
     auto_arguments struct arguments options = { .n = 0 };
     const char *waldir = NULL;
-    arguments_add_options(&options, op->server->config->postgresql.basebackup, refused);
+    arguments_add_options(&options, op->server->config->postgresql.basebackup, refused + 1);
     for (size_t i = 0; i < options.n; i++)
         if (text_starts_with(options.item[i], option))
             waldir = options.item[i] + strlen(option);

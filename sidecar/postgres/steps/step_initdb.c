@@ -346,6 +346,13 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 static void begin_bootstrap(struct pg_op *op)
 {
     const char *password = op->server->config->postgresql.superuser.password;
+    const char *unenforced = op->server->config->refused;
+    /* A later correction of bootstrap.dcs would not reach the cluster. */
+    if (unenforced != NULL && unenforced[0] != '\0') {
+        op_fail(op, ERR_INVALID, "%.*s. Correct that, and reload; no cluster is created with it",
+                (int)strcspn(unenforced, "\n"), unenforced);
+        return;
+    }
     struct prepare_job *job = mem_struct(struct prepare_job);
     op_set_activity(op, MEMBER_INITDB);
     conf_generate(op->conf, &job->files);

@@ -148,3 +148,23 @@ def doctor_trust(context):
         found, = wait_for("a report", lambda: [trusted(primary)], 30)
         assert [message.split()[-1] for message in found] == [role] * bool(role), (lines, found)
     context.settle()
+
+
+@case("bootstrap-with-refused-key")
+def refused_key(context):
+    """No cluster is created while a mistyped rule would be left out. After the correction, it has the rule."""
+    def rule(value):
+        def edit(node, config):
+            if not node.witness:
+                config["bootstrap"]["dcs"]["synchronous_cross_site"] = value
+                config["site"] = node.name
+        return edit
+
+    cluster = context.make(ttl=5, edit=rule("prefer-remote"))
+    cluster.start()
+    wait_for("the refusal", lambda: "no cluster is created" in str([node.alarms() for node in cluster.data]), 60, 0.3)
+    assert cluster.key("config") is None
+    configure(cluster, rule("prefer_remote"))
+    for node in cluster.data:
+        node.rest("/reload", "POST")
+    assert cluster.wait_healthy().rest("/config")[1]["synchronous_cross_site"] == "prefer_remote"

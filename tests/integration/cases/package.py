@@ -239,7 +239,7 @@ def archive(primary):
 
 def bring_one_table_back(primary, standby):
     (moment,), = primary.sql("select now()::text")
-    primary.sql("drop table notes", dbname="app")
+    primary.sql("delete from notes where id > 10", dbname="app")
     archive(primary)
     dump, load, remove = recipe("backup/restore.md", "One table on plain machines")
     standby.shell(dump.replace("2026-01-31 14:30:00+00", moment))
@@ -262,7 +262,7 @@ def machines_restore(context):
     primary.shell("pgvigilctl backup")
     writer = context.load()
     primary.sql("create database app")
-    primary.sql("create table notes as select generate_series(1, 100) as id", dbname="app")
+    primary.sql("create table notes (id serial primary key); insert into notes select generate_series(1, 100)", dbname="app")
     bring_one_table_back(*roles(cluster))
     wait_no_alarms(*cluster.nodes)
     context.settle()

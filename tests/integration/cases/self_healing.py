@@ -11,7 +11,7 @@ def separate_wal(node, config):
     small_wal(node, config)
     config["bootstrap"]["initdb"] = [{"waldir": f"{DATA}/wal"}]
     if not node.witness:
-        config["postgresql"]["basebackup"] = [{"waldir": f"{DATA}/wal"}, "create-slot"]  # the slot exists
+        config["postgresql"]["basebackup"] = [{"waldir": f"{DATA}/wal"}, "create-slot", {"slot": "other"}]
 
 
 def add_tablespace(cluster, primary):

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sidecar/core/health/alarms.h"
+#include "sidecar/core/sync/follower.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -111,10 +112,33 @@ START_TEST(a_lost_site_stays_in_sync_and_nobody_replaces_it)
 }
 END_TEST
 
+/* The key of `name` expires on a quiet primary, while its WAL sender lasts. */
+static void expire_key(const char *name, bool was_seen)
+{
+    struct follower followers[LIMIT_MEMBERS] = { 0 };
+    if (was_seen)
+        followers_fill_view(followers, &view.pg, view.now, &view);
+    view_edit_peer(&view, name)->has_key = false;
+    view_edit_peer(&view, name)->member.site[0] = '\0';
+    followers_fill_view(followers, &view.pg, view.now, &view);
+}
+
+START_TEST(a_standby_without_a_key_is_judged_by_its_last_site)
+{
+    leads(CROSS_SITE_REMOTE_ONLY, _i, "bc", "c");
+    expire_key("c", true);
+    expect_idle("leading");
+    leads(CROSS_SITE_REMOTE_ONLY, _i, "b", "b");
+    expire_key("b", true);
+    view.pg.n_walsenders = 0;
+    expect(ACT_SYNC_REMOVE, "");
+}
+END_TEST
+
 START_TEST(a_standby_of_unknown_site_confirms_nothing)
 {
     leads(CROSS_SITE_REMOTE_ONLY, false, "c", "c");
-    view_edit_peer(&view, "c")->has_key = false;
+    expire_key("c", false);
     expect(ACT_SYNC_REMOVE, "");
     leads(CROSS_SITE_PREFER_REMOTE, false, "c", "c");
     view_edit_peer(&view, "c")->has_key = false;
@@ -184,6 +208,7 @@ int main(void)
     tcase_add_test(tests, a_preferred_standby_joins_before_the_other_leaves);
     tcase_add_loop_test(tests, a_preference_yields_to_a_failover_candidate, 0, 2);
     tcase_add_test(tests, a_standby_in_the_wrong_site_does_not_hide_the_stall);
+    tcase_add_loop_test(tests, a_standby_without_a_key_is_judged_by_its_last_site, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
