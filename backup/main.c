@@ -23,10 +23,9 @@ static const char usage[] =
     "  once    do what is due and exit, as from a systemd timer\n\n"
     "To take or list backups, use \"pgvigilctl backup\".\n";
 
-static void on_signal(void *arg, int signum)
+static void on_signal(void *arg, int)
 {
     struct agent *agent = arg;
-    (void)signum;
     agent->stopping = true;
     loop_stop(agent->loop);
 }
@@ -38,13 +37,12 @@ struct watch {
     int fd;
 };
 
-static void on_state_dir_event(void *arg, int events)
+static void on_state_dir_event(void *arg, int)
 {
     const struct watch *watch = arg;
     char buffer[4096];
     struct inotify_event event;
     ssize_t len = read(watch->fd, buffer, sizeof(buffer));
-    (void)events;
     for (size_t at = 0; len > 0 && at < (size_t)len; at += sizeof(event) + event.len) {
         memcpy(&event, buffer + at, sizeof(event));
         if (event.len > 0 && strcmp(buffer + at + sizeof(event), BACKUP_INSTRUCTIONS_FILE) == 0)

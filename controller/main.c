@@ -16,9 +16,8 @@ static void print_help(void)
         "Usage: pgvigil-controller [OPTION]\nRoute clients to the primary and manage a pgvigil release on Kubernetes.\n\n  --check-config  Validate the environment variables and exit\n  --version       Show the version and exit\n  --help          Show this help and exit\n\nAll settings are environment variables; see docs/internals/controller.md.");
 }
 
-static void on_stop(void *arg, int signum)
+static void on_stop(void *arg, int)
 {
-    (void)signum;
     controller_stop(arg);
 }
 

@@ -189,12 +189,11 @@ static enum relocate_step check_members_started(struct relocate *relocate, void 
 }
 
 /* Requests a new etcd cluster once no member has etcd data (E4). Done when all members vote. */
-static enum relocate_step try_bootstrap_etcd(struct relocate *relocate, void *arg, struct text *why)
+static enum relocate_step try_bootstrap_etcd(struct relocate *relocate, void *, struct text *why)
 {
     const struct config_managed_etcd *managed = &relocate->ctl->config->managed;
     const struct config_member *bootstrap_member = NULL;
     size_t voters = 0, blank = 0;
-    (void)arg;
     for (size_t i = 0; i < managed->n; i++) {
         auto_json json_t *peer_status =
             relocate_get(relocate->ctl, managed->members[i].api_url, REST_ETCD);

@@ -122,9 +122,8 @@ static struct text list_member_slots(const struct ctl_cluster *cluster)
     return list;
 }
 
-static int print_line(void *arg, const char *line)
+static int print_line(void *, const char *line)
 {
-    (void)arg;
     if (text_starts_with(line, "error: "))
         ctl_fail("%s", line + strlen("error: "));
     else

@@ -50,11 +50,10 @@ struct proc_pass {
     int seen, count;
 };
 
-static void proc_visit_entry(int directory, const char *name, void *arg)
+static void proc_visit_entry(int, const char *name, void *arg)
 {
     struct proc_pass *pass = arg;
     int pid = (int)strtol(name, NULL, 10);
-    (void)directory;
     if (pid <= 0)
         return;
     pass->seen++;

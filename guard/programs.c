@@ -76,11 +76,10 @@ static bool is_in_path(const char *directory)
     return false;
 }
 
-static void show_if_matching(int parent, const char *name, void *arg)
+static void show_if_matching(int, const char *name, void *arg)
 {
     const struct place *place = arg;
     char directory[LIMIT_PATH];
-    (void)parent;
     int len = snprintf(directory, sizeof(directory), "%s/%s%s", place->parent, name, place->below);
     if (fnmatch(place->pattern, name, FNM_PERIOD) == 0 && !is_in_path(directory))
         show("other", directory, len);

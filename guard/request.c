@@ -205,27 +205,22 @@ static void handle_signal_request(struct guard *guard, struct frame *request, st
         answer_set(answer, PROTO_SYSTEM, "the signal could not be sent");
 }
 
-static void handle_kill_request(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_kill_request(struct guard *guard, struct frame *request, struct answer *)
 {
     (void)request;
-    (void)answer;
     if (guard->child.state != PROTO_CHILD_RUNNING)
         return;
     child_kill(&guard->child, os_now());
     os_log("killing all child processes at the sidecar's request");
 }
 
-static void handle_handover_done(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_handover_done(struct guard *guard, struct frame *, struct answer *)
 {
-    (void)request;
-    (void)answer;
     guard->stop.handed_over = true;
 }
 
-static void handle_stop_request(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_stop_request(struct guard *guard, struct frame *, struct answer *)
 {
-    (void)request;
-    (void)answer;
     guard_begin_stop(guard, "the sidecar");
 }
 
@@ -257,16 +252,13 @@ static void handle_run_request(struct guard *guard, struct frame *request, struc
 }
 
 /* Acquires the data directory's locks, because the sidecar is about to change PGDATA (G3). */
-static void handle_lock_request(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_lock_request(struct guard *guard, struct frame *, struct answer *answer)
 {
-    (void)request;
     answer->code = acquire_locks(guard, answer);
 }
 
-static void handle_cancel_run(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_cancel_run(struct guard *guard, struct frame *, struct answer *)
 {
-    (void)request;
-    (void)answer;
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());
 }
 

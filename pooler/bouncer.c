@@ -262,10 +262,9 @@ static void on_command_event(void *arg, enum console_event event, const char *er
     reconcile_pgbouncer(bouncer);
 }
 
-static void on_pause_event(void *arg, enum console_event event, const char *error)
+static void on_pause_event(void *arg, enum console_event event, const char *)
 {
     struct bouncer *bouncer = arg;
-    (void)error;
     if (event == CONSOLE_LOST)
         close_consoles(bouncer);
     else if (event != CONSOLE_CONNECTED)

@@ -26,11 +26,10 @@ struct child {
     void *arg;
 };
 
-static void on_exited(void *arg, int events)
+static void on_exited(void *arg, int)
 {
     struct child *child = arg;
     siginfo_t info;
-    (void)events;
     /* only reaps our own child */
     (void)waitid(P_PIDFD, (id_t)child->pid_fd, &info, WEXITED | WNOHANG);
     child->source = source_free(child->source);

@@ -91,10 +91,9 @@ static void continue_reading(struct console *console)
     }
 }
 
-static void on_socket_ready(void *arg, int events)
+static void on_socket_ready(void *arg, int)
 {
     struct console *console = arg;
-    (void)events;
     console->io = source_free(console->io);
     if (console->state == STATE_CONNECTING)
         continue_connecting(console);

@@ -16,9 +16,8 @@
 
 enum { STATUS_MISSING = 1, STATUS_DUPLICATE = 45 }; /* of pgBackRest */
 
-static int pass_on_line(void *arg, const char *line)
+static int pass_on_line(void *, const char *line)
 {
-    (void)arg;
     (void)fprintf(stderr, "%s\n", line);
     return 0;
 }

@@ -17,9 +17,8 @@
 enum { SPARE_PREPARED = 100 }; /* the source may have raised max_prepared_transactions since */
 enum { SHORTAGES_MAX = 5, DEFAULT_CONNECTIONS = 100, FREE_MIN = 24 << 20 };
 
-static int print_line(void *arg, const char *line)
+static int print_line(void *, const char *line)
 {
-    (void)arg;
     progress_print("%s", line);
     return 0;
 }

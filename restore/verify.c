@@ -143,10 +143,8 @@ static bool has_later_backup(const struct repository *repository, const char *la
     return false;
 }
 
-static int ignore_line(void *arg, const char *line)
+static int ignore_line(void *, const char *)
 {
-    (void)arg;
-    (void)line;
     return 0;
 }
 

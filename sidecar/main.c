@@ -124,15 +124,13 @@ static int replay_file(const char *path)
     return EXIT_SUCCESS;
 }
 
-static void on_stop(void *arg, int signum)
+static void on_stop(void *arg, int)
 {
-    (void)signum;
     sidecar_stop(arg);
 }
 
-static void on_reload(void *arg, int signum)
+static void on_reload(void *arg, int)
 {
-    (void)signum;
     sidecar_reload_and_report(arg);
 }
 

@@ -87,9 +87,8 @@ static enum err_code run_command(const struct upgrade_options *options, struct e
 }
 
 /* A lost terminal or reader must not leave servers behind. */
-static void terminate_orderly(int signum)
+static void terminate_orderly(int)
 {
-    (void)signum;
     (void)raise(SIGTERM);
 }
 

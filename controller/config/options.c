@@ -36,9 +36,8 @@ static bool value_equals(const struct input *in, const char *choice)
 
 /* ---- one reader for each kind of value ------------------------------------------------------- */
 
-static enum err_code read_text(const struct input *in, struct err *err)
+static enum err_code read_text(const struct input *in, struct err *)
 {
-    (void)err;
     *(char **)in->field = mem_strdup(in->value);
     return ERR_OK;
 }
@@ -67,9 +66,8 @@ static enum err_code read_seconds(const struct input *in, struct err *err)
                                          : fail_unexpected_value(in, "seconds up to 65535", err);
 }
 
-static enum err_code read_key_prefix(const struct input *in, struct err *err)
+static enum err_code read_key_prefix(const struct input *in, struct err *)
 {
-    (void)err;
     const char *folder = in->value + strspn(in->value, "/");
     int len = (int)strlen(folder);
     while (len > 0 && folder[len - 1] == '/')
@@ -145,9 +143,8 @@ static enum err_code read_replica_label(const struct input *in, struct err *err)
     return code;
 }
 
-static enum err_code read_etcd_protocol(const struct input *in, struct err *err)
+static enum err_code read_etcd_protocol(const struct input *in, struct err *)
 {
-    (void)err;
     struct options *options = in->options;
     bool tls = options->etcd_ca != NULL || options->certificates != CERTIFICATES_OFF;
     const char *protocol = in->value != NULL ? in->value : tls ? "https" : "http";
@@ -213,9 +210,8 @@ static enum err_code read_managed_tasks(const struct input *in, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code read_app_user(const struct input *in, struct err *err)
+static enum err_code read_app_user(const struct input *in, struct err *)
 {
-    (void)err;
     in->options->app_user = mem_strdup(in->value != NULL ? in->value : in->options->app_database);
     return ERR_OK;
 }

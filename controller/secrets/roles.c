@@ -106,10 +106,9 @@ static json_t *roles_secret_updates(void *arg, const json_t *data)
     return json_pack("{s:s,s:s*}", FILE_KEY, text_str(&text), DATA_KEY, marks ? "true" : NULL);
 }
 
-static void on_roles_secret_done(void *arg, const json_t *data, const struct err *err)
+static void on_roles_secret_done(void *arg, const json_t *, const struct err *err)
 {
     struct roles *roles = arg;
-    (void)data;
     if (kube_secret_is_foreign(roles->current))
         warnings_report(roles->spec.warnings, "SecretInvalid",
                         "Secret %s-roles " KUBE_SECRET_FOREIGN, roles->spec.options->release);

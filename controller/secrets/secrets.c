@@ -499,9 +499,8 @@ void secrets_refresh(struct secrets *secrets)
         source_arm_in(secrets->timer, 0);
 }
 
-static void on_watch_event(void *arg, enum kube_change change, const json_t *object)
+static void on_watch_event(void *arg, enum kube_change change, const json_t *)
 {
-    (void)object;
     if (change != KUBE_CHANGE_LIST_BEGIN)
         secrets_refresh(arg);
 }

@@ -90,10 +90,9 @@ static bool read_results(struct drill_client *client)
     return false;
 }
 
-static void on_socket(void *arg, int events)
+static void on_socket(void *arg, int)
 {
     struct drill_client *client = arg;
-    (void)events;
     /* libpq closes the socket after an error, and the loop must have let go of it by then. */
     client->socket = source_free(client->socket);
     bool alive = client->sent || PQsendQuery(client->conn, client->sql);

@@ -115,9 +115,8 @@ struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
 /* --- requests that return no data --- */
 
 static void on_empty_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
-                           const json_t *reply)
+                           const json_t *)
 {
-    (void)reply;
     call->done.plain(call->arg, outcome);
 }
 

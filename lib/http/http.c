@@ -286,9 +286,8 @@ static size_t on_read_request_body(char *to, size_t size, size_t count, void *ar
     return len;
 }
 
-static int on_socket_created(void *arg, curl_socket_t fd, curlsocktype purpose)
+static int on_socket_created(void *arg, curl_socket_t fd, curlsocktype)
 {
-    (void)purpose;
     const struct http *http = arg;
     unsigned int timeout_ms = (unsigned int)http->dead_peer_ms;
     (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* libcurl does not always set it */
@@ -307,9 +306,8 @@ static void on_socket_ready(void *arg, int events)
     deliver_pending(http);
 }
 
-static int on_socket_interest(CURL *easy, curl_socket_t fd, int what, void *arg, void *socket_arg)
+static int on_socket_interest(CURL *, curl_socket_t fd, int what, void *arg, void *socket_arg)
 {
-    (void)easy;
     struct http *http = arg;
     struct watched_socket *socket = socket_arg;
     if (what == CURL_POLL_REMOVE) {
@@ -333,9 +331,8 @@ static int on_socket_interest(CURL *easy, curl_socket_t fd, int what, void *arg,
     return 0;
 }
 
-static int on_curl_set_timer(CURLM *multi, long timeout_ms, void *arg)
+static int on_curl_set_timer(CURLM *, long timeout_ms, void *arg)
 {
-    (void)multi;
     struct http *http = arg;
     if (timeout_ms < 0)
         source_disarm(http->timer);

@@ -42,9 +42,8 @@ static void *run_job(void *arg)
     return NULL;
 }
 
-static void on_readable(void *arg, int events)
+static void on_readable(void *arg, int)
 {
-    (void)events;
     struct detached *detached = arg;
     /* The socket is SOCK_SEQPACKET, so the value arrives whole or not at all. */
     (void)recv(detached->fd, detached->value, detached->size, 0);

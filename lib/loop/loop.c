@@ -194,10 +194,8 @@ static void on_before_poll(uv_prepare_t *handle)
     loop->iteration->known = false;
 }
 
-static void on_timerfd_expired(uv_poll_t *handle, int status, int events)
+static void on_timerfd_expired(uv_poll_t *handle, int, int)
 {
-    (void)status;
-    (void)events;
     struct loop *loop = handle->data;
     uint64_t expirations;
     (void)!read(loop->timer_fd, &expirations, sizeof(expirations));
@@ -474,9 +472,8 @@ static void run_work_in_pool(uv_work_t *request)
     source->work.work(source->arg);
 }
 
-static void on_work_done(uv_work_t *request, int status)
+static void on_work_done(uv_work_t *request, int)
 {
-    (void)status;
     struct source *source = request->data;
     source->work.in_pool = false;
     source->loop->running_jobs--;

@@ -85,9 +85,8 @@ static bool read_output(struct process *process, int max_reads)
     return true;
 }
 
-static void on_output(void *arg, int events)
+static void on_output(void *arg, int)
 {
-    (void)events;
     struct process *process = arg;
     if (!read_output(process, 16))
         process->output_source = source_free(process->output_source);
@@ -113,9 +112,8 @@ static void process_free_resources(struct process *process)
     free(process);
 }
 
-static void on_child_exit(void *arg, int events)
+static void on_child_exit(void *arg, int)
 {
-    (void)events;
     struct process *process = arg;
     siginfo_t info;
     reap_child(process->pid_fd, &info);

@@ -147,9 +147,8 @@ static bool can_carry(const FTSENT *entry)
            (access(entry->fts_path, R_OK) == 0 && entry->fts_statp->st_size <= CONF_FILE_MAX);
 }
 
-static enum err_code check_entry(const struct walk *walk, const FTSENT *entry, struct err *err)
+static enum err_code check_entry(const struct walk *, const FTSENT *entry, struct err *err)
 {
-    (void)walk;
     return can_carry(entry) ? ERR_OK : err_set(err, ERR_REFUSED, "%s", entry->fts_path);
 }
 

@@ -69,9 +69,8 @@ static enum err_code visit_volumes(const char *data, volume_fn *visit, struct er
     return code;
 }
 
-static enum err_code require_reliable(const char *path, struct err *err)
+static enum err_code require_reliable(const char *path, struct err *)
 {
-    (void)err;
     return is_reliable_at(path) ? ERR_OK : ERR_REFUSED;
 }
 

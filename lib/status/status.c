@@ -111,11 +111,10 @@ static bool read_request_part(struct connection *connection)
     return connection->out.len == 0 || send_response_part(connection);
 }
 
-static void on_connection_ready(void *arg, int events)
+static void on_connection_ready(void *arg, int)
 {
     struct connection *connection = arg;
     bool sending = connection->sent < connection->out.len;
-    (void)events;
     if (!(sending ? send_response_part(connection) : read_request_part(connection)))
         connection_free(connection);
 }
@@ -128,10 +127,9 @@ static void close_oldest_connection(struct status_server *server)
     connection_free(oldest);
 }
 
-static void on_new_connection(void *arg, int events)
+static void on_new_connection(void *arg, int)
 {
     struct status_server *server = arg;
-    (void)events;
     auto_close int fd = accept4(server->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0)
         return;

@@ -83,10 +83,9 @@ static int64_t last_event_number(const struct events *events)
     return last;
 }
 
-static void on_event_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_event_written(void *arg, enum err_code code, const struct err *err, int64_t)
 {
     struct events *events = arg;
-    (void)revision;
     if (code == ERR_OK)
         drop_oldest_event(events);
     /* On a conflict, another member has used this ring slot; the next one is tried at once. */

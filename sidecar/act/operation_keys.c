@@ -72,10 +72,9 @@ static struct history_end find_oldest(const struct operation_keys *keys)
     return oldest;
 }
 
-static void on_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_written(void *arg, enum err_code code, const struct err *err, int64_t)
 {
     struct operation_keys *keys = arg;
-    (void)revision;
     if (code != ERR_OK)
         log_debug("operation: could not write to etcd: %s", err->text);
     keys->txn = dcs_txn_free(keys->txn);

@@ -127,10 +127,9 @@ static void rest_after_write(struct pub_key *pub_key)
     pub_key->rests_until = mono_add(now, rest_ms < most_ms ? rest_ms : most_ms);
 }
 
-static void on_key_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_key_written(void *arg, enum err_code code, const struct err *err, int64_t)
 {
     struct pub_key *pub_key = arg;
-    (void)revision;
     rest_after_write(pub_key);
     if (code == ERR_OK)
         write_doubt_note_applied(&pub_key->doubt);

@@ -113,10 +113,9 @@ bool remote_key_restore_standby_section(struct remote_key *remote, const struct 
     return true;
 }
 
-static void on_written(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_written(void *arg, enum err_code code, const struct err *err, int64_t)
 {
     struct remote_key *remote = arg;
-    (void)revision;
     if (code != ERR_OK)
         log_debug("etcd: could not update a key of the standby cluster: %s", err->text);
     remote->txn = dcs_txn_free(remote->txn);

@@ -120,10 +120,9 @@ static void send_request(struct short_round *round)
 }
 
 /* The result reaches the next cycle through the cached keys, as does one that only the watch shows. */
-static void on_rewritten(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_rewritten(void *arg, enum err_code, const struct err *, int64_t)
 {
     struct dcs_txn **rewrite = arg;
-    (void)code, (void)err, (void)revision;
     *rewrite = dcs_txn_free(*rewrite);
 }
 

@@ -36,10 +36,9 @@ struct stale_records *stale_records_free(struct stale_records *records)
     return NULL;
 }
 
-static void on_deleted(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_deleted(void *arg, enum err_code code, const struct err *err, int64_t)
 {
     struct stale_records *records = arg;
-    (void)revision;
     if (code != ERR_OK)
         log_debug("etcd: could not delete the records of the last pgvigil leader: %s", err->text);
     else

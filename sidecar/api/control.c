@@ -58,9 +58,8 @@ static bool read_revision(const struct request *request, const char *name, int64
     return true;
 }
 
-struct reply api_patch_config(const struct api_state *state, const struct request *request)
+struct reply api_patch_config(const struct api_state *, const struct request *request)
 {
-    (void)state;
     struct reply reply = reply_with_control_request(API_CONFIG_PATCH);
     if (!read_revision(request, ARG_VALUES_REVISION, &reply.control.values_revision) ||
         !read_revision(request, ARG_CONFIG_REVISION, &reply.control.config_revision))
@@ -198,9 +197,8 @@ struct reply api_post_restart(const struct api_state *state, const struct reques
     return (struct reply){ .control = control };
 }
 
-struct reply api_delete_restart(const struct api_state *state, const struct request *request)
+struct reply api_delete_restart(const struct api_state *state, const struct request *)
 {
-    (void)request;
     if (state->scheduled_restart == NULL)
         return reply_text(404, "no restarts are scheduled");
     return reply_with_control_request(API_RESTART_CANCEL);

@@ -117,10 +117,9 @@ static void run_restart(void *arg, const struct api_control_request *request,
                             .text = "Restart scheduled" });
 }
 
-static void run_cancel_scheduled_restart(void *arg, const struct api_control_request *request,
+static void run_cancel_scheduled_restart(void *arg, const struct api_control_request *,
                                          struct api_pending *pending)
 {
-    (void)request;
     submit(
         arg, (struct machine_event){ .kind = MACHINE_CANCEL_RESTART },
         (struct waiter){ .pending = pending, .status = 200, .text = "scheduled restart deleted" });
@@ -147,11 +146,10 @@ const char *control_local_scheduled_restart(struct control_local *local)
     return text_str(&local->schedule);
 }
 
-static void run_reload(void *arg, const struct api_control_request *request,
+static void run_reload(void *arg, const struct api_control_request *,
                        struct api_pending *pending)
 {
     struct control_local *local = arg;
-    (void)request;
     local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_RELOAD });
     auto_text struct text report = text_new(LIMIT_LOG_LINE);
     if (local->spec.reload != NULL && !local->spec.reload(local->spec.arg, &report)) {

@@ -227,10 +227,8 @@ struct reply api_health(const struct api_state *state, const struct request *req
 }
 
 /* Liveness depends only on the event loop, not on the cycle: any response means alive. */
-struct reply api_liveness(const struct api_state *state, const struct request *request)
+struct reply api_liveness(const struct api_state *, const struct request *)
 {
-    (void)state;
-    (void)request;
     return reply_bare(200);
 }
 

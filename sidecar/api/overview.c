@@ -48,13 +48,12 @@ static json_t *own_status(const struct overview *overview, const struct api_stat
     });
 }
 
-static void answer_details(void *arg, const struct api_control_request *request,
+static void answer_details(void *arg, const struct api_control_request *,
                            struct api_pending *pending)
 {
     const struct overview *overview = arg;
     auto_json json_t *status = own_status(overview, overview->spec->state(overview->spec->arg));
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    (void)request;
     json_write_python(&body, status);
     api_pending_reply(pending, 200, text_str(&body));
 }
@@ -147,11 +146,10 @@ static void query_all_members(struct overview *overview)
         answer_waiting_clients(overview);
 }
 
-static void answer_overview(void *arg, const struct api_control_request *request,
+static void answer_overview(void *arg, const struct api_control_request *,
                             struct api_pending *pending)
 {
     struct overview *overview = arg;
-    (void)request;
     if (overview->result.len > 0 && mono_diff(clock_mono(), overview->result_at) < REUSE_MS) {
         send_overview_response(overview, pending);
     } else if (overview->n_waiting == WAITING_MAX) {

@@ -38,9 +38,7 @@ void page_add_headers(struct text *to)
                  "Cache-Control: no-cache\r\n");
 }
 
-struct reply api_page(const struct api_state *state, const struct request *request)
+struct reply api_page(const struct api_state *, const struct request *)
 {
-    (void)state;
-    (void)request;
     return (struct reply){ .status = 200, .kind = REPLY_PAGE, .body = mem_strdup(status_page) };
 }

@@ -91,10 +91,9 @@ static void set_tcp_options(int fd)
 }
 
 /* Accepts only a few connections at a time, so that a flood does not starve the loop. */
-static void on_connection(void *arg, int events)
+static void on_connection(void *arg, int)
 {
     struct api_server *server = arg;
-    (void)events;
     for (int i = 0; i < 16; i++) {
         auto_close int fd = accept4(server->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd < 0)

@@ -26,10 +26,9 @@ static enum err_code tls_error(struct err *err, const char *what, const char *fi
     return err_set(err, ERR_INVALID, "%s: %s: %s", what, file, reason);
 }
 
-static int supply_key_password(char *buffer, int size, int writing, void *arg)
+static int supply_key_password(char *buffer, int size, int, void *arg)
 {
     const char *password = arg;
-    (void)writing;
     if (password == NULL || strlen(password) >= (size_t)size)
         return 0;
     strncpy(buffer, password, (size_t)size);

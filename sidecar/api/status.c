@@ -306,28 +306,24 @@ static struct reply reply_with_stored_json(const char *json, const char *name)
     return reply_json(200, value);
 }
 
-struct reply api_config(const struct api_state *state, const struct request *request)
+struct reply api_config(const struct api_state *state, const struct request *)
 {
-    (void)request;
     return reply_with_stored_json(state->dcs.config, "config");
 }
 
-struct reply api_failsafe(const struct api_state *state, const struct request *request)
+struct reply api_failsafe(const struct api_state *state, const struct request *)
 {
-    (void)request;
     return reply_with_stored_json(state->dcs.failsafe, "failsafe");
 }
 
-struct reply api_history(const struct api_state *state, const struct request *request)
+struct reply api_history(const struct api_state *state, const struct request *)
 {
-    (void)request;
     return reply_with_stored_json(state->dcs.history != NULL ? state->dcs.history : "[]",
                                   "history");
 }
 
-struct reply api_get_backup(const struct api_state *state, const struct request *request)
+struct reply api_get_backup(const struct api_state *state, const struct request *)
 {
-    (void)request;
     return state->backup != NULL ? reply_json(200, state->backup)
                                  : reply_text(404, BACKUP_DISABLED);
 }

@@ -66,10 +66,9 @@ struct schemes {
 };
 
 /* Notes the URL's scheme. Obsolete entries do no harm: a URL changes only from http to https. */
-static void note_scheme(void *arg, const char *name, const char *peer_url)
+static void note_scheme(void *arg, const char *, const char *peer_url)
 {
     struct schemes *schemes = arg;
-    (void)name;
     schemes->has_plain |= text_starts_with(peer_url, "http://");
     schemes->has_secure |= strcmp(peer_url, schemes->secure_url) == 0;
 }

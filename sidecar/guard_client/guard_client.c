@@ -90,10 +90,9 @@ static void client_on_timeout(void *arg)
 }
 
 /* Called when the guard's pidfd, which unlike a pid is never reused, reports its exit. */
-static void client_guard_exited(void *arg, int events)
+static void client_guard_exited(void *arg, int)
 {
     struct guard_client *client = arg;
-    (void)events;
     client->guard_exited = true;
     client->process = source_free(client->process);
     client->pidfd = (close(client->pidfd), -1);
@@ -299,10 +298,9 @@ static bool client_handle_frame(struct guard_client *client, struct frame *frame
     }
 }
 
-static void client_readable(void *arg, int events)
+static void client_readable(void *arg, int)
 {
     struct guard_client *client = arg;
-    (void)events;
     ssize_t got =
         recv(client->fd, client->incoming, sizeof(client->incoming), MSG_DONTWAIT | MSG_TRUNC);
     /* ECONNRESET is reported before the last queued frames, so keep reading after it. */

@@ -173,11 +173,9 @@ static void drop_oldest_callback(struct callbacks *callbacks)
     memmove(callbacks->queue, callbacks->queue + 1, callbacks->n * sizeof(callbacks->queue[0]));
 }
 
-static void on_callback_done(void *arg, enum err_code code, const struct err *err)
+static void on_callback_done(void *arg, enum err_code, const struct err *)
 {
     struct callbacks *callbacks = arg;
-    (void)code;
-    (void)err;
     drop_oldest_callback(callbacks);
     source_arm_in(callbacks->timer, 0);
 }
@@ -236,11 +234,9 @@ void callbacks_update(struct callbacks *callbacks, enum member_role role)
     save_if_changed(callbacks);
 }
 
-static void on_reload_script_done(void *arg, enum err_code code, const struct err *err)
+static void on_reload_script_done(void *arg, enum err_code, const struct err *)
 {
     struct callbacks *callbacks = arg;
-    (void)code;
-    (void)err;
     callbacks->reloading = script_free(callbacks->reloading);
 }
 

@@ -179,7 +179,7 @@ static void on_walked(void *arg, const char *lines, const char *error)
     reply_with_last(installation);
 }
 
-static void serve(void *arg, const struct api_control_request *request, struct api_pending *pending)
+static void serve(void *arg, const struct api_control_request *, struct api_pending *pending)
 {
     struct installation *installation = arg;
     const struct database_walk_spec spec = { .server_sql = server_sql,
@@ -187,7 +187,6 @@ static void serve(void *arg, const struct api_control_request *request, struct a
                                              .failure_prefix = "-" INSTALLATION_LACKS_DATABASE,
                                              .done = on_walked,
                                              .arg = installation };
-    (void)request;
     if (installation->n_waiting == WAITING_MAX) {
         api_pending_reply(pending, 202, "its databases are still being read");
         return;

@@ -66,10 +66,9 @@ static void resume_startup(struct hold *hold)
         source_arm_in(hold->end, REPLY_MS);
 }
 
-static void on_lookup(void *arg, const char *address, const struct err *err)
+static void on_lookup(void *arg, const char *address, const struct err *)
 {
     struct hold *hold = arg;
-    (void)err;
     if (address == NULL)
         return;
     (void)text_copy(hold->now.local, sizeof(hold->now.local), address);
@@ -303,7 +302,7 @@ static void raise_address_alarm(struct hold *hold)
              "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_most_urgent_message(alarms));
 }
 
-static void on_details(void *arg, const struct api_control_request *request,
+static void on_details(void *arg, const struct api_control_request *,
                        struct api_pending *pending)
 {
     const struct hold *hold = arg;
@@ -312,7 +311,6 @@ static void on_details(void *arg, const struct api_control_request *request,
                                          .now = loop_now(hold->loop) };
     auto_json json_t *status = details_status(&input);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    (void)request;
     json_write_python(&body, status);
     api_pending_reply(pending, 200, text_str(&body));
 }

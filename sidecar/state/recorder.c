@@ -42,11 +42,10 @@ struct recorder *recorder_free(struct recorder *recorder)
     return NULL;
 }
 
-static void on_state_written(void *arg, enum err_code code, const struct dcs_memory *memory,
+static void on_state_written(void *arg, enum err_code code, const struct dcs_memory *,
                              const struct err *err)
 {
     const struct recorder *recorder = arg;
-    (void)memory;
     /* A full or read-only volume fails every write, so log only the first failure. */
     if (code != ERR_OK && !state_record_write_is_failing(recorder->spec.record))
         log_error("state: %s; this member cannot become primary until the state file is written. "

@@ -46,15 +46,13 @@ void faults_change_major(struct world *world, int slot)
     world_note(world, "programs: %d", *programs);
 }
 
-static void roll_back(struct world *world, int slot)
+static void roll_back(struct world *world, int)
 {
-    (void)slot;
     apply_template(world, world->previous);
 }
 
-static void scale(struct world *world, int slot)
+static void scale(struct world *world, int)
 {
-    (void)slot;
     world->api.workloads.replicas = (int)rng_range(&world->rng, 2, DATA_SLOTS);
     world->api.workloads.retained = 0;
     world->api.workloads.version++;
@@ -111,9 +109,8 @@ static void lose_node(struct world *world, int slot)
     world->nodes[slot].silent = true;
 }
 
-static void switch_over(struct world *world, int slot)
+static void switch_over(struct world *world, int)
 {
-    (void)slot;
     database_switch_over(world, world->keys.leader, world->keys.sync_standby);
 }
 
@@ -131,9 +128,8 @@ static void hang_watch(struct world *world, int slot)
                (int)(world->hangs_until[slot % WATCHES] / 1000));
 }
 
-static void restart_controller(struct world *world, int slot)
+static void restart_controller(struct world *world, int)
 {
-    (void)slot;
     world->controller_down_until = world_soon(world, 1, 30);
 }
 

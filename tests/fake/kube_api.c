@@ -468,11 +468,10 @@ static bool on_request(struct connection *connection, const char *head, const ch
     return !silent;
 }
 
-static void on_readable(void *arg, int events)
+static void on_readable(void *arg, int)
 {
     struct connection *connection = arg;
     char bytes[8192];
-    (void)events;
     ssize_t got = recv(connection->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
     if (got <= 0) {
         hang_up(connection);
@@ -497,10 +496,9 @@ static void on_readable(void *arg, int events)
     }
 }
 
-static void on_connection(void *arg, int events)
+static void on_connection(void *arg, int)
 {
     struct kube_api *api = arg;
-    (void)events;
     int fd = accept(api->fd, NULL, NULL);
     if (fd < 0)
         return;

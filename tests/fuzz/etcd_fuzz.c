@@ -20,10 +20,9 @@ struct http_call {
 
 static struct http_call *calls;
 
-struct http_call *http_start(struct http *http, const struct http_request *request,
+struct http_call *http_start(struct http *, const struct http_request *request,
                              http_done_fn *done, void *arg)
 {
-    (void)http;
     struct http_call *call = mem_struct(struct http_call);
     *call = (struct http_call){
         .next = calls, .done = done, .line = request->line, .arg = arg, .live = true
@@ -87,37 +86,32 @@ static void see(const struct etcd_outcome *outcome)
     seen += strlen(outcome->error) + strlen(etcd_failure_name(outcome->failure));
 }
 
-static void on_range(void *arg, const struct etcd_range_result *result)
+static void on_range(void *, const struct etcd_range_result *result)
 {
-    (void)arg;
     see(&result->outcome);
     if (result->outcome.code == ERR_OK)
         see_kvs(result->kvs, result->n_kvs);
 }
 
-static void on_write(void *arg, const struct etcd_write_result *result)
+static void on_write(void *, const struct etcd_write_result *result)
 {
-    (void)arg;
     see(&result->outcome);
 }
 
-static void on_txn(void *arg, const struct etcd_txn_result *result)
+static void on_txn(void *, const struct etcd_txn_result *result)
 {
-    (void)arg;
     see(&result->outcome);
     for (size_t i = 0; result->outcome.code == ERR_OK && i < result->n_responses; i++)
         see_kvs(result->responses[i].kvs, result->responses[i].n_kvs);
 }
 
-static void on_lease(void *arg, const struct etcd_lease_result *result)
+static void on_lease(void *, const struct etcd_lease_result *result)
 {
-    (void)arg;
     see(&result->outcome);
 }
 
-static void on_members(void *arg, const struct etcd_members_result *result)
+static void on_members(void *, const struct etcd_members_result *result)
 {
-    (void)arg;
     see(&result->outcome);
     FUZZ_HOLDS(result->n_members <= LIMIT_MEMBERS);
     for (size_t i = 0; result->outcome.code == ERR_OK && i < result->n_members; i++)
@@ -125,16 +119,14 @@ static void on_members(void *arg, const struct etcd_members_result *result)
                 strlen(result->members[i].client_url);
 }
 
-static void on_status(void *arg, const struct etcd_status_result *result)
+static void on_status(void *, const struct etcd_status_result *result)
 {
-    (void)arg;
     see(&result->outcome);
     seen += strlen(result->version) + strlen(result->errors);
 }
 
-static void on_alarms(void *arg, const struct etcd_alarms_result *result)
+static void on_alarms(void *, const struct etcd_alarms_result *result)
 {
-    (void)arg;
     see(&result->outcome);
     FUZZ_HOLDS(result->n_alarms <= ETCD_ALARMS_MAX);
 }

@@ -19,14 +19,12 @@ struct mono os_now(void)
     return (struct mono){ FUZZ_NOW_MS };
 }
 
-void os_log(const char *format, ...)
+void os_log(const char *, ...)
 {
-    (void)format;
 }
 
-void guard_begin_stop(struct guard *guard, const char *why)
+void guard_begin_stop(struct guard *guard, const char *)
 {
-    (void)why;
     guard->stop.requested = true;
 }
 
@@ -37,13 +35,9 @@ bool guard_signal_child(struct guard *guard, int signum)
     return false;
 }
 
-enum proto_code child_acquire_lock_file(struct child *child, const char *path, char *text,
-                                        size_t size)
+enum proto_code child_acquire_lock_file(struct child *, const char *, char *,
+                                        size_t)
 {
-    (void)child;
-    (void)path;
-    (void)text;
-    (void)size;
     return PROTO_OK;
 }
 
@@ -63,12 +57,9 @@ static void look_at(const struct child_program *program)
     FUZZ_HOLDS(bytes < PROTO_FRAME_MAX && program->argv[0][0] == '/');
 }
 
-enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
-                            char *text, size_t size)
+enum proto_code child_start(struct child *child, const struct child_program *program, int,
+                            char *, size_t)
 {
-    (void)log_fd;
-    (void)text;
-    (void)size;
     FUZZ_HOLDS(child->state == PROTO_CHILD_NONE);
     look_at(program);
     child->state = PROTO_CHILD_RUNNING;
@@ -76,17 +67,14 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
     return PROTO_OK;
 }
 
-void child_kill(struct child *child, struct mono now)
+void child_kill(struct child *child, struct mono)
 {
-    (void)now;
     child->state = PROTO_CHILD_DYING;
 }
 
 enum proto_code tool_start(struct tool *tool, const struct child_program *program,
-                           struct mono deadline, uint32_t id, char *text, size_t size)
+                           struct mono deadline, uint32_t id, char *, size_t)
 {
-    (void)text;
-    (void)size;
     FUZZ_HOLDS(!tool->active && deadline.ms > FUZZ_NOW_MS);
     look_at(program);
     tool->active = true;
@@ -94,10 +82,8 @@ enum proto_code tool_start(struct tool *tool, const struct child_program *progra
     return PROTO_OK;
 }
 
-void tool_kill(struct tool *tool, enum proto_end why, struct mono now)
+void tool_kill(struct tool *tool, enum proto_end, struct mono)
 {
-    (void)why;
-    (void)now;
     tool->active = false;
 }
 

@@ -258,9 +258,8 @@ static void on_watch_for_former_primary(struct sim *sim, const struct event *eve
         sim_at(sim, MS(100), event);
 }
 
-bool fault_former_primary_loses_wal(struct sim *sim, struct fault *fault)
+bool fault_former_primary_loses_wal(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (!archive_exists(sim) || sim->restored || sim->upgraded)
         return false;
     sim_at(sim, MS(1),

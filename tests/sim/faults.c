@@ -151,9 +151,8 @@ static void cut_all(struct sim *sim, int by)
 }
 
 /* Two outages in quick succession could look like a lost node. */
-static bool network_down(struct sim *sim, struct fault *fault)
+static bool network_down(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (sim->now_us - SECONDS(3) < sim->outage_ended_us)
         return false;
     sim->outage_ended_us = INT64_MAX;
@@ -161,9 +160,8 @@ static bool network_down(struct sim *sim, struct fault *fault)
     return true;
 }
 
-static void network_up(struct sim *sim, const struct fault *fault)
+static void network_up(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     sim->outage_ended_us = sim->now_us;
     cut_all(sim, -1);
 }
@@ -197,29 +195,25 @@ static void leader_joined(struct sim *sim, const struct fault *fault)
            &(struct event){ .fn = on_etcd_there, .host = HOST_NONE, .arg = { fault->target } });
 }
 
-static bool lossy(struct sim *sim, struct fault *fault)
+static bool lossy(struct sim *sim, struct fault *)
 {
-    (void)fault;
     sim->loss_permille = (int)rng_range(&sim->rng, 20, 400);
     return true;
 }
 
-static void lossless(struct sim *sim, const struct fault *fault)
+static void lossless(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     sim->loss_permille = 0;
 }
 
-static bool slow(struct sim *sim, struct fault *fault)
+static bool slow(struct sim *sim, struct fault *)
 {
-    (void)fault;
     sim->delay_us = rng_tail(&sim->rng, MS(20), SECONDS(4));
     return true;
 }
 
-static void fast(struct sim *sim, const struct fault *fault)
+static void fast(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     sim->delay_us = 0;
 }
 
@@ -427,9 +421,8 @@ static void on_begin(struct sim *sim, const struct event *event)
     sim_at(sim, rng_range(&sim->rng, MS(300), SECONDS(3)), &cut_off);
 }
 
-static void on_healed(struct sim *sim, const struct event *event)
+static void on_healed(struct sim *sim, const struct event *)
 {
-    (void)event;
     sim->healed_us = sim->now_us;
     sim->healed_primary = sim->healed_copies = false;
     for (int i = 0; i < sim->n;

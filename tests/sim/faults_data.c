@@ -287,9 +287,8 @@ void fault_person_looks(struct sim *sim)
     sim_at(sim, SECONDS(1), &pause);
 }
 
-bool fault_failover(struct sim *sim, struct fault *fault)
+bool fault_failover(struct sim *sim, struct fault *)
 {
-    (void)fault;
     person_waits(sim, (int)rng_range(&sim->rng, 0, sim->n - 1));
     return true;
 }
@@ -330,9 +329,8 @@ static void on_second_thoughts(struct sim *sim, const struct event *event)
         sim_at(sim, rng_range(&sim->rng, MS(1), MS(20)), &next);
 }
 
-bool fault_failover_withdrawn(struct sim *sim, struct fault *fault)
+bool fault_failover_withdrawn(struct sim *sim, struct fault *)
 {
-    (void)fault;
     sim_at(sim, MS(1),
            &(struct event){
                .fn = on_second_thoughts, .host = HOST_NONE, .arg = { sim->now_us + SECONDS(60) } });
@@ -389,9 +387,8 @@ void fault_sync_back(struct sim *sim, const struct fault *fault)
         host_up(sim, i);
 }
 
-bool fault_key_deleted(struct sim *sim, struct fault *fault)
+bool fault_key_deleted(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (!dcs_now(sim)->leader.exists)
         return false;
     operator_delete(sim, TXN_LEADER);
@@ -422,38 +419,33 @@ static void turn_back(struct sim *sim, enum setting setting)
     sim_at(sim, 0, &event);
 }
 
-bool fault_pause(struct sim *sim, struct fault *fault)
+bool fault_pause(struct sim *sim, struct fault *)
 {
-    (void)fault;
     return turn(sim, SETTING_PAUSE);
 }
 
-void fault_resume(struct sim *sim, const struct fault *fault)
+void fault_resume(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     turn_back(sim, SETTING_PAUSE);
 }
 
-bool fault_sync_off(struct sim *sim, struct fault *fault)
+bool fault_sync_off(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (!sim->sync_on || !turn(sim, SETTING_SYNC_OFF))
         return false;
     sim->tainted = true; /* what is acknowledged now may be lost */
     return true;
 }
 
-void fault_sync_on(struct sim *sim, const struct fault *fault)
+void fault_sync_on(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     turn_back(sim, SETTING_SYNC_OFF);
 }
 
 /* Between on and quorum, strict or not, or another synchronous_node_count. It stays so. */
-bool fault_sync_settings(struct sim *sim, struct fault *fault)
+bool fault_sync_settings(struct sim *sim, struct fault *)
 {
     int64_t what = rng_range(&sim->rng, 0, 5);
-    (void)fault;
     if (!dcs_now(sim)->config.exists)
         return false;
     if (what <= 1)
@@ -466,39 +458,34 @@ bool fault_sync_settings(struct sim *sim, struct fault *fault)
 }
 
 /* A standby cluster whose remote sends nothing. */
-bool fault_demoted(struct sim *sim, struct fault *fault)
+bool fault_demoted(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (!turn(sim, SETTING_STANDBY_CLUSTER))
         return false;
     sim->tainted = true; /* its members fail over as asynchronous ones do */
     return true;
 }
 
-void fault_promoted(struct sim *sim, const struct fault *fault)
+void fault_promoted(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     turn_back(sim, SETTING_STANDBY_CLUSTER);
 }
 
-bool fault_failsafe_off(struct sim *sim, struct fault *fault)
+bool fault_failsafe_off(struct sim *sim, struct fault *)
 {
-    (void)fault;
     return sim->failsafe && turn(sim, SETTING_FAILSAFE_OFF);
 }
 
-void fault_failsafe_on(struct sim *sim, const struct fault *fault)
+void fault_failsafe_on(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     turn_back(sim, SETTING_FAILSAFE_OFF);
 }
 
 /* Once more while the former change is under way, too. */
-bool fault_ttl_changed(struct sim *sim, struct fault *fault)
+bool fault_ttl_changed(struct sim *sim, struct fault *)
 {
     static const int64_t lengths_ms[] = { 3000, 5000, 10000, 30000 };
     int64_t ttl_ms = lengths_ms[rng_range(&sim->rng, 0, 3)];
-    (void)fault;
     if (!dcs_now(sim)->config.exists || ttl_ms == sim_ttl_ms(sim, dcs_now(sim)))
         return false;
     set(sim, SETTING_TTL_MS, ttl_ms);
@@ -509,9 +496,8 @@ bool fault_ttl_changed(struct sim *sim, struct fault *fault)
     return true;
 }
 
-void fault_ttl_back(struct sim *sim, const struct fault *fault)
+void fault_ttl_back(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     turn_back(sim, SETTING_TTL_MS);
 }
 

@@ -32,9 +32,8 @@ void fault_etcd_begins(struct sim *sim, int host)
 }
 
 /* Its disk is an emptyDir: it comes back as a learner. */
-bool fault_witness_killed(struct sim *sim, struct fault *fault)
+bool fault_witness_killed(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (!sim->host[WITNESS].alive)
         return false;
     host_down(sim, WITNESS);
@@ -46,9 +45,8 @@ bool fault_witness_killed(struct sim *sim, struct fault *fault)
     return true;
 }
 
-void fault_witness_back(struct sim *sim, const struct fault *fault)
+void fault_witness_back(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     host_up(sim, WITNESS);
 }
 
@@ -117,17 +115,15 @@ void fault_etcd_back(struct sim *sim, const struct fault *fault)
     fault_etcd_begins(sim, (int)fault->a);
 }
 
-bool fault_etcd_stopped(struct sim *sim, struct fault *fault)
+bool fault_etcd_stopped(struct sim *sim, struct fault *)
 {
-    (void)fault;
     for (int m = 0; m < ETCD_MEMBERS; m++)
         fault_etcd_ended(sim, dcs_host(m));
     return true;
 }
 
-void fault_etcd_goes_on(struct sim *sim, const struct fault *fault)
+void fault_etcd_goes_on(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     for (int m = 0; m < ETCD_MEMBERS; m++)
         fault_etcd_begins(sim, dcs_host(m));
 }
@@ -154,16 +150,14 @@ static void freeze_etcd(struct sim *sim, bool frozen)
 }
 
 /* As it goes on, leases have run out by its own count. */
-bool fault_etcd_frozen(struct sim *sim, struct fault *fault)
+bool fault_etcd_frozen(struct sim *sim, struct fault *)
 {
-    (void)fault;
     freeze_etcd(sim, true);
     return true;
 }
 
-void fault_etcd_thawed(struct sim *sim, const struct fault *fault)
+void fault_etcd_thawed(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     freeze_etcd(sim, false);
 }
 
@@ -357,9 +351,8 @@ static void on_accepted(struct sim *sim, const struct event *event)
         sim_at(sim, MS(200), &next);
 }
 
-void fault_dcs_accepted(struct sim *sim, const struct fault *fault)
+void fault_dcs_accepted(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     struct event event = { .fn = on_accepted, .host = HOST_NONE };
     sim_at(sim, MS(sim->longest_ms) + SECONDS(6), &event);
 }

@@ -11,9 +11,8 @@ bool fault_keepalives_lost(struct sim *sim, struct fault *fault)
     return true;
 }
 
-void fault_requests_arrive(struct sim *sim, const struct fault *fault)
+void fault_requests_arrive(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     sim->dcs.drops_keepalives_of = sim->dcs.drops_member_key_of = NODE_NONE;
 }
 

@@ -40,9 +40,8 @@ void fault_watch_applied(struct sim *sim, const struct request *request)
            &(struct event){ .fn = on_cut, .host = HOST_NONE, .arg = { request->node } });
 }
 
-void fault_watches_resume(struct sim *sim, const struct fault *fault)
+void fault_watches_resume(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     if (sim->dcs.stall.cut != NODE_NONE)
         fault_cut(sim, sim->dcs.stall.cut, -1);
     sim->dcs.stall = (struct stall){ .active = false };
@@ -68,9 +67,8 @@ void fault_sync_seen(struct sim *sim, const struct fault *fault)
 }
 
 /* A member's lease ends early, so the leader drops it from /failsafe. */
-bool fault_failsafe_missed(struct sim *sim, struct fault *fault)
+bool fault_failsafe_missed(struct sim *sim, struct fault *)
 {
-    (void)fault;
     int standby = standby_in(sim, dcs_now(sim)->failsafe.names);
     if (standby == NODE_NONE || !dcs_may_expire_early(sim))
         return false;
@@ -80,9 +78,8 @@ bool fault_failsafe_missed(struct sim *sim, struct fault *fault)
 }
 
 /* Only the guard is left to stop the primary, at the deadline of its last renewal. */
-static void on_early_end(struct sim *sim, const struct event *event)
+static void on_early_end(struct sim *sim, const struct event *)
 {
-    (void)event;
     const struct kv *kv = dcs_now(sim);
     if (!sim->dcs.stall.stalled || !kv->leader.exists)
         return;
@@ -92,9 +89,8 @@ static void on_early_end(struct sim *sim, const struct event *event)
     operator_revoke(sim, kv->leader.lease);
 }
 
-bool fault_renewals_missed(struct sim *sim, struct fault *fault)
+bool fault_renewals_missed(struct sim *sim, struct fault *)
 {
-    (void)fault;
     if (standby_in(sim, (node_set)~0u) == NODE_NONE || !dcs_may_expire_early(sim))
         return false;
     stall_after(sim, FOR_OTHER);

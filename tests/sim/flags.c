@@ -131,9 +131,8 @@ static int each_flag(const struct field *fields, const char *prefix, size_t base
     return sum;
 }
 
-static int list_flag(struct flags *flags, const char *path, size_t offset)
+static int list_flag(struct flags *flags, const char *, size_t offset)
 {
-    (void)path;
     assert(flags->n_unseen < FLAGS_MAX);
     flags->unseen[flags->n_unseen++] = offset;
     return 0;

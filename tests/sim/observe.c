@@ -115,10 +115,9 @@ void observe_no_leader(struct sim *sim, int i, int64_t rev)
     keys_changed(sim, i);
 }
 
-static void on_resynced(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
+static void on_resynced(struct sim *sim, int i, int64_t, const struct reply *reply)
 {
     struct node *node = &sim->node[i];
-    (void)ctx;
     node->resyncing = false;
     if (reply->code != ERR_OK) {
         observe_resync(sim, i);

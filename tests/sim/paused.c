@@ -188,9 +188,8 @@ static void on_administrator(struct sim *sim, const struct event *event)
 
 /* ---- the faults ------------------------------------------------------------------------- */
 
-static void on_healed(struct sim *sim, const struct event *event)
+static void on_healed(struct sim *sim, const struct event *)
 {
-    (void)event;
     sim->healed_us = sim->now_us;
     for (int i = 0; i < sim->n; i++)
         pg_end_hang(sim, i);
@@ -300,10 +299,9 @@ static void on_pause(struct sim *sim, const struct event *event)
 }
 
 /* The standbys keep their limits until something restarts them. */
-static void on_limits_raised(struct sim *sim, const struct event *event)
+static void on_limits_raised(struct sim *sim, const struct event *)
 {
     int primary = find_primary(sim);
-    (void)event;
     sim->limits = 1;
     if (primary == NODE_NONE || !sim->node[primary].alive)
         return;
@@ -311,9 +309,8 @@ static void on_limits_raised(struct sim *sim, const struct event *event)
     operation_request_restart(sim, primary);
 }
 
-static void on_demotion(struct sim *sim, const struct event *event)
+static void on_demotion(struct sim *sim, const struct event *)
 {
-    (void)event;
     sim->tainted = true; /* its members fail over as asynchronous ones do */
     set(sim, SETTING_STANDBY_CLUSTER, SITE_STANDBY);
 }

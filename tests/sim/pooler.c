@@ -51,9 +51,8 @@ static void poll(struct sim *sim, int node)
         sim_at(sim, delay_us(sim), &event);
 }
 
-static void on_drained(struct sim *sim, const struct event *event)
+static void on_drained(struct sim *sim, const struct event *)
 {
-    (void)event;
     int node = node_index(sim->pooler.follow.target.member);
     if (node != NODE_NONE)
         poll(sim, node);

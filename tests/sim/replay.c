@@ -122,9 +122,8 @@ bool fault_snapshot_overflows(struct sim *sim, struct fault *fault)
     return true;
 }
 
-void fault_long_transaction_ends(struct sim *sim, const struct fault *fault)
+void fault_long_transaction_ends(struct sim *sim, const struct fault *)
 {
-    (void)fault;
     sim->long_transactions--;
 }
 

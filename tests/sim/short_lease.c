@@ -91,10 +91,9 @@ static void ask(struct sim *sim, int i)
 
 /* ---- the rewrite ------------------------------------------------------------------------ */
 
-static void on_rewritten(struct sim *sim, int i, enum err_code code,
-                         const struct lease_acquisition *applied)
+static void on_rewritten(struct sim *sim, int, enum err_code code,
+                         const struct lease_acquisition *)
 {
-    (void)i, (void)applied;
     sim->counters.situation[SITUATION_SHORT_REWRITTEN] += code == ERR_OK;
 }
 

@@ -157,9 +157,8 @@ void step_postgres_cut(struct sim *sim, int i)
 
 /* ---- data ------------------------------------------------------------------------------ */
 
-static enum outcome initdb(struct sim *sim, int i, const struct step *step)
+static enum outcome initdb(struct sim *sim, int i, const struct step *)
 {
-    (void)step;
     if (sim->pg[i].fresh)
         return DONE; /* made before: the same again would only give another system id */
     sim->pg[i].fresh = true;
@@ -183,10 +182,9 @@ static void whole(struct pg *pg, int branch, lsn_t flush)
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
 }
 
-static enum outcome adopt_new(struct sim *sim, int i, const struct step *step)
+static enum outcome adopt_new(struct sim *sim, int i, const struct step *)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (pg->dir == DATA_DIR_VALID)
         return DONE;
     if (!pg->fresh)
@@ -342,10 +340,9 @@ static enum outcome seek_end(struct sim *sim, int i, const struct step *step)
 }
 
 /* It ends with a shutdown checkpoint on the old timeline, which nobody else has. */
-static enum outcome recover(struct sim *sim, int i, const struct step *step)
+static enum outcome recover(struct sim *sim, int i, const struct step *)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID)
         return REFUSED;
     if (!last_run_needs_recovery((struct last_run){ pg->was_primary, pg->clean_stop, pg->held }))
@@ -365,10 +362,9 @@ static enum outcome stop_fast(struct sim *sim, int i, const struct step *step)
 }
 
 /* A fast shutdown, and an immediate one after 20 s. */
-static enum outcome stop_unmanaged(struct sim *sim, int i, const struct step *step)
+static enum outcome stop_unmanaged(struct sim *sim, int i, const struct step *)
 {
     const struct pg *pg = &sim->pg[i];
-    (void)step;
     if (!may_change(sim, i) || source_read(sim, i, SOURCE_UNMANAGED) == READING_UNKNOWN)
         return REFUSED;
     if (!pg->unmanaged) {
@@ -418,16 +414,14 @@ static enum outcome catch_up(struct sim *sim, int i, const struct step *step)
     return needed ? follow(sim, i, step) : DONE;
 }
 
-static enum outcome end_blockers(struct sim *sim, int i, const struct step *step)
+static enum outcome end_blockers(struct sim *sim, int i, const struct step *)
 {
-    (void)step;
     sim->pg[i].blockers_ended = true;
     return DONE;
 }
 
-static enum outcome bypass_archive(struct sim *sim, int i, const struct step *step)
+static enum outcome bypass_archive(struct sim *sim, int i, const struct step *)
 {
-    (void)step;
     archive_use_bypass(&sim->node[i].archive, node_clock(sim, i));
     return DONE;
 }
@@ -457,10 +451,9 @@ static enum outcome promote(struct sim *sim, int i, const struct step *step)
     return DONE;
 }
 
-static enum outcome checkpoint(struct sim *sim, int i, const struct step *step)
+static enum outcome checkpoint(struct sim *sim, int i, const struct step *)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (pg->state != PG_UP || !pg->postmaster)
         return REFUSED;
     pg->control = pg_replayed(pg);
@@ -470,16 +463,14 @@ static enum outcome checkpoint(struct sim *sim, int i, const struct step *step)
     return DONE;
 }
 
-static enum outcome needs_primary(struct sim *sim, int i, const struct step *step)
+static enum outcome needs_primary(struct sim *sim, int i, const struct step *)
 {
-    (void)step;
     return pg_writable(&sim->pg[i]) && sim->pg[i].postmaster ? DONE : REFUSED;
 }
 
-static enum outcome probe_free(struct sim *sim, int i, const struct step *step)
+static enum outcome probe_free(struct sim *sim, int i, const struct step *)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (!pg_writable(pg) || !pg->postmaster)
         return REFUSED;
     (void)pg_commit(sim, i);
@@ -500,10 +491,9 @@ static enum outcome set_sync_names(struct sim *sim, int i, const struct step *st
 }
 
 /* S2: it waits, and every walsender is at sync_priority 0. */
-static enum outcome probe_waits(struct sim *sim, int i, const struct step *step)
+static enum outcome probe_waits(struct sim *sim, int i, const struct step *)
 {
     struct pg *pg = &sim->pg[i];
-    (void)step;
     if (!pg_writable(pg) || !pg->postmaster)
         return REFUSED;
     for (int s = 0; s < sim->n; s++)
@@ -532,9 +522,8 @@ static enum outcome read_flush(struct sim *sim, int i, const struct step *step)
     return outcome;
 }
 
-static enum outcome reload(struct sim *sim, int i, const struct step *step)
+static enum outcome reload(struct sim *sim, int i, const struct step *)
 {
-    (void)step;
     sim->node[i].pending_reload = sim->node[i].archive_due = false;
     sim->pg[i].reads_repository = sim->node[i].archive.access.from_repository;
     sim->pg[i].without_archive &= sim->node[i].archive.access.bypassed;
@@ -564,18 +553,13 @@ static enum outcome upgrade(struct sim *sim, int i, const struct step *step)
     return code == ERR_OK ? DONE : code == ERR_TIMEOUT ? AGAIN : REFUSED;
 }
 
-static enum outcome nothing(struct sim *sim, int i, const struct step *step)
+static enum outcome nothing(struct sim *, int, const struct step *)
 {
-    (void)sim;
-    (void)i;
-    (void)step;
     return DONE;
 }
 
-static enum outcome script(struct sim *sim, int i, const struct step *step)
+static enum outcome script(struct sim *sim, int, const struct step *)
 {
-    (void)i;
-    (void)step;
     return sim->healed_us == 0 && !sim->quiet && rng_chance(&sim->rng, 200) ? REFUSED : DONE;
 }
 

@@ -179,9 +179,8 @@ unsigned session_connections(const struct session *session)
     return session->connections;
 }
 
-static void log_notice(void *arg, const PGresult *notice)
+static void log_notice(void *, const PGresult *notice)
 {
-    (void)arg;
     log_debug("postgres: %s", PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
 }
 
@@ -656,10 +655,9 @@ static void advance_session(void *arg)
     }
 }
 
-static void on_socket(void *arg, int events)
+static void on_socket(void *arg, int)
 {
     struct session *session = arg;
-    (void)events;
     if (session->busy) {
         advance_session(session);
         return;

@@ -271,9 +271,8 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
              task->action == SLOT_ENABLE_FAILOVER ? on_consumer_terminated : on_batch_result);
 }
 
-static void on_sync_ended(void *arg, const struct session_answer *answer)
+static void on_sync_ended(void *, const struct session_answer *answer)
 {
-    (void)arg;
     if (answer->code != ERR_OK)
         log_debug("could not end slot synchronization: %s", answer->err->text);
 }

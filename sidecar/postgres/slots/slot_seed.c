@@ -137,10 +137,8 @@ static void on_slot_sync_done(void *arg, const struct session_answer *answer)
     query(seed, seed->in_database, text_str(&sql), on_spare_settled);
 }
 
-static void ignore_answer(void *arg, const struct session_answer *answer)
+static void ignore_answer(void *, const struct session_answer *)
 {
-    (void)arg;
-    (void)answer;
 }
 
 /* Cancels pg_sync_replication_slots() once it has tried every slot and waits to try again. It would

@@ -100,10 +100,9 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
 
 /* Runs pg_waldump for one record at the fork. No end position or file name is given, because it
  * would ignore a record that extends beyond them. */
-static void run_waldump(struct pg_op *op, enum err_code code, const struct err *err)
+static void run_waldump(struct pg_op *op, enum err_code code, const struct err *)
 {
     struct fork_search *search = search_of(op);
-    (void)err;
     *search = *(struct fork_search *)op->job;
     if (code != ERR_OK) {
         go_on(op, code != ERR_NOT_FOUND);

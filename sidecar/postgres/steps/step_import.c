@@ -174,10 +174,9 @@ static void drop_uri_job(void *arg)
     free(job);
 }
 
-static enum err_code read_uri(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code read_uri(const struct pg_paths *, void *arg, struct err *err)
 {
     struct uri_job *job = arg;
-    (void)paths;
     if (job->done_file != NULL && file_exists(job->done_file))
         return err_set(err, ERR_REFUSED,
                        "this cluster has had data before, so the source may be outdated. Restore a "

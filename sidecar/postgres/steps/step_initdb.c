@@ -261,9 +261,8 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
         op_work(op, remove_failed_bootstrap, after_cleanup);
 }
 
-static void on_output_line(struct pg_op *op, const char *line)
+static void on_output_line(struct pg_op *, const char *line)
 {
-    (void)op;
     log_debug("bootstrap: %s", line);
 }
 

@@ -22,9 +22,8 @@ struct promotion {
  * STEP_AWAIT_PRIMARY continues the wait. */
 static void poll_recovery_state(struct pg_op *op);
 
-static void after_reload(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_reload(struct pg_op *op, enum err_code, const struct err *err)
 {
-    (void)code;
     (void)err; /* without the signal, the startup process wakes a little later */
     poll_recovery_state(op);
 }

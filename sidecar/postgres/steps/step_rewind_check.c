@@ -75,11 +75,9 @@ static enum err_code visit_databases(const struct pg_paths *paths, database_fn *
     return code;
 }
 
-static enum err_code add_to_checksum(struct rewind_check *job, const char *directory, uint64_t id,
-                                     struct err *err)
+static enum err_code add_to_checksum(struct rewind_check *job, const char *, uint64_t id,
+                                     struct err *)
 {
-    (void)directory;
-    (void)err;
     uint64_t mixed = id * 0x9E3779B97F4A7C15;
     job->databases += mixed ^ mixed >> 29;
     return ERR_OK;
@@ -223,10 +221,9 @@ static void on_checkpoint(struct pg_op *op, const struct wal_record *record)
     rewind_evidence_add_checkpoint(&check_of(op)->evidence, record);
 }
 
-static enum err_code check_indexes(struct rewind_check *job, const char *directory, uint64_t id,
+static enum err_code check_indexes(struct rewind_check *job, const char *directory, uint64_t,
                                    struct err *err)
 {
-    (void)id;
     return spgist_find_dangling_hint(directory, job->last_run, &job->evidence.dangling_hint, err);
 }
 

@@ -179,10 +179,9 @@ static void run_command(struct pg_op *op)
     op_run_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);
 }
 
-static enum err_code check_marker(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code check_marker(const struct pg_paths *paths, void *arg, struct err *)
 {
     bool *due = arg;
-    (void)err;
     *due = file_exists(paths->post_bootstrap);
     return ERR_OK;
 }

@@ -35,9 +35,8 @@ enum {
     ARCHIVER_ROUNDS = 3, /* rounds that the archiver still gets after a long checkpoint */
 };
 
-static void after_archiver_killed(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_archiver_killed(struct pg_op *, enum err_code code, const struct err *err)
 {
-    (void)op;
     if (code != ERR_OK)
         log_debug("could not stop the archiver: %s", err->text);
 }
@@ -96,13 +95,12 @@ enum { STATE_OFFSET = 16, STATE_SHUT_DOWN = 1 };
 
 /* Sets *arg if pg_control shows "shut down" and no WAL is left to archive, which the next primary
  * would otherwise archive concurrently. */
-static enum err_code peek_control_state(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code peek_control_state(const struct pg_paths *paths, void *arg, struct err *)
 {
     bool *finished = arg;
     char path[LIMIT_PATH];
     struct spool_scan scan;
     uint32_t state = 0;
-    (void)err;
     auto_close int fd =
         open(path_join(path, paths->data, "global/pg_control"), O_RDONLY | O_CLOEXEC);
     if (fd < 0 || pread(fd, &state, sizeof(state), STATE_OFFSET) != sizeof(state) ||
@@ -126,11 +124,10 @@ static void after_controldata(struct pg_op *op, const struct tool_result *result
     op_done(op);
 }
 
-static void after_control_state_read(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_control_state_read(struct pg_op *op, enum err_code code, const struct err *)
 {
     const char *const args[] = { op->server->paths.data, NULL };
     const bool *finished = op->job;
-    (void)err;
     if (code == ERR_OK && *finished && op->tool == NULL &&
         op_guard(op)->child == GUARD_CHILD_RUNNING)
         op_run_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);

@@ -71,11 +71,10 @@ static bool has_checkpoint_segment(const char *wal, const struct twophase_job *j
                                     job->segment_size);
 }
 
-static enum err_code find_start(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code find_start(const struct pg_paths *paths, void *arg, struct err *)
 {
     struct twophase_job *job = arg;
     char wal[LIMIT_PATH];
-    (void)err;
     if (!twophase_find_start(paths->data, &job->start))
         return ERR_NOT_FOUND;
     path_join(wal, paths->data, "pg_wal");

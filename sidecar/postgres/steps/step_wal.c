@@ -38,19 +38,17 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
     op_done(op);
 }
 
-static enum err_code remove_blank_segments(const struct pg_paths *paths, void *arg, struct err *err)
+static enum err_code remove_blank_segments(const struct pg_paths *paths, void *arg, struct err *)
 {
     const struct controldata *control = arg;
     char wal[LIMIT_PATH];
-    (void)err;
     wal_remove_zeroed_segments(path_join(wal, paths->data, "pg_wal"), control->segment_size,
                                controldata_wal_position(control));
     return ERR_OK;
 }
 
-static void run_waldump(struct pg_op *op, enum err_code code, const struct err *err)
+static void run_waldump(struct pg_op *op, enum err_code, const struct err *)
 {
-    (void)code, (void)err;
     pg_read_wal_up_to(op, op->step.lsn, NULL, after_waldump);
 }
 

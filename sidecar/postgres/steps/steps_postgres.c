@@ -32,9 +32,8 @@ static void free_op(struct step_op *base)
 
 enum { ADMIN_CHECK_MS = 2000, ADMIN_SLACK_MS = 1000, ADMIN_CONNECT_MS = 3000 };
 
-static void on_admin_connected(void *arg, const struct session_answer *answer)
+static void on_admin_connected(void *, const struct session_answer *answer)
 {
-    (void)arg;
     (void)answer; /* a failure is retried by the next keep_connected */
 }
 

@@ -150,15 +150,13 @@ static void report(void *arg)
     job->owner->spec.done(job->owner->spec.arg, &job->result);
 }
 
-static void on_tool_done(void *arg, const struct tool_result *result)
+static void on_tool_done(void *arg, const struct tool_result *)
 {
-    (void)result;
     start_job(arg, examine_files, report);
 }
 
-static void on_query_done(void *arg, const struct session_answer *answer)
+static void on_query_done(void *arg, const struct session_answer *)
 {
-    (void)answer;
     start_job(arg, examine_files, report);
 }
 

@@ -288,9 +288,8 @@ START_TEST(a_restore_that_did_not_run_is_reported)
 }
 END_TEST
 
-static bool was_restarted(void *arg)
+static bool was_restarted(void *)
 {
-    (void)arg;
     return kube_api_get(world.api, "/restart/?") != NULL;
 }
 

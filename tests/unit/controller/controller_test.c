@@ -305,9 +305,8 @@ START_TEST(the_slice_leads_to_the_primary)
 }
 END_TEST
 
-static bool has_no_slice(void *arg)
+static bool has_no_slice(void *)
 {
-    (void)arg;
     return kube_api_get(world.api, SLICE) == NULL;
 }
 

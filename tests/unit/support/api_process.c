@@ -43,11 +43,10 @@ static void reply_later(void *arg)
         api_pending_reply(node->pendings[--node->n_pendings], 202, "reload scheduled");
 }
 
-static void run_reload(void *arg, const struct api_control_request *order,
+static void run_reload(void *arg, const struct api_control_request *,
                        struct api_pending *pending)
 {
     struct node *node = arg;
-    (void)order;
     if (node->n_pendings == sizeof(node->pendings) / sizeof(node->pendings[0]))
         _exit(1); /* api_process_stop() finds it */
     node->pendings[node->n_pendings++] = pending;
@@ -55,29 +54,26 @@ static void run_reload(void *arg, const struct api_control_request *order,
 }
 
 /* Answers at once, from inside the call: allowed. */
-static void run_patch(void *arg, const struct api_control_request *order,
+static void run_patch(void *, const struct api_control_request *order,
                       struct api_pending *pending)
 {
-    (void)arg;
     char *text = json_dumps(order->body, JSON_COMPACT);
     api_pending_reply(pending, 200, text);
     free(text);
 }
 
-static void on_hup(void *arg, int signum)
+static void on_hup(void *arg, int)
 {
     struct node *node = arg;
     struct err err;
-    (void)signum;
     enum err_code code = api_server_reload(node->server, &node->settings, &err);
     if (code != ERR_OK)
         fprintf(stderr, "reload: %s\n", err.text);
     (void)!write(node->report_fd, &code, sizeof(code));
 }
 
-static void on_term(void *arg, int signum)
+static void on_term(void *arg, int)
 {
-    (void)signum;
     loop_stop(arg);
 }
 

@@ -33,9 +33,8 @@ static void on_cycle(void *arg)
 }
 
 static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64_t create_revision,
-                        struct guard_halt halt)
+                        struct guard_halt)
 {
-    (void)halt;
     struct dcs_node *node = arg;
     ck_assert_int_eq(create_revision, lease_keeper_lease(node->keeper)->create_revision);
     node->deadline = deadline;
@@ -54,22 +53,19 @@ static bool on_confirmed(void *arg, struct text *value, int64_t *ret_sync_revisi
     return true;
 }
 
-static bool on_config(void *arg, struct text *to)
+static bool on_config(void *, struct text *to)
 {
-    (void)arg;
     text_add(to, "{\"ttl\":3}");
     return true;
 }
 
-static const char *on_offer_wal(void *arg)
+static const char *on_offer_wal(void *)
 {
-    (void)arg;
     return "token";
 }
 
-static bool on_history(void *arg, struct text *to)
+static bool on_history(void *, struct text *to)
 {
-    (void)arg;
     text_add(to, "[[1,100,\"no recovery target specified\"]]");
     return true;
 }

@@ -22,9 +22,8 @@ static bool is_set(void *arg)
     return *(const bool *)arg;
 }
 
-static bool never(void *arg)
+static bool never(void *)
 {
-    (void)arg;
     return false;
 }
 

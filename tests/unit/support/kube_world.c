@@ -6,9 +6,8 @@
 #include "base/text.h"
 #include "until.h"
 
-static void ignore_change(void *arg)
+static void ignore_change(void *)
 {
-    (void)arg;
 }
 
 void kube_world_setup(struct kube_world *world)

@@ -29,18 +29,16 @@ static bool pass(const struct lossy_proxy *proxy, int from, int to)
     return len > 0 && send(to, bytes, (size_t)len, MSG_NOSIGNAL) == len;
 }
 
-static void on_client(void *arg, int events)
+static void on_client(void *arg, int)
 {
     struct lossy_pair *pair = arg;
-    (void)events;
     if (!pass(pair->proxy, pair->client, pair->server))
         pair_close(pair);
 }
 
-static void on_server(void *arg, int events)
+static void on_server(void *arg, int)
 {
     struct lossy_pair *pair = arg;
-    (void)events;
     if (pair->proxy->loses) {
         pair->proxy->lost++;
         pair_close(pair);
@@ -49,10 +47,9 @@ static void on_server(void *arg, int events)
     }
 }
 
-static void on_connection(void *arg, int events)
+static void on_connection(void *arg, int)
 {
     struct lossy_proxy *proxy = arg;
-    (void)events;
     struct lossy_pair *pair = proxy->pairs;
     while (pair->client >= 0)
         pair++;

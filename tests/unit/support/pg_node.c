@@ -37,11 +37,10 @@ const char *pg_node_bin_dir(void)
 
 static uid_t counts_owner;
 
-static int hand_over_counts_of(const char *path, const struct stat *st, int type, struct FTW *at)
+static int hand_over_counts_of(const char *path, const struct stat *, int type, struct FTW *at)
 {
     char counts[LIMIT_PATH];
     const char *suffix = strrchr(path + at->base, '.');
-    (void)st;
     if (type != FTW_F || suffix == NULL || strcmp(suffix, ".gcno") != 0)
         return 0;
     snprintf(counts, sizeof(counts), "%.*s.gcda", (int)(suffix - path), path);
@@ -153,9 +152,8 @@ static void on_guard(void *arg)
     postgres_guard_changed(node->postgres);
 }
 
-static void on_stale(void *arg)
+static void on_stale(void *)
 {
-    (void)arg;
 }
 
 void pg_node_open(struct pg_node *node, struct loop *loop, const char *settings)
@@ -250,9 +248,8 @@ static void on_step(void *arg, enum err_code code, const struct err *err)
     node->err = *err;
 }
 
-static bool step_has_ended(struct pg_node *node, void *arg)
+static bool step_has_ended(struct pg_node *node, void *)
 {
-    (void)arg;
     return node->step_ended;
 }
 
@@ -275,9 +272,8 @@ enum err_code pg_node_step(struct pg_node *node, const struct step *step)
     return ended ? node->code : ERR_TIMEOUT;
 }
 
-bool pg_node_is_up(struct pg_node *node, void *arg)
+bool pg_node_is_up(struct pg_node *node, void *)
 {
-    (void)arg;
     pg_node_look(node, node->peers);
     return node->view.pg.state == PG_UP;
 }
@@ -292,17 +288,15 @@ bool pg_node_is_streaming(struct pg_node *node, void *arg)
     return pg_node_is_up(node, arg) && node->view.pg.in_recovery && node->view.pg.standby.streaming;
 }
 
-bool pg_node_is_down(struct pg_node *node, void *arg)
+bool pg_node_is_down(struct pg_node *node, void *)
 {
-    (void)arg;
     pg_node_look(node, node->peers);
     return node->view.pg.state == PG_DOWN && node->view.pg.dir != DATA_DIR_UNKNOWN &&
            guard_client_status(node->guard)->connected;
 }
 
-static bool has_deadline(struct pg_node *node, void *arg)
+static bool has_deadline(struct pg_node *node, void *)
 {
-    (void)arg;
     return guard_client_status(node->guard)->has_deadline;
 }
 

@@ -16,10 +16,9 @@ static void hang_up(struct rest_stub *stub)
     stub->connection = -1;
 }
 
-static void on_request(void *arg, int events)
+static void on_request(void *arg, int)
 {
     struct rest_stub *stub = arg;
-    (void)events;
     ssize_t len = recv(stub->connection, stub->request, sizeof(stub->request) - 1, 0);
     ck_assert_int_ge(len, 0);
     stub->request[len] = '\0';
@@ -33,10 +32,9 @@ static void on_request(void *arg, int events)
     hang_up(stub);
 }
 
-static void on_connection(void *arg, int events)
+static void on_connection(void *arg, int)
 {
     struct rest_stub *stub = arg;
-    (void)events;
     int connection = accept4(stub->fd, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(connection, 0);
     stub->asked++;

@@ -19,9 +19,8 @@ static struct {
     char failure[FAILURE_MAX];
 } run;
 
-static void look(void *unused)
+static void look(void *)
 {
-    (void)unused;
     if (run.loop == NULL)
         return;
     run.held = run.condition(run.arg);
@@ -48,9 +47,8 @@ bool until(struct loop *loop, condition_fn *condition, void *arg, int64_t ms)
     return run.held;
 }
 
-static bool never(void *arg)
+static bool never(void *)
 {
-    (void)arg;
     return false;
 }
 

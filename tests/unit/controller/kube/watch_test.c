@@ -49,9 +49,8 @@ static void drop(size_t at)
     seen.listed[at] = seen.listed[seen.n];
 }
 
-static void on_news(void *arg, enum kube_change news, const json_t *object)
+static void on_news(void *, enum kube_change news, const json_t *object)
 {
-    (void)arg;
     if (news == KUBE_CHANGE_LIST_BEGIN) {
         if (compact_in_list)
             kube_api_compact(api);
@@ -244,9 +243,8 @@ START_TEST(compacted_as_an_event)
 }
 END_TEST
 
-static bool has_listed_twice(void *arg)
+static bool has_listed_twice(void *)
 {
-    (void)arg;
     return seen.lists >= 2;
 }
 

@@ -14,9 +14,8 @@ static struct kube_world world;
 static struct workloads *workloads;
 static struct rollout_view view;
 
-static void on_changed(void *arg)
+static void on_changed(void *)
 {
-    (void)arg;
 }
 
 static const struct rollout_view *current(void)

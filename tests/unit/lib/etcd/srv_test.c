@@ -21,10 +21,9 @@
 static const char *_Atomic known, *_Atomic failing;
 static atomic_int port;
 
-int res_nsearch(res_state resolver, const char *name, int class, int type, unsigned char *response,
-                int size)
+int res_nsearch(res_state resolver, const char *name, int, int, unsigned char *response,
+                int)
 {
-    (void)class, (void)type, (void)size;
     static const char header[] = "\0\1\x85\x80\0\0\0\1\0\0\0\0"
                                  "\0\0\x21\0\1\0\0\0\x3c\0\x11\0\0\0\0";
     static const char target[] = "\003127\0010\0010\0011";
@@ -60,9 +59,8 @@ static void teardown(void)
     loop_free(loop);
 }
 
-static bool has_looked(void *arg)
+static bool has_looked(void *)
 {
-    (void)arg;
     return !etcd_is_discovering(etcd);
 }
 
@@ -71,9 +69,8 @@ static bool has_endpoint(const char *url)
     return etcd_endpoint_find(etcd, url) != ETCD_ANY;
 }
 
-static bool has_any_endpoint(void *arg)
+static bool has_any_endpoint(void *)
 {
-    (void)arg;
     return etcd_endpoint_current(etcd) != ETCD_ANY;
 }
 

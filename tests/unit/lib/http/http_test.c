@@ -105,9 +105,8 @@ static bool is_whole(const struct peer *peer)
     return peer->len >= (size_t)(end + 4 - peer->buffer) + body;
 }
 
-static void on_peer(void *arg, int events)
+static void on_peer(void *arg, int)
 {
-    (void)events;
     struct peer *peer = arg;
     ssize_t got = read(peer->fd, peer->buffer + peer->len, sizeof(peer->buffer) - 1 - peer->len);
     if (got <= 0) {
@@ -125,9 +124,8 @@ static void on_peer(void *arg, int events)
     answer(peer);
 }
 
-static void on_accept(void *arg, int events)
+static void on_accept(void *arg, int)
 {
-    (void)events;
     struct server *server = arg;
     int fd = accept4(server->fd, NULL, NULL, SOCK_CLOEXEC);
     ck_assert_int_ge(fd, 0);

@@ -16,10 +16,9 @@ static atomic_int dns_error;
 static atomic_bool includes_ours;
 
 /* The first address is from a range for documentation, which no machine has. */
-int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+int getaddrinfo(const char *, const char *, const struct addrinfo *,
                 struct addrinfo **ret_list)
 {
-    (void)name, (void)service, (void)hints;
     static const char *const texts[] = { "203.0.113.1", "127.0.0.1" };
     static thread_local struct sockaddr_in addresses[2];
     static thread_local struct addrinfo list[2];
@@ -35,26 +34,23 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     return dns_error;
 }
 
-void freeaddrinfo(struct addrinfo *list)
+void freeaddrinfo(struct addrinfo *)
 {
-    (void)list;
 }
 
 static char found[LIMIT_NAME];
 static struct err failure;
 
-static void on_done(void *arg, const char *address, const struct err *err)
+static void on_done(void *, const char *address, const struct err *err)
 {
-    (void)arg;
     if (address != NULL)
         text_copy(found, sizeof(found), address);
     else
         failure = *err;
 }
 
-static bool is_found(void *arg)
+static bool is_found(void *)
 {
-    (void)arg;
     return found[0] != '\0';
 }
 

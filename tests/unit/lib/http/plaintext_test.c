@@ -19,9 +19,8 @@ static struct api_control control;
 static struct api_server *server;
 static struct err err;
 
-static const struct api_state *state(void *arg)
+static const struct api_state *state(void *)
 {
-    (void)arg;
     return &stub.state;
 }
 

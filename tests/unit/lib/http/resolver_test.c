@@ -17,10 +17,9 @@
 static atomic_int lookups, running, dns_error;
 static atomic_bool hangs, wrong_address;
 
-int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+int getaddrinfo(const char *, const char *, const struct addrinfo *,
                 struct addrinfo **ret_list)
 {
-    (void)name, (void)service, (void)hints;
     static thread_local struct sockaddr_in v4;
     static thread_local struct sockaddr_in6 v6;
     static thread_local struct addrinfo list[2];
@@ -42,9 +41,8 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     return dns_error;
 }
 
-void freeaddrinfo(struct addrinfo *list)
+void freeaddrinfo(struct addrinfo *)
 {
-    (void)list;
 }
 
 static struct loop *loop;
@@ -53,9 +51,8 @@ static struct rest_stub stub;
 static int port, closed_port;
 static enum err_code code;
 
-static bool none_running(void *arg)
+static bool none_running(void *)
 {
-    (void)arg;
     return running == 0;
 }
 
@@ -91,9 +88,8 @@ static const char *url_of(const char *host, int to)
     return url;
 }
 
-static void on_done(void *arg, const struct http_result *result)
+static void on_done(void *, const struct http_result *result)
 {
-    (void)arg;
     code = result->code;
     loop_stop(loop);
 }
@@ -183,9 +179,8 @@ START_TEST(local_member_needs_no_dns)
 }
 END_TEST
 
-static const char *hosts(void *arg, const char *host)
+static const char *hosts(void *, const char *host)
 {
-    (void)arg;
     if (strcmp(host, "a.test") == 0)
         return "127.0.0.1";
     return strcmp(host, "b.test") == 0 ? "" : NULL;

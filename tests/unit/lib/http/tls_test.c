@@ -18,9 +18,8 @@ static struct api_server *server;
 static struct http_tls_files files;
 static struct err err;
 
-static const struct api_state *state(void *arg)
+static const struct api_state *state(void *)
 {
-    (void)arg;
     return &stub.state;
 }
 

@@ -16,9 +16,8 @@ static struct status_server *server;
 static char answer[4096];
 static size_t answer_len;
 
-static int tell(void *arg, const char *path, struct text *to)
+static int tell(void *, const char *path, struct text *to)
 {
-    (void)arg;
     text_addf(to, "this is %s\n", path);
     return strcmp(path, "/known") == 0 ? 200 : 404;
 }
@@ -62,9 +61,8 @@ static const char *ask(const char *request)
     return answer;
 }
 
-static bool never(void *arg)
+static bool never(void *)
 {
-    (void)arg;
     return false;
 }
 

@@ -61,21 +61,18 @@ bool steps_postgres_handles(enum step_kind kind)
            kind == STEP_REACH_LEADER;
 }
 
-void steps_dcs_begin_plan(struct steps_dcs *steps)
+void steps_dcs_begin_plan(struct steps_dcs *)
 {
-    (void)steps;
     fake.begun++;
 }
 
-struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call)
+struct step_op *steps_dcs_start(struct steps_dcs *, const struct step_call *call)
 {
-    (void)steps;
     return fake_start(call, false);
 }
 
-struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct step_call *call)
+struct step_op *steps_postgres_start(struct steps_postgres *, const struct step_call *call)
 {
-    (void)steps;
     return fake_start(call, true);
 }
 
@@ -88,9 +85,8 @@ static struct {
     int cycles_due;
 } test;
 
-static void send_event(void *arg, const struct machine_event *event)
+static void send_event(void *, const struct machine_event *event)
 {
-    (void)arg;
     const struct effects effects = machine_step(&test.machine, event);
     if (effects.ended.step != OUTCOME_NONE)
         runner_end_step(test.runner, &effects.ended);

@@ -23,23 +23,20 @@ static struct rest_client rest;
 static struct rest_stub peers[2];
 static int times_accepted;
 
-static const struct api_state *now_state(void *arg)
+static const struct api_state *now_state(void *)
 {
-    (void)arg;
     stub.view.now = clock_mono();
     return &stub.state;
 }
 
-static void members(void *arg, struct known_members *list)
+static void members(void *, struct known_members *list)
 {
-    (void)arg;
     ck_assert(known_members_add(list, "a", peers[0].url));
     ck_assert(known_members_add(list, "c", peers[1].url));
 }
 
-static void accepted(void *arg)
+static void accepted(void *)
 {
-    (void)arg;
     times_accepted++;
 }
 

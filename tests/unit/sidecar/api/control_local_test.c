@@ -278,9 +278,8 @@ START_TEST(reload_and_reinitialize)
 }
 END_TEST
 
-static json_t *list_pending(void *arg)
+static json_t *list_pending(void *)
 {
-    (void)arg;
     return json_pack(
         "[o,o]", operation_to_json(&(struct operation){ .id = "r-1", .kind = OPERATION_RESTART }),
         operation_to_json(&(struct operation){ .id = "p-1", .kind = OPERATION_PROMOTE_CLUSTER }));

@@ -25,11 +25,10 @@ static struct rest_client rest;
 static enum upgrade_finding finding; /* the standby's */
 static bool behind;                  /* the view lacks the latest record */
 
-static const struct api_state *observe(void *arg)
+static const struct api_state *observe(void *)
 {
     struct view *view = &stub.view;
     auto_free struct view *stored = dcs_node_view(&node);
-    (void)arg;
     view_of_leader(view);
     if (!behind)
         view->dcs.upgrade = stored->dcs.upgrade;

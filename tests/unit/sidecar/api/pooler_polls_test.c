@@ -31,24 +31,21 @@ static struct pooler_polls *polls;
 static struct poll first, second;
 static int wakeups;
 
-static const struct api_state *state(void *arg)
+static const struct api_state *state(void *)
 {
-    (void)arg;
     return &stub.state;
 }
 
-static void describe(void *arg, struct member *ret_self, int64_t *ret_connections,
+static void describe(void *, struct member *ret_self, int64_t *ret_connections,
                      struct pooler_answer *answer)
 {
     answer->track_parameters = false;
-    (void)arg;
     *ret_self = (struct member){ .name = "a", .api_url = "http://a:8008/patroni" };
     *ret_connections = 100;
 }
 
-static void changed(void *arg)
+static void changed(void *)
 {
-    (void)arg;
     wakeups++;
 }
 
@@ -124,9 +121,8 @@ static struct poolers_view observed(void)
     return pooler_polls_observe(polls, loop_now(loop));
 }
 
-static bool has_two_poolers(void *arg)
+static bool has_two_poolers(void *)
 {
-    (void)arg;
     return observed().registered == 2;
 }
 

@@ -37,9 +37,8 @@ static const struct api_state *stub_state(void *arg)
     return &stub->state;
 }
 
-static bool was_asked(void *arg)
+static bool was_asked(void *)
 {
-    (void)arg;
     return sem_trywait(&asked) == 0;
 }
 

@@ -21,24 +21,21 @@ static struct loop *loop;
 static struct api_server *server;
 static int scrapes, grants, scrapes_before_grant;
 
-static const struct api_state *slow_state(void *arg)
+static const struct api_state *slow_state(void *)
 {
-    (void)arg;
     scrapes++;
     (void)poll(NULL, 0, 3);
     return &stub.state;
 }
 
-static const struct api_state *cached_state(void *arg)
+static const struct api_state *cached_state(void *)
 {
-    (void)arg;
     return &stub.state;
 }
 
-static void answer_grant(void *arg, const struct api_control_request *request,
+static void answer_grant(void *, const struct api_control_request *,
                          struct api_pending *pending)
 {
-    (void)arg, (void)request;
     grants++;
     scrapes_before_grant = scrapes;
     api_pending_reply(pending, 200, "{}");

@@ -15,9 +15,8 @@ static struct file_watch *watch;
 static char dir[32], first[64], second[64];
 static int told;
 
-static void on_change(void *arg)
+static void on_change(void *)
 {
-    (void)arg;
     told++;
 }
 

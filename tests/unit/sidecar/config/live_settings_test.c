@@ -14,9 +14,8 @@ static struct live_settings *live;
 static struct dcs_view dcs;
 static int changes;
 
-static void on_changed(void *arg, const struct settings *settings)
+static void on_changed(void *, const struct settings *settings)
 {
-    (void)arg;
     ck_assert_ptr_eq(settings, live_settings_get(live));
     changes++;
 }

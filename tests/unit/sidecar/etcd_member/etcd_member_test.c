@@ -55,12 +55,11 @@ static struct guard the_guard;
 
 /* --- the REST API of a node, as far as it is asked --- */
 
-static void answer(void *arg, int events)
+static void answer(void *arg, int)
 {
     struct connection *connection = arg;
     char request[4096];
     char head[256];
-    (void)events;
     if (recv(connection->fd, request, sizeof(request), 0) > 0 &&
         connection->node->membership != NULL) {
         const char *body = etcd_member_status(connection->node->membership)->peer_status;
@@ -75,10 +74,9 @@ static void answer(void *arg, int events)
     connection->fd = 0;
 }
 
-static void accept_one(void *arg, int events)
+static void accept_one(void *arg, int)
 {
     struct node *node = arg;
-    (void)events;
     int fd = accept4(node->api, NULL, NULL, SOCK_CLOEXEC);
     for (size_t at = 0; at < CONNECTIONS && fd >= 0; at++) {
         struct connection *connection = &world.connections[at];
@@ -100,9 +98,8 @@ static char *url_of_free_port(void)
 
 /* --- nodes --- */
 
-static void nothing(void *arg)
+static void nothing(void *)
 {
-    (void)arg;
 }
 
 static void remove_dir(const char *path)

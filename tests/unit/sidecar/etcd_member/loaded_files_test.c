@@ -19,9 +19,8 @@ static struct loaded_files *loaded;
 static struct pki_pair old, next, foreign, expired;
 static bool compared;
 
-static void on_compared(void *arg)
+static void on_compared(void *)
 {
-    (void)arg;
     compared = true;
 }
 

@@ -65,23 +65,20 @@ static void look(void)
         loop_stop(world.loop);
 }
 
-static void on_changed(void *arg)
+static void on_changed(void *)
 {
-    (void)arg;
     world.changes++;
     look();
 }
 
-static void on_late(void *arg)
+static void on_late(void *)
 {
-    (void)arg;
     world.late = true;
     loop_stop(world.loop);
 }
 
-static void on_done(void *arg, enum err_code code, const struct err *err)
+static void on_done(void *, enum err_code code, const struct err *err)
 {
-    (void)arg;
     world.answers++;
     world.code = code;
     (void)snprintf(world.text, sizeof(world.text), "%s", err->text);
@@ -90,9 +87,8 @@ static void on_done(void *arg, enum err_code code, const struct err *err)
     look();
 }
 
-static void on_output(void *arg, const char *bytes, size_t len)
+static void on_output(void *, const char *bytes, size_t len)
 {
-    (void)arg;
     size_t room = sizeof(world.output) - 1 - world.output_len;
     size_t taken = len < room ? len : room;
     memcpy(world.output + world.output_len, bytes, taken);
@@ -100,9 +96,8 @@ static void on_output(void *arg, const char *bytes, size_t len)
     world.output[world.output_len] = 0;
 }
 
-static void on_run_done(void *arg, enum err_code code, int wait_status)
+static void on_run_done(void *, enum err_code code, int wait_status)
 {
-    (void)arg;
     world.run_answers++;
     world.run_code = code;
     world.wait_status = wait_status;

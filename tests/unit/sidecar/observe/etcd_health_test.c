@@ -17,16 +17,14 @@ static struct etcd_health *health;
 static struct rest_stub stub;
 static int changes;
 
-static void on_change(void *arg)
+static void on_change(void *)
 {
-    (void)arg;
     ck_assert_ptr_nonnull(strstr(stub.request, "/v3/maintenance/status"));
     changes++;
 }
 
-static bool has_changed(void *arg)
+static bool has_changed(void *)
 {
-    (void)arg;
     return changes > 0;
 }
 

@@ -17,9 +17,8 @@ static struct etcd_health *health;
 static struct rest_stub stub;
 static int changes;
 
-static void on_change(void *arg)
+static void on_change(void *)
 {
-    (void)arg;
     changes++;
 }
 

@@ -21,9 +21,8 @@ static struct dcs_view view; /* too large for some stacks */
 static struct rest_stub stubs[3];
 static int changes;
 
-static void on_changed(void *arg)
+static void on_changed(void *)
 {
-    (void)arg;
     changes++;
 }
 

@@ -17,9 +17,8 @@ static struct cluster *cluster;
 static struct rest_stub stub;
 static struct stop_delay delay;
 
-static void on_change(void *arg)
+static void on_change(void *)
 {
-    (void)arg;
 }
 
 static void setup(void)

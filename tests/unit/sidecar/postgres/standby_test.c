@@ -46,9 +46,8 @@ static void do_step(struct pg_node *node, enum step_kind kind, const char *name)
     ck_assert_msg(code == ERR_OK, "%s: %s: %s", node->name, step_name(kind), node->err.text);
 }
 
-static bool is_held(struct pg_node *node, void *arg)
+static bool is_held(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return node->view.pg.standby.needs_higher_limits;
 }
@@ -110,9 +109,8 @@ START_TEST(test_held_replay)
 }
 END_TEST
 
-static bool has_pending_restart(struct pg_node *node, void *arg)
+static bool has_pending_restart(struct pg_node *node, void *)
 {
-    (void)arg;
     return postgres_facts(node->postgres)->n_pending > 0;
 }
 
@@ -134,16 +132,14 @@ START_TEST(test_pause_with_pending_restart)
 }
 END_TEST
 
-static bool has_no_stream(struct pg_node *node, void *arg)
+static bool has_no_stream(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return !postgres_facts(node->postgres)->streaming;
 }
 
-static bool shows_no_stream(struct pg_node *node, void *arg)
+static bool shows_no_stream(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return !postgres_facts(node->postgres)->shown_streaming;
 }
@@ -176,9 +172,8 @@ START_TEST(test_archive_of_a_standby_that_streams)
 }
 END_TEST
 
-static bool has_one_slot(struct pg_node *node, void *arg)
+static bool has_one_slot(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return postgres_facts(node->postgres)->n_slots == 1;
 }

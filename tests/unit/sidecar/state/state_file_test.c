@@ -35,9 +35,8 @@ static void teardown(void)
 }
 
 static void on_done(void *arg, enum err_code code, const struct dcs_memory *memory,
-                    const struct err *err)
+                    const struct err *)
 {
-    (void)err;
     answers++;
     last_code = code;
     last = *memory;

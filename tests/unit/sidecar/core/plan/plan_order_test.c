@@ -89,10 +89,9 @@ static int find(const struct plan *plan, enum step_kind kind)
 }
 
 /* There are millions of steps, and Check writes each assertion down: it is told of failures alone. */
-static void check_bounds(const struct view *view, const struct plan *plan, void *arg)
+static void check_bounds(const struct view *view, const struct plan *plan, void *)
 {
     (void)view;
-    (void)arg;
     bool idle =
         plan->action == ACT_WAIT || (plan->action == ACT_POST_PROMOTION &&
                                      view->pg.primary.checkpointed && !view->pg.slots_differ);
@@ -119,10 +118,9 @@ START_TEST(bounded)
 }
 END_TEST
 
-static void mark_kinds(const struct view *view, const struct plan *plan, void *arg)
+static void mark_kinds(const struct view *, const struct plan *plan, void *arg)
 {
     bool *seen = arg;
-    (void)view;
     for (size_t i = 0; i < plan->n; i++)
         seen[plan->steps[i].kind] = true;
 }
@@ -144,12 +142,10 @@ START_TEST(every_step_is_used)
 END_TEST
 
 /* L4: nothing becomes primary before the guard has acknowledged a deadline of this key. */
-static void check_deadline_first(const struct view *view, const struct plan *plan, void *arg)
+static void check_deadline_first(const struct view *, const struct plan *plan, void *)
 {
     int deadline = find(plan, STEP_GUARD_DEADLINE);
     int promote = find(plan, STEP_PROMOTE), start = find(plan, STEP_START_PRIMARY);
-    (void)view;
-    (void)arg;
     if (promote >= 0)
         ck_assert(deadline >= 0 && deadline < promote);
     if (start >= 0)
@@ -167,10 +163,9 @@ START_TEST(guard_deadline_first)
 END_TEST
 
 /* S4: wherever the cluster is synchronous, WRITE_SYNC with nobody is the last step before PROMOTE. */
-static void check_write_sync_last(const struct view *view, const struct plan *plan, void *arg)
+static void check_write_sync_last(const struct view *view, const struct plan *plan, void *)
 {
     int promote = find(plan, STEP_PROMOTE);
-    (void)arg;
     if (promote < 0 || (!view->policy.sync_on && !sync_mode_is_active(&view->dcs.sync)))
         return;
     const struct step *before = &plan->steps[promote - 1];
@@ -187,13 +182,11 @@ END_TEST
 
 /* G1: the key is released, and data is touched, only after the tree was seen gone; the kill that
  * makes sure is never optional. */
-static void check_gone_first(const struct view *view, const struct plan *plan, void *arg)
+static void check_gone_first(const struct view *, const struct plan *plan, void *)
 {
     static const enum step_kind after[] = { STEP_RELEASE_KEY,   STEP_REMOVE_DATA,   STEP_REWIND,
                                             STEP_START_STANDBY, STEP_START_PRIMARY, STEP_RECOVER };
     int stop = find(plan, STEP_STOP_FAST), kill = find(plan, STEP_KILL_TREE);
-    (void)view;
-    (void)arg;
     if (stop >= 0)
         ck_assert_int_eq(kill, stop + 1);
     if (kill < 0)
@@ -215,11 +208,10 @@ END_TEST
 
 /* S1: how many names /sync and SSN have, step by step: /sync is never more than what backends are
  * made to wait for. */
-static void check_cover(const struct view *view, const struct plan *plan, void *arg)
+static void check_cover(const struct view *view, const struct plan *plan, void *)
 {
     struct names sync = view->dcs.sync.standbys;
     bool covered_by_sync_names = true;
-    (void)arg;
     if (plan->action != ACT_SYNC_ADD && plan->action != ACT_SYNC_REMOVE &&
         plan->action != ACT_SYNC_OFF)
         return;
@@ -247,12 +239,10 @@ START_TEST(names_cover_sync)
 END_TEST
 
 /* S2: a clone, and what replaces data, writes a new data id first. */
-static void check_data_id(const struct view *view, const struct plan *plan, void *arg)
+static void check_data_id(const struct view *, const struct plan *plan, void *)
 {
     static const enum step_kind replaces[] = { STEP_REMOVE_DATA, STEP_BASE_BACKUP, STEP_REWIND };
     int id = find(plan, STEP_WRITE_DATA_ID);
-    (void)view;
-    (void)arg;
     for (size_t i = 0; i < sizeof(replaces) / sizeof(replaces[0]); i++) {
         int at = find(plan, replaces[i]);
         if (at >= 0 && (id < 0 || id > at || plan->steps[id].optional))
@@ -267,12 +257,10 @@ START_TEST(data_id_first)
 END_TEST
 
 /* A key may outlive the leader: it has answered before anything of ours is stopped or gone for it. */
-static void check_reached(const struct view *view, const struct plan *plan, void *arg)
+static void check_reached(const struct view *, const struct plan *plan, void *)
 {
     static const enum step_kind gives_up[] = { STEP_REMOVE_DATA, STEP_REWIND };
     int reached = find(plan, STEP_REACH_LEADER), stop = find(plan, STEP_STOP_FAST);
-    (void)view;
-    (void)arg;
     for (size_t i = 0; i < sizeof(gives_up) / sizeof(gives_up[0]); i++) {
         int at = find(plan, gives_up[i]);
         if (at < 0)

@@ -320,9 +320,8 @@ static void reach_stopped_standbys(void)
     }
 }
 
-static void keep(void *visit)
+static void keep(void *)
 {
-    (void)visit;
 }
 
 START_TEST(files_ahead_of_the_fork_never_replay_a_later_timeline)

@@ -25,10 +25,9 @@ enum { PATIENCE_MS = 20000 };
 static atomic_int lookups, dns_error;
 static atomic_bool moved; /* to 127.0.0.2, where the server does not listen */
 
-int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
+int getaddrinfo(const char *name, const char *service, const struct addrinfo *,
                 struct addrinfo **ret_list)
 {
-    (void)hints;
     static thread_local struct sockaddr_in v4;
     static thread_local struct addrinfo entry;
     bool ours = strcmp(name, NAME) == 0;
@@ -47,9 +46,8 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     return error;
 }
 
-void freeaddrinfo(struct addrinfo *list)
+void freeaddrinfo(struct addrinfo *)
 {
-    (void)list;
 }
 
 static char folder[64];
@@ -67,9 +65,8 @@ static void run_step(struct pg_node *node, enum step_kind kind, const char *name
     ck_assert_msg(pg_node_step(node, &step) == ERR_OK, "%s: %s", step_name(kind), node->err.text);
 }
 
-static bool reload_pending(struct pg_node *node, void *arg)
+static bool reload_pending(struct pg_node *node, void *)
 {
-    (void)arg;
     pg_node_look(node, peers_of_b);
     return node->view.pg.pending_reload;
 }

@@ -63,9 +63,8 @@ static void teardown(void)
         close(world.accepted);
 }
 
-static void on_answer(void *arg, const struct session_answer *answer)
+static void on_answer(void *, const struct session_answer *answer)
 {
-    (void)arg;
     world.answers++;
     world.code = answer->code;
     world.sent = answer->sent;
@@ -109,12 +108,10 @@ START_TEST(test_silent)
 END_TEST
 
 /* Without TLS the first packet is the startup packet; this server refuses it. */
-static void on_packet(void *arg, int events)
+static void on_packet(void *, int)
 {
     static const char body[] = "SFATAL\0VFATAL\0C57P03\0Mthe database system is starting up\0";
     uint32_t length = htonl((uint32_t)(sizeof(body) + 4));
-    (void)arg;
-    (void)events;
     world.received = recv(world.accepted, world.packet, sizeof(world.packet), 0);
     ck_assert_int_gt(world.received, 0);
     world.accepting = source_free(world.accepting);
@@ -125,31 +122,25 @@ static void on_packet(void *arg, int events)
 }
 
 /* The greeting of TLS comes next; in it the client says whom it expects. */
-static void on_greeting(void *arg, int events)
+static void on_greeting(void *, int)
 {
-    (void)arg;
-    (void)events;
     world.received = recv(world.accepted, world.packet, sizeof(world.packet), 0);
     ck_assert_int_gt(world.received, 0);
     world.accepting = source_free(world.accepting);
     shutdown(world.accepted, SHUT_WR);
 }
 
-static void on_request(void *arg, int events)
+static void on_request(void *, int)
 {
     char request[8];
-    (void)arg;
-    (void)events;
     ck_assert_int_eq(recv(world.accepted, request, sizeof(request), 0), sizeof(request));
     world.accepting = source_free(world.accepting);
     ck_assert_int_eq(send(world.accepted, "S", 1, 0), 1);
     world.accepting = loop_fd(world.loop, world.accepted, LOOP_READ, on_greeting, NULL);
 }
 
-static void on_accept(void *arg, int events)
+static void on_accept(void *, int)
 {
-    (void)arg;
-    (void)events;
     world.accepting = source_free(world.accepting);
     world.accepted = accept(world.listener, NULL, NULL);
     ck_assert_int_ge(world.accepted, 0);

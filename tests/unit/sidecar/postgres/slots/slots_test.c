@@ -27,10 +27,9 @@ static struct pg_facts facts;
 static struct pg_slot_fact existing[LIMIT_MEMBERS];
 static enum err_code written;
 
-static bool has_member(void *arg)
+static bool has_member(void *)
 {
     struct slot_member member;
-    (void)arg;
     return slots_member_at(slots, 0, view.now, 0, &member);
 }
 
@@ -90,16 +89,13 @@ static void add_slot(const char *name, bool active)
     text_copy(slot->name, sizeof(slot->name), name);
 }
 
-static void on_written(void *arg, enum err_code code, const struct err *err)
+static void on_written(void *, enum err_code code, const struct err *)
 {
-    (void)arg;
-    (void)err;
     written = code;
 }
 
-static bool is_written(void *arg)
+static bool is_written(void *)
 {
-    (void)arg;
     return written != ERR_MAX;
 }
 

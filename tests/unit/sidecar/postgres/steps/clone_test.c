@@ -32,9 +32,8 @@ static void do_step(struct pg_node *node, enum step_kind kind)
     ck_assert_msg(code == ERR_OK, "%s: %s: %s", node->name, step_name(kind), node->err.text);
 }
 
-static bool is_looked_at(struct pg_node *node, void *arg)
+static bool is_looked_at(struct pg_node *node, void *)
 {
-    (void)arg;
     pg_node_look(node, NULL);
     return node->view.pg.state == PG_DOWN && guard_client_status(node->guard)->connected;
 }

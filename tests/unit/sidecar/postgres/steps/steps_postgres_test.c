@@ -74,31 +74,27 @@ static bool awaits(struct pg_node *node, void *arg)
     return step_check_condition(&node->view, arg, &node->memory) == AWAIT_YES;
 }
 
-static bool is_on_timeline_2(struct pg_node *node, void *arg)
+static bool is_on_timeline_2(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return node->view.pg.timeline.tli == 2 && node->view.pg.timeline.n == 1;
 }
 
-static bool knows_its_files(struct pg_node *node, void *arg)
+static bool knows_its_files(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return node->view.pg.sync_names_disk == SYNC_NAMES_LIST;
 }
 
-static bool has_no_slots(struct pg_node *node, void *arg)
+static bool has_no_slots(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return postgres_facts(node->postgres)->n_slots == 0;
 }
 
 /* The position of a standby whose replay is blocked is what it has received. */
-static bool has_received(struct pg_node *node, void *arg)
+static bool has_received(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return node->view.pg.position > a.view.pg.position;
 }
@@ -244,10 +240,9 @@ static PGconn *block_replay(void)
     return reader;
 }
 
-static bool is_blocked(struct pg_node *node, void *arg)
+static bool is_blocked(struct pg_node *node, void *)
 {
     char value[128];
-    (void)arg;
     pg_node_sql(node, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'",
                 value, sizeof(value));
     return text_starts_with(value, "RecoveryConflict");
@@ -327,9 +322,8 @@ static void begin_anew(void)
     ck_assert(!a.view.pg.standby.wal_missing);
 }
 
-static bool follows_nobody(struct pg_node *node, void *arg)
+static bool follows_nobody(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     return !node->view.pg.standby.streaming && node->view.pg.standby.upstream[0] == '\0';
 }
@@ -413,9 +407,8 @@ static lsn_t whole_to(struct pg_node *node, lsn_t confirmed)
 }
 
 /* A directory that is looked at again while it is down: decisions need all that is known of it at once. */
-static bool is_half_known(struct pg_node *node, void *arg)
+static bool is_half_known(struct pg_node *node, void *)
 {
-    (void)arg;
     look(node);
     const struct pg_view *pg = &node->view.pg;
     return pg->dir != DATA_DIR_VALID || !pg->down.was_primary || pg->system_id == 0 ||
@@ -504,9 +497,8 @@ START_TEST(test_steps_that_are_ours)
 }
 END_TEST
 
-static bool is_connected(struct pg_node *node, void *arg)
+static bool is_connected(struct pg_node *node, void *)
 {
-    (void)arg;
     return guard_client_status(node->guard)->connected;
 }
 

@@ -51,9 +51,8 @@ static void fail_step(struct pg_node *node, enum step_kind kind)
     ck_assert_int_ne(pg_node_step(node, &step), ERR_OK);
 }
 
-static bool has_failed_twice(struct pg_node *node, void *arg)
+static bool has_failed_twice(struct pg_node *node, void *)
 {
-    (void)arg;
     pg_node_look(node, NULL);
     return node->view.pg.start_failures == 2 && node->view.pg.state == PG_DOWN;
 }

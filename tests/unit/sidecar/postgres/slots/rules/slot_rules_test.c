@@ -23,9 +23,8 @@ static struct status status, seen, announced;
 static struct slot_input scene;
 static json_t *ignored;
 
-static void stop(void *arg)
+static void stop(void *)
 {
-    (void)arg;
     loop_stop(loop);
 }
 
