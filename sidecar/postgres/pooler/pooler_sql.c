@@ -1,4 +1,4 @@
-#include "sidecar/postgres/pooler_sql.h"
+#include "sidecar/postgres/pooler/pooler_sql.h"
 
 #include "cluster/pooler.h"
 #include "sidecar/postgres/probe/session.h"

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/pooler_logins.h"
+#include "sidecar/postgres/pooler/pooler_logins.h"
 
 #include "base/clean.h"
 #include "base/log.h"

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/replay_watch.h"
+#include "sidecar/postgres/watch/replay_watch.h"
 
 #include <stdlib.h>
 

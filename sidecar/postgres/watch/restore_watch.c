@@ -1,4 +1,4 @@
-#include "sidecar/postgres/restore_watch.h"
+#include "sidecar/postgres/watch/restore_watch.h"
 
 #include <stdlib.h>
 #include <string.h>

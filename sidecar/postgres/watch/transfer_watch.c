@@ -1,4 +1,4 @@
-#include "sidecar/postgres/transfer_watch.h"
+#include "sidecar/postgres/watch/transfer_watch.h"
 
 #include <stdlib.h>
 

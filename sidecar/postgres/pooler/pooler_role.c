@@ -1,10 +1,10 @@
-#include "sidecar/postgres/pooler_role.h"
+#include "sidecar/postgres/pooler/pooler_role.h"
 
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/pooler.h"
-#include "sidecar/postgres/pooler_sql.h"
+#include "sidecar/postgres/pooler/pooler_sql.h"
 #include "sidecar/postgres/routine.h"
 #include "sidecar/postgres/upkeep.h"
 

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/stall_watch.h"
+#include "sidecar/postgres/watch/stall_watch.h"
 
 #include <errno.h>
 #include <fcntl.h>

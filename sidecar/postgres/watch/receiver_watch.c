@@ -1,4 +1,4 @@
-#include "sidecar/postgres/receiver_watch.h"
+#include "sidecar/postgres/watch/receiver_watch.h"
 
 #include <stdlib.h>
 

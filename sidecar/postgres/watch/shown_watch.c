@@ -1,4 +1,4 @@
-#include "sidecar/postgres/shown_watch.h"
+#include "sidecar/postgres/watch/shown_watch.h"
 
 #include "base/file.h"
 #include "base/list.h"

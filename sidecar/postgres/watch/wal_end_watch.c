@@ -1,4 +1,4 @@
-#include "sidecar/postgres/wal_end_watch.h"
+#include "sidecar/postgres/watch/wal_end_watch.h"
 
 #include <stdlib.h>
 #include <string.h>
