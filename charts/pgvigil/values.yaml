@@ -33,7 +33,7 @@ commonLabels: {}
 synchronousMode: null
 # Number of data pods, 2 to 9: one primary and its standbys. The witness, which has no data, is the third etcd voter.
 replicas: 2
-# Run [one data pod](docs/install/single-instance.md) without a witness or failover, for development and CI. It can
+# Run [one data pod](docs/install/kubernetes-options.md#a-single-instance) without a witness or failover, for development and CI. It can
 # grow to a cluster, but a cluster cannot shrink to it.
 singleInstance: false
 # [Stop every pod](docs/operate/maintenance.md#stop-and-start-a-cluster), and keep the volumes, Secrets and Services.
@@ -294,7 +294,7 @@ service:
     type: ""
     annotations: {}
     loadBalancerSourceRanges: []
-  # The Service [`<release>-reads`](docs/configure/reads.md). It is like `service.replicas`, but does not inherit `type`.
+  # The Service [`<release>-reads`](docs/configure/applications.md#reads-from-standbys). It is like `service.replicas`, but does not inherit `type`.
   reads:
     type: ClusterIP
     annotations: {}
@@ -423,7 +423,7 @@ backup:
   # The environment of that container. Archiving runs in `postgres`, which has `postgres.extraEnv`.
   extraEnv: []
   verify:
-    # When a CronJob restores the latest backup to scratch space and [verifies](docs/backup/verification.md) it. Cron
+    # When a CronJob restores the latest backup to scratch space and [verifies](docs/backup/backup.md#verification) it. Cron
     # syntax in UTC. Empty: never.
     schedule: ""
     # The job's temporary volume. Empty size and class: those of `storage.data`, or its `autoGrow.limit`. `emptyDir`

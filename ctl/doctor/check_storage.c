@@ -77,7 +77,7 @@ static bool report_timeline_skip(struct check *check, const json_t *member)
         LIMIT_LOG_LINE,
         "Take a base backup for each such archive that has none of timeline %" PRId64 " or later. "
         "Then, or if there is no such archive, run \"pgvigilctl edit-config -s "
-        "acknowledged_timeline_skip=%s\"; see docs/backup/own-archive.md#archives-that-pg_receivewal-fills.",
+        "acknowledged_timeline_skip=%s\"; see docs/backup/repositories.md#archives-that-pg_receivewal-fills.",
         json_int_at_path(skip, "to"), json_string_or_empty(skip, "id"));
     check_add_finding(
         check, (struct finding){ LEVEL_WARNING, "timeline-skipped", NULL, text_str(&remedy) },

@@ -49,7 +49,7 @@ static void print_text(const struct drill *drill)
             "The rows were looked up on a server that is not confirmed as the leader, so a loss may have gone unseen.");
     for (int first, last = 0; drill->terms.checked && ledger_next_missing(ledger, &first, &last);)
         printf(
-            "LOST: the acknowledged rows %d to %d. See docs/operate/drill.md#if-rows-are-missing.\n",
+            "LOST: the acknowledged rows %d to %d. See docs/operate/failover.md#if-rows-are-missing.\n",
             first, last);
     if (!drill->dropped)
         printf("The table is left behind. Remove it with: DROP TABLE %s;\n",

@@ -475,7 +475,7 @@ data:
 
 ---
 # Source: pgvigil/templates/proxy.yaml
-# For an HAProxy container in an application's pod (docs/configure/proxy.md). The release itself runs none.
+# For an HAProxy container in an application's pod (docs/configure/applications.md#a-proxy-in-the-applications-pod). The release itself runs none.
 apiVersion: v1
 kind: ConfigMap
 metadata:

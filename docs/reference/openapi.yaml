@@ -537,7 +537,7 @@ paths:
     post:
       <<: *membership
       description: >-
-        Starts a member whose [address has changed](../operate/copied-volumes.md). 202 if accepted, 409 if refused.
+        Starts a member whose [address has changed](../operate/volumes.md#copied-and-moved-volumes). 202 if accepted, 409 if refused.
         `pgvigilctl relocate` also forms etcd and chooses the leader.
       requestBody:
         required: true
@@ -755,7 +755,7 @@ components:
           type: object
           properties: {id: *string, from: *integer, to: *integer, client: *string, slot: *string}
           description: >-
-            A [skipped timeline number](../backup/own-archive.md#archives-that-pg_receivewal-fills) that is not
+            A [skipped timeline number](../backup/repositories.md#archives-that-pg_receivewal-fills) that is not
             acknowledged: `id`, `from`, `to`, and the `client` or `slot` that may feed an archive
         volumes:
           type: object

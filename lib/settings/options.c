@@ -85,7 +85,7 @@ static const struct option rows[] = {
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
             .fallback = "plain", .help = "format of the log"),
     ENV_ROW("log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
-            .help = "directory of the sidecar's [log file](../operate/logs.md#log-files); default: "
+            .help = "directory of the sidecar's [log file](../operate/monitoring.md#log-files); default: "
                     "log to standard error"),
     ENV_ROW("log.file_size", OPTION_BYTES, log_file.size_bytes, "LOG_FILE_SIZE",
             .fallback = "25000000", .help = "size at which the log file is rotated; 0: never"),
@@ -370,7 +370,7 @@ static const struct option rows[] = {
             .help = "a file with that password; changes apply without a reload"),
     FILE_ROW("watchdog.mode", OPTION_CHOICE, watchdog.mode, .choices = "off|automatic|required",
              .fallback = "off",
-             .help = "whether the guard arms a [watchdog](../operate/watchdog.md) on the "
+             .help = "whether the guard arms a [watchdog](../operate/failover.md#watchdog) on the "
                      "primary; automatic if the section has only other keys"),
     FILE_ROW("watchdog.device", OPTION_TEXT, watchdog.device, .fallback = "/dev/watchdog",
              .help = "path of the watchdog device"),

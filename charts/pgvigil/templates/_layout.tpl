@@ -23,10 +23,10 @@
 {{- fail "singleInstance: it runs its own etcd; remove etcd.external" }}
 {{- end }}
 {{- if gt (int .Values.replicas) 2 }}
-{{- fail (printf "singleInstance: replicas=%d contradicts it; remove one of the two. To grow an installed instance, see docs/install/single-instance.md" (int .Values.replicas)) }}
+{{- fail (printf "singleInstance: replicas=%d contradicts it; remove one of the two. To grow an installed instance, see docs/install/kubernetes-options.md#a-single-instance" (int .Values.replicas)) }}
 {{- end }}
 {{- if (.Values.upgrade).from }}
-{{- fail "singleInstance: a major upgrade in place needs a standby, so remove upgrade.from. Import the data into a new release, or grow to a cluster first; see docs/install/single-instance.md" }}
+{{- fail "singleInstance: a major upgrade in place needs a standby, so remove upgrade.from. Import the data into a new release, or grow to a cluster first; see docs/install/kubernetes-options.md#a-single-instance" }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -38,10 +38,10 @@
 {{- if and .Values.singleInstance (ne $installed "true") }}
 {{- $second := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-1" $name) }}
 {{- if or $installed (dig "spec" "volumeName" "" $second) }}
-{{- fail (printf "singleInstance=true: %s is a cluster, or has the claims of one, and would lose its quorum. Set singleInstance=false. To shrink it, restore a backup into a release of another name. If %s-1 has never run, see docs/install/single-instance.md" $name $name) }}
+{{- fail (printf "singleInstance=true: %s is a cluster, or has the claims of one, and would lose its quorum. Set singleInstance=false. To shrink it, restore a backup into a release of another name. If %s-1 has never run, see docs/install/kubernetes-options.md#a-single-instance" $name $name) }}
 {{- end }}
 {{- else if and (not .Values.singleInstance) (eq $installed "true") }}
-{{- fail (printf "singleInstance: %s is a single instance; pass your values file or --reuse-values to keep it. To grow it permanently, run \"kubectl -n %s delete configmap %s-layout\", repeat this command without --wait, and delete the pod %s-0 once the others run; see docs/install/single-instance.md" $name .Release.Namespace $name $name) }}
+{{- fail (printf "singleInstance: %s is a single instance; pass your values file or --reuse-values to keep it. To grow it permanently, run \"kubectl -n %s delete configmap %s-layout\", repeat this command without --wait, and delete the pod %s-0 once the others run; see docs/install/kubernetes-options.md#a-single-instance" $name .Release.Namespace $name $name) }}
 {{- end }}
 {{- end }}
 

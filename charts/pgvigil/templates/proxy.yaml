@@ -5,7 +5,7 @@
 {{- $silence := ternary $ttl $short (or (eq $short 0) (not $settings.synchronous_mode) (not (empty .Values.singleInstance))) }}
 {{- $pods := include "pgvigil.possibleDataPods" . | fromJsonArray }}
 {{- $domain := include "pgvigil.domain" . }}
-# For an HAProxy container in an application's pod (docs/configure/proxy.md). The release itself runs none.
+# For an HAProxy container in an application's pod (docs/configure/applications.md#a-proxy-in-the-applications-pod). The release itself runs none.
 apiVersion: v1
 kind: ConfigMap
 metadata:

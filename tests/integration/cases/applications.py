@@ -1,4 +1,4 @@
-"""Real applications with the recipes of docs/configure/applications.md, a declared role and verified TLS."""
+"""Real applications with the recipes of docs/configure/pooler.md, a declared role and verified TLS."""
 import contextlib
 import os
 import signal

@@ -1,4 +1,4 @@
-"""The recipe of docs/backup/own-archive.md, "An example without pgBackRest", as it is written there."""
+"""The recipe of docs/backup/repositories.md, "An example without pgBackRest", as it is written there."""
 import os
 import re
 
@@ -10,13 +10,13 @@ from scenarios.members import restart
 
 from . import case
 
-PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "backup", "own-archive.md")
+PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "backup", "repositories.md")
 
 
 def recipe():
     """(settings, shell commands of the backup, shell commands of the restore)."""
     with open(PAGE) as f:
-        section = re.search(r"^## An example without pgBackRest$(.*?)^## ", f.read(), re.M | re.S).group(1)
+        section = re.search(r"^### An example without pgBackRest$(.*?)^### ", f.read(), re.M | re.S).group(1)
     settings, backup, restore = re.findall(r"^```(?:yaml|sh)\n(.*?)^```", section, re.M | re.S)
     return yaml.safe_load(settings), backup, restore
 

@@ -277,7 +277,7 @@ def machines_restore(context):
     cluster.wait_healthy()
     primary = set_up_backups(cluster)
     wait_alarm(primary, "backup-failing")
-    restore, finish = recipe("backup/restore-cases.md", "After a total loss")
+    restore, finish = recipe("backup/restore-in-place.md", "After a total loss")
     primary.shell(f"{restore.strip()} --force")
     primary = cluster.wait_healthy()
     assert not writer.missing(primary)

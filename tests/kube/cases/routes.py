@@ -7,7 +7,7 @@ import time
 
 import yaml
 
-from kubelab.checkout import ROOT
+from kubelab.checkout import block_of
 from kubelab.client import IMAGE, Client, Writer
 from kubelab.cluster import wait_for
 from kubelab.release import container_status
@@ -126,8 +126,7 @@ def bulk_load(context):
 
 
 def proxy_of_the_manual(release):
-    page = (ROOT / "docs/configure/proxy.md").read_text()
-    more = yaml.safe_load(re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)[0].replace("NAMESPACE", release.namespace))
+    more = yaml.safe_load(block_of("configure/applications.md", "haproxy.cfg").replace("NAMESPACE", release.namespace))
     more["initContainers"][0].update(image=IMAGE, securityContext={"allowPrivilegeEscalation": False,
                                                                    "capabilities": {"drop": ["ALL"]}})
     return more

@@ -14,7 +14,7 @@ import yaml
 from lab.docker import run
 
 from . import machine
-from .checkout import ROOT
+from .checkout import ROOT, block_of
 from .cluster import wait_for
 from .ports import free_port
 from .release import CHART, Release
@@ -51,8 +51,7 @@ class Application:
 
     def create(self, **values):
         self.commit(**values)
-        page = (ROOT / "docs/install/argo-cd.md").read_text()
-        manifest = yaml.safe_load(re.search(r"```yaml\n(.*?)```", page, re.DOTALL)[1])
+        manifest = yaml.safe_load(block_of("install/kubernetes-options.md", "kind: Application"))
         manifest["metadata"] |= {"name": self.name, "namespace": self.argo.namespace}
         manifest["spec"]["source"]["repoURL"] = self.repository.as_uri()
         manifest["spec"]["destination"]["namespace"] = self.release.namespace
