@@ -183,7 +183,7 @@ void settings_print_reference(FILE *to)
         "\n## Dynamic settings\n\n"
         "A new cluster starts with `ttl: 10` and with `synchronous_mode`, `failsafe_mode`, `use_pg_rewind`, `auto_reclone` and\n"
         "`pooler_track_parameters` enabled, unless `bootstrap.dcs` overrides them. The defaults below\n"
-        "apply when a key is absent from etcd, as in Patroni.\n\n",
+        "apply when a key is absent from etcd. They are Patroni's for the keys that it has.\n\n",
         to);
     print_table(to, settings_options(), OPTION_DCS, false);
     fputs("\nThe `postgresql.*` settings in this table can also be set in the "
