@@ -84,9 +84,11 @@ static const struct option rows[] = {
             .help = "debug, info, warn or error; Python's level names are also accepted"),
     ENV_ROW("log.type", OPTION_CHOICE, log_type, "LOG_TYPE", .choices = "plain|json",
             .fallback = "plain", .help = "format of the log"),
-    ENV_ROW("log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
-            .help = "directory of the sidecar's [log file](../operate/monitoring.md#log-files); default: "
-                    "log to standard error"),
+    ENV_ROW(
+        "log.dir", OPTION_TEXT, log_dir, "LOG_DIR",
+        .help =
+            "directory of the sidecar's [log file](../operate/monitoring.md#log-files); default: "
+            "log to standard error"),
     ENV_ROW("log.file_size", OPTION_BYTES, log_file.size_bytes, "LOG_FILE_SIZE",
             .fallback = "25000000", .help = "size at which the log file is rotated; 0: never"),
     ENV_ROW("log.file_num", OPTION_INT, log_file.kept, "LOG_FILE_NUM", .max = 10000,

@@ -146,8 +146,7 @@ const char *control_local_scheduled_restart(struct control_local *local)
     return text_str(&local->schedule);
 }
 
-static void run_reload(void *arg, const struct api_control_request *,
-                       struct api_pending *pending)
+static void run_reload(void *arg, const struct api_control_request *, struct api_pending *pending)
 {
     struct control_local *local = arg;
     local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_RELOAD });

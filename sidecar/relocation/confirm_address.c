@@ -302,8 +302,7 @@ static void raise_address_alarm(struct hold *hold)
              "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_most_urgent_message(alarms));
 }
 
-static void on_details(void *arg, const struct api_control_request *,
-                       struct api_pending *pending)
+static void on_details(void *arg, const struct api_control_request *, struct api_pending *pending)
 {
     const struct hold *hold = arg;
     const struct details_input input = { .state = &hold->state,

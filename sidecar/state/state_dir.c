@@ -270,9 +270,10 @@ enum err_code state_dir_check_guards(const struct config *config, struct err *er
                               dir != NULL ? path_join(etcd, dir, "etcd-guard.sock") : NULL };
     for (size_t i = 0; i < sizeof(sockets) / sizeof(sockets[0]); i++)
         if (sockets[i] != NULL && guard_is_unusable(sockets[i]))
-            return err_set(err, ERR_REFUSED,
-                           "the guard at %s is older than pgvigil 1.2.0, or has no /proc. If every sidecar runs 1.2.0, restart this whole member. Otherwise upgrade to 1.2.0 first, or stop every member (docs/upgrading-earlier.md)",
-sockets[i]);
+            return err_set(
+                err, ERR_REFUSED,
+                "the guard at %s is older than pgvigil 1.2.0, or has no /proc. If every sidecar runs 1.2.0, restart this whole member. Otherwise upgrade to 1.2.0 first, or stop every member (docs/upgrading-earlier.md)",
+                sockets[i]);
     return ERR_OK;
 }
 

@@ -20,8 +20,8 @@ struct http_call {
 
 static struct http_call *calls;
 
-struct http_call *http_start(struct http *, const struct http_request *request,
-                             http_done_fn *done, void *arg)
+struct http_call *http_start(struct http *, const struct http_request *request, http_done_fn *done,
+                             void *arg)
 {
     struct http_call *call = mem_struct(struct http_call);
     *call = (struct http_call){

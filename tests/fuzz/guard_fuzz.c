@@ -35,8 +35,7 @@ bool guard_signal_child(struct guard *guard, int signum)
     return false;
 }
 
-enum proto_code child_acquire_lock_file(struct child *, const char *, char *,
-                                        size_t)
+enum proto_code child_acquire_lock_file(struct child *, const char *, char *, size_t)
 {
     return PROTO_OK;
 }
@@ -57,8 +56,8 @@ static void look_at(const struct child_program *program)
     FUZZ_HOLDS(bytes < PROTO_FRAME_MAX && program->argv[0][0] == '/');
 }
 
-enum proto_code child_start(struct child *child, const struct child_program *program, int,
-                            char *, size_t)
+enum proto_code child_start(struct child *child, const struct child_program *program, int, char *,
+                            size_t)
 {
     FUZZ_HOLDS(child->state == PROTO_CHILD_NONE);
     look_at(program);

@@ -91,8 +91,7 @@ static void ask(struct sim *sim, int i)
 
 /* ---- the rewrite ------------------------------------------------------------------------ */
 
-static void on_rewritten(struct sim *sim, int, enum err_code code,
-                         const struct lease_acquisition *)
+static void on_rewritten(struct sim *sim, int, enum err_code code, const struct lease_acquisition *)
 {
     sim->counters.situation[SITUATION_SHORT_REWRITTEN] += code == ERR_OK;
 }

@@ -43,8 +43,7 @@ static void reply_later(void *arg)
         api_pending_reply(node->pendings[--node->n_pendings], 202, "reload scheduled");
 }
 
-static void run_reload(void *arg, const struct api_control_request *,
-                       struct api_pending *pending)
+static void run_reload(void *arg, const struct api_control_request *, struct api_pending *pending)
 {
     struct node *node = arg;
     if (node->n_pendings == sizeof(node->pendings) / sizeof(node->pendings[0]))
@@ -54,8 +53,7 @@ static void run_reload(void *arg, const struct api_control_request *,
 }
 
 /* Answers at once, from inside the call: allowed. */
-static void run_patch(void *, const struct api_control_request *order,
-                      struct api_pending *pending)
+static void run_patch(void *, const struct api_control_request *order, struct api_pending *pending)
 {
     char *text = json_dumps(order->body, JSON_COMPACT);
     api_pending_reply(pending, 200, text);

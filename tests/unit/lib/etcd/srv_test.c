@@ -21,8 +21,7 @@
 static const char *_Atomic known, *_Atomic failing;
 static atomic_int port;
 
-int res_nsearch(res_state resolver, const char *name, int, int, unsigned char *response,
-                int)
+int res_nsearch(res_state resolver, const char *name, int, int, unsigned char *response, int)
 {
     static const char header[] = "\0\1\x85\x80\0\0\0\1\0\0\0\0"
                                  "\0\0\x21\0\1\0\0\0\x3c\0\x11\0\0\0\0";

@@ -16,8 +16,7 @@ static atomic_int dns_error;
 static atomic_bool includes_ours;
 
 /* The first address is from a range for documentation, which no machine has. */
-int getaddrinfo(const char *, const char *, const struct addrinfo *,
-                struct addrinfo **ret_list)
+int getaddrinfo(const char *, const char *, const struct addrinfo *, struct addrinfo **ret_list)
 {
     static const char *const texts[] = { "203.0.113.1", "127.0.0.1" };
     static thread_local struct sockaddr_in addresses[2];

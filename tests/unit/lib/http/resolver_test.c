@@ -17,8 +17,7 @@
 static atomic_int lookups, running, dns_error;
 static atomic_bool hangs, wrong_address;
 
-int getaddrinfo(const char *, const char *, const struct addrinfo *,
-                struct addrinfo **ret_list)
+int getaddrinfo(const char *, const char *, const struct addrinfo *, struct addrinfo **ret_list)
 {
     static thread_local struct sockaddr_in v4;
     static thread_local struct sockaddr_in6 v6;

@@ -60,7 +60,9 @@ START_TEST(a_broken_program_is_named)
     char bin[LIMIT_PATH], path[LIMIT_PATH];
     struct err err;
     install(bin, "93.1");
-    ck_assert_int_eq(file_replace_unsynced(path_join(path, bin, "postgres"), script, strlen(script), 0700, NULL), ERR_OK);
+    ck_assert_int_eq(
+        file_replace_unsynced(path_join(path, bin, "postgres"), script, strlen(script), 0700, NULL),
+        ERR_OK);
     ck_assert_int_eq(setenv("PATH", bin, 1), 0);
     ck_assert_int_eq(postgres_bin_find(93, NULL, bin, &err), ERR_REFUSED);
     ck_assert_ptr_nonnull(strstr(err.text, "93.1/postgres does not run: libxml2.so.2"));

@@ -33,8 +33,7 @@ static const struct api_state *cached_state(void *)
     return &stub.state;
 }
 
-static void answer_grant(void *, const struct api_control_request *,
-                         struct api_pending *pending)
+static void answer_grant(void *, const struct api_control_request *, struct api_pending *pending)
 {
     grants++;
     scrapes_before_grant = scrapes;
