@@ -1,10 +1,7 @@
 #pragma once
 /* Names of the data directory files that both the sidecar and pgvigil-restore use. */
+#include "settings/files.h"
 
-/* The last /config seen in etcd. Patroni also reads and writes it. */
-#define DATADIR_DYNAMIC "patroni.dynamic.json"
-/* The dynamic settings of the cluster from whose backup this one was restored (settings/source.h). */
-#define DATADIR_SOURCE_SETTINGS "pgvigil.source-settings.json"
 /* The last settings with which PostgreSQL worked. */
 #define CONF_SAVED_FILE "pgvigil.last-good.json"
 /* The beginning of a configuration file that the sidecar has generated. */

@@ -5,8 +5,8 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "postgres/files.h"
 #include "settings/data_dir.h"
+#include "settings/files.h"
 #include "settings/initdb.h"
 #include "settings/parameters.h"
 #include "settings/repair.h"

@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/limits.h"
-#include "postgres/files.h"
+#include "settings/files.h"
 #include "json/json.h"
 
 enum { NAMES_BYTES = 1000 };

@@ -18,7 +18,7 @@ from scenarios.members import roles, scratch, wait_alarm, wait_no_alarms
 from . import case
 
 # The machines share one key, and n1 is also the administrator's.
-SSH = ("apt-get install -y --no-install-recommends openssh-server procps"
+SSH = ("apt-get install -y --no-install-recommends openssh-server"
        " && mkdir -p /root/.ssh && cd /root/.ssh && ssh-keygen -q -N '' -t ed25519 -f id_ed25519"
        " && cp id_ed25519.pub authorized_keys && echo StrictHostKeyChecking no >config")
 ROW, SETTING = "a-row-that-nobody-may-see", "a-key-in-the-settings"

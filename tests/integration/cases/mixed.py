@@ -179,11 +179,11 @@ class Consumer:
         wait_for("the consumer has every acknowledged change", has_all, 60, 0.2)
 
 
-def under_patroni(context, folder=None):
+def under_patroni(context, patroni_folder=None):
     """A loaded Patroni cluster whose standby was restored by pgBackRest, and the slot's consumer."""
     cluster = context.cluster = ClusterOnEtcd(context.name, context.lane, ttl=20)
     n1, n2 = cluster.nodes = [Host(cluster, f"n{number}", number, False) for number in (1, 2)]
-    n1.patroni_folder = n2.patroni_folder = folder
+    n1.patroni_folder = n2.patroni_folder = patroni_folder
     cluster.voters = []
     cluster.etcd = lambda *argv, **_: theirs_etcd(cluster, *argv)
     cluster.make()
@@ -361,7 +361,8 @@ def migrate_from_patroni_5(context):
     n2.manage("patroni")
     wait_ready(cluster, n1, n2, declared=False)
     consumer.stop()
-    wait_for("an idle slot", lambda: n1.sql("select from pg_replication_slots where slot_name = %s and not active", SLOT), 20)
+    wait_for("an idle slot",
+             lambda: n1.sql("select from pg_replication_slots where slot_name = %s and not active", SLOT), 20)
     script = (REPOSITORY / "docs/replication/slots.md").read_text().split("## Going back to Patroni")[1].split("```")[1]
     n1.exec("env", "database=postgres", f"slot={SLOT}", "sh", "-ec", script.removeprefix("sh"))
     patch(n1, {"slots": DECLARED, "ignore_slots": None})

@@ -262,7 +262,8 @@ def machines_restore(context):
     primary.shell("pgvigilctl backup")
     writer = context.load()
     primary.sql("create database app")
-    primary.sql("create table notes (id serial primary key); insert into notes select generate_series(1, 100)", dbname="app")
+    primary.sql("create table notes (id serial primary key); insert into notes select generate_series(1, 100)",
+                dbname="app")
     bring_one_table_back(*roles(cluster))
     wait_no_alarms(*cluster.nodes)
     context.settle()

@@ -1,7 +1,6 @@
 """The Services and the chart's proxy as applications meet them, while another Service changes every second."""
 import contextlib
 import itertools
-import re
 import threading
 import time
 

@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import re
 import shutil
 import subprocess
 import tempfile
@@ -14,7 +13,7 @@ import yaml
 from lab.docker import run
 
 from . import machine
-from .checkout import ROOT, block_of
+from .checkout import block_of
 from .cluster import wait_for
 from .ports import free_port
 from .release import CHART, Release

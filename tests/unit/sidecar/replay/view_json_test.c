@@ -25,6 +25,7 @@ static void fill_member(struct member *member, const char *name)
     text_copy(member->version, LIMIT_NAME, "4.1.4");
     memset(member->lost, 0, LIMIT_REASON);
     memset(member->unsearched, 0, LIMIT_REASON);
+    memset(member->site, 0, LIMIT_NAME);
     memset(member->lacks_slot, 0, LIMIT_NAME);
     memset(member->backup, 0, LIMIT_NAME);
     memset(member->saves_slot, 0, LIMIT_NAME);
@@ -150,6 +151,7 @@ static struct view *full_view(void)
     memset(view, 1, sizeof(*view));
     memset(view->self, 0, LIMIT_NAME);
     text_copy(view->self, LIMIT_NAME, "a");
+    memset(view->site, 0, LIMIT_NAME);
     fill_member(&member, "a");
     view->tags = member.tags;
     memset(view->upgrade.detail, 0, UPGRADE_DETAIL_MAX);
