@@ -168,3 +168,5 @@ def refused_key(context):
     for node in cluster.data:
         node.rest("/reload", "POST")
     assert cluster.wait_healthy().rest("/config")[1]["synchronous_cross_site"] == "prefer_remote"
+    context.load()
+    context.settle()
