@@ -120,6 +120,11 @@ int ctl_cmd_remove_member(struct ctl *ctl)
     if (!ctl_confirm(ctl, "Are you sure you want to remove %s, with %sits replication slot?",
                      vote.name, votes ? "its vote in etcd and " : ""))
         return ctl_fail("Aborted removal");
+    auto_cluster struct ctl_cluster after_prompt = { 0 };
+    if (!ctl_cluster_load_or_report(ctl, &after_prompt))
+        return CTL_FAILED;
+    if (is_registered(&after_prompt, vote.name))
+        return ctl_fail("%s has returned, so nothing was removed", vote.name);
     if (votes && !remove_vote(ctl, &vote))
         return CTL_FAILED;
     return remove_data_member(ctl, leader, vote.name, votes);

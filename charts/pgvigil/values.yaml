@@ -132,7 +132,7 @@ postgres:
 sidecar:
   # Image with the sidecar, the guard, `pgvigilctl`, pgBackRest and the pooler.
   image: pgvigil/sidecar:1.3.0
-  # Takes [pgBackRest](docs/backup/backup.md#a-newer-pgbackrest) from that image's tag with the suffix
+  # Takes [pgBackRest](docs/backup/repositories.md#a-newer-pgbackrest) from that image's tag with the suffix
   # `-newer-pgbackrest`. PostgreSQL 19 needs it for backups and restores. A change replaces the data pods.
   newerPgbackrest: false
   # `debug`, `info`, `warn` or `error`.

@@ -120,6 +120,17 @@ static void keep_only(json_t *section, const char *const *keys)
     }
 }
 
+/* It is safe only together with the tags. */
+static void remove_replay_delay(json_t *parameters)
+{
+    const char *name;
+    json_t *value;
+    void *next;
+    json_object_foreach_safe (parameters, next, name, value)
+        if (strcasecmp(name, "recovery_min_apply_delay") == 0)
+            json_object_del(parameters, name);
+}
+
 json_t *derive_config(const json_t *model, const struct machine *machine, const char *predecessor)
 {
     json_t *config = json_deep_copy(model);
@@ -132,9 +143,8 @@ json_t *derive_config(const json_t *model, const struct machine *machine, const 
     if (!text_equal(json_string_at(model, "name"), machine->name)) {
         json_object_del(config, "tags");
         json_object_del(config, "site");
-        /* It is safe only together with the tags. */
-        json_object_del(json_at_path(config, "postgresql.recovery_conf"),
-                        "recovery_min_apply_delay");
+        remove_replay_delay(json_at_path(config, "postgresql.recovery_conf"));
+        remove_replay_delay(json_at_path(config, "postgresql.parameters"));
     }
     json_object_set_new(config, "name", json_string(machine->name));
     json_object_del(json_object_get(config, "postgresql"), "name");

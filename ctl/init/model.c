@@ -145,7 +145,9 @@ static void note_files(void *arg, const char *key, const char *value)
         bool is_ours = text_starts_with(path, prefix);
         if (!is_ours && (path != words || path[0] != '/'))
             continue;
-        const char *relative = is_ours ? path + strlen(prefix) : "";
+        /* The folder's files will belong to the member's user, who must not change what root runs. */
+        const char *relative =
+            is_ours && strstr(value, "sudo") == NULL ? path + strlen(prefix) : "";
         if (!is_plain_path(relative) || !copy_file(search, key, relative))
             json_object_set_new(search->lacking, path, json_string(key));
     }

@@ -165,6 +165,7 @@ static void stop_unmanaged(struct pg_op *op)
 
 static void post_bootstrap(struct pg_op *op)
 {
+    upgrade_warnings_read_again(&op->steps->postgres->warnings); /* see STEP_CREATE_ROLES */
     pg_post_bootstrap(op, op->steps->postgres->declared, &op->steps->postgres->created_data);
 }
 

@@ -81,6 +81,12 @@ void upgrade_warnings_add(struct upgrade_warnings *warnings, const char *lines)
     upkeep_schedule_in(&warnings->upkeep, 0);
 }
 
+void upgrade_warnings_read_again(struct upgrade_warnings *warnings)
+{
+    upkeep_cancel(&warnings->upkeep);
+    upkeep_schedule_in(&warnings->upkeep, 0);
+}
+
 void upgrade_warnings_init(struct upgrade_warnings *warnings, const struct pg_server *server)
 {
     *warnings = (struct upgrade_warnings){

@@ -15,6 +15,8 @@ struct upgrade_warnings {
 void upgrade_warnings_init(struct upgrade_warnings *warnings, const struct pg_server *server);
 /* Each line ends with a line break. */
 void upgrade_warnings_add(struct upgrade_warnings *warnings, const char *lines);
+/* For warnings that another session has stored since the first read. */
+void upgrade_warnings_read_again(struct upgrade_warnings *warnings);
 /* Returns true if `list` is complete. */
 bool upgrade_warnings_update(struct upgrade_warnings *warnings, const struct view *view);
 void upgrade_warnings_done(struct upgrade_warnings *warnings);

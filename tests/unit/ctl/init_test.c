@@ -344,13 +344,15 @@ static void init_and_age(void)
     put("copy/member/restapi.password", "new-rest\n");
     put("copy/member/superuser.password", "new-superuser\n");
     put("copy/hook", "#!/bin/sh\n");
+    put("copy/as-root", "#!/bin/sh\n");
     put("copy/fence", "#!/bin/sh\n");
     put("copy/own.key", "-----BEGIN PRIVATE KEY-----\nof-n1\n");
     edit_copy(
         "{tags: {nosync: true}, site: east, backup: {enabled: true}, ctl: {keyfile: /etc/pgvigil/own.key},"
         " postgresql: {listen: '10.0.0.11,127.0.0.1:5433', connect_address: '10.0.0.11:5433',"
         " proxy_address: '10.0.0.11:6432', callbacks: {on_start: /etc/pgvigil/hook a,"
-        " on_stop: /etc/pgvigil/../passwd}, pre_promote: sudo /etc/pgvigil/fence,"
+        " on_stop: /etc/pgvigil/../passwd}, pre_promote: sh /etc/pgvigil/fence, before_stop: sudo /etc/pgvigil/as-root,"
+        " parameters: {Recovery_Min_Apply_Delay: 1h},"
         " recovery_conf: {recovery_min_apply_delay: 1h}, authentication: {remote: {username: r, password: inline}}}}");
 }
 
@@ -384,6 +386,7 @@ START_TEST(a_replacement_has_the_present_files)
               !folder_has("demo/n2", "copy/member/tls.key"));
     ck_assert(access("demo/n2/hook", X_OK) == 0 && access("demo/n2/fence", X_OK) == 0);
     ck_assert_uint_eq(json_object_size(json_at_path(config, "postgresql.recovery_conf")), 0);
+    ck_assert_ptr_null(json_at_path(config, "postgresql.parameters.Recovery_Min_Apply_Delay"));
     ck_assert(is_valid("demo/n2/member", "fd00::12"));
     ck_assert(json_true_at_path(config, "backup.enabled"));
     ck_assert(json_object_get(config, "tags") == NULL && json_object_get(config, "site") == NULL);
@@ -393,6 +396,7 @@ START_TEST(a_replacement_has_the_present_files)
     static const char *const named[] = { "pgBackRest",
                                          "pgvigil-backup.timer",
                                          "/etc/pgvigil/own.key",
+                                         "Provide /etc/pgvigil/as-root",
                                          "/etc/pgvigil/../passwd",
                                          "postgresql.proxy_address",
                                          "pgvigil.yml member hook fence |" };
