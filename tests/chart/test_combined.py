@@ -90,12 +90,12 @@ def test_examples_in_the_manual(release):
             "getting-started", "upgrading", "install/kubernetes", "install/kubernetes-options",
             "configure/passwords", "configure/tls",
             "configure/roles", "configure/pooler", "backup/backup", "backup/restore", "replication/standbys",
-            "backup/repositories", "backup/verification", "operate/maintenance", "operate/volumes",
+            "backup/repositories", "operate/maintenance", "operate/volumes",
             "operate/major-upgrade"))):
         text = re.sub(r"(?msi)^(#+) [^\n]*plain machines\n.*?(?=^(?!\1#)#+ |\Z)", "", (ROOT / page).read_text())
         for block in re.findall(r"(?ms)^```yaml\n(.*?)^```", text):
             values = yaml.load(block, Strict)
-            if known & set(values):
+            if isinstance(values, dict) and known & set(values):
                 assert load(release, values), f"{page}: {block}"
                 count += 1
         for line in re.findall(r"(?m)^helm (?:install|upgrade) .*--set.*", text.replace("\\\n", " ")):

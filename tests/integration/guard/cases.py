@@ -182,7 +182,7 @@ def frozen_guard_still_kills(world):
     guard, sidecar, pids = under_deadline(world, 300)
     guard.process.send_signal(signal.SIGSTOP)
     time.sleep(0.5)
-    request = sidecar.send(wire.DEADLINE, wire.struct.pack('<qqq', wire.now_ms() + 60000, 7, 3))
+    request = sidecar.send(wire.DEADLINE, wire.struct.pack('<qqqqq', wire.now_ms() + 60000, 7, 3, 0, 0))
     thawed = wire.now_ms()
     guard.process.send_signal(signal.SIGCONT)
     check(sidecar.until(lambda: request in sidecar.replies), 'no reply')
@@ -267,7 +267,7 @@ def primary_needs_a_live_deadline(world):
     time.sleep(0.3)
     check(sidecar.start(sleep, primary=True, lease=7, revision=3)[0] == REFUSED, 'passed')
     check(sidecar.deadline(-1)[0] == REFUSED, 'a deadline in the past')
-    check(sidecar.ask(wire.DEADLINE, wire.struct.pack('<qqq', wire.now_ms() + 999, 0, 0))[0] ==
+    check(sidecar.ask(wire.DEADLINE, wire.struct.pack('<qqqqq', wire.now_ms() + 999, 0, 0, 0, 0))[0] ==
           REFUSED, 'a deadline without a cookie')
     check(sidecar.start(sleep)[0] == OK, 'standby')
     check(sidecar.start(sleep)[0] == REFUSED, 'a second child')
@@ -287,7 +287,7 @@ def standby_becomes_primary_under_a_deadline(world):
 def second_connection_fences_the_first(world):
     """L7: one sidecar at a time; what the first still sends is not heard."""
     guard, first = primary(world, 60000)
-    first.send(wire.DEADLINE, wire.struct.pack('<qqq', wire.now_ms() + 90000, 7, 3))
+    first.send(wire.DEADLINE, wire.struct.pack('<qqqqq', wire.now_ms() + 90000, 7, 3, 0, 0))
     second = guard.sidecar()
     check(first.until(lambda: first.fenced and first.closed), 'the first was not told')
     check(second.status.child == CHILD_RUNNING and second.status.lease == 7, 'status')

@@ -78,7 +78,7 @@ def run_of_a_sidecar_that_does_not_read(world):
     sidecar.send(wire.RUN, wire.struct.pack('<qII', wire.now_ms() + 60000, 1, 0) +
                  wire.block('/usr/bin/yes', '/'))
     for _ in range(40):
-        sidecar.send(wire.DEADLINE, wire.struct.pack('<qqq', wire.now_ms() + 10, 7, 3))
+        sidecar.send(wire.DEADLINE, wire.struct.pack('<qqqqq', wire.now_ms() + 10, 7, 3, 0, 0))
     time.sleep(1.2)
     check(alive(pids) == [], 'the guard was held up')
     check(sidecar.until(lambda: sidecar.exits, 5), 'the tool was not told to be gone')

@@ -114,7 +114,7 @@ class Sidecar:
         return self.replies.get(request_id, (None, 'no reply'))
 
     def deadline(self, in_ms, lease=7, revision=3):
-        return self.ask(DEADLINE, struct.pack('<qqq', now_ms() + in_ms, lease, revision))
+        return self.ask(DEADLINE, struct.pack('<qqqqq', now_ms() + in_ms, lease, revision, 0, 0))
 
     def short_deadline(self, in_ms):
         return self.ask(DEADLINE, struct.pack('<qqqqq', now_ms() + 60000, 7, 3, 9, now_ms() + in_ms))
