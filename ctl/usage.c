@@ -360,21 +360,9 @@ static const char *drill_error(const struct ctl_args *args)
     return NULL;
 }
 
-static const char *init_error(const struct ctl_args *args)
+static const char *init_mode_error(const struct ctl_args *args)
 {
-    enum { DAYS_MAX = 3650 };
-    char *unit = NULL;
-    long days = args->days != NULL ? strtol(args->days, &unit, 10) : 1;
     size_t others = args->witnesses.count + args->poolers.count;
-    if (args->n_names == 0 || args->scope != NULL)
-        return "init takes the cluster's name first, as in: init demo n1=10.0.0.11 n2=10.0.0.12 --witness w=10.0.0.19";
-    if (args->config != NULL || args->endpoints != NULL || args->rest != NULL)
-        return "init contacts no cluster, and takes no -c, -e or -d; --directory says where it writes";
-    if (args->directory != NULL &&
-        (args->directory[0] == '\0' || strlen(args->directory) > LIMIT_PATH / 2))
-        return "--directory: expected a path of 1 to 512 bytes";
-    if (days < 1 || days > DAYS_MAX || (unit != NULL && *unit != '\0'))
-        return "--days: expected 1 to 3650";
     if (args->from != NULL && (args->n_names != 2 || others + args->alt_names.count > 0 ||
                                args->add || args->renew || args->from[0] == '\0'))
         return "--from takes one member, also if it is the witness, as in: init demo --from COPY n3=10.0.0.13";
@@ -389,6 +377,23 @@ static const char *init_error(const struct ctl_args *args)
     if (args->add && args->n_names == 1 && others == 0)
         return "--add needs NAME=ADDRESS, --witness or --pooler";
     return NULL;
+}
+
+static const char *init_error(const struct ctl_args *args)
+{
+    enum { DAYS_MAX = 3650 };
+    char *unit = NULL;
+    long days = args->days != NULL ? strtol(args->days, &unit, 10) : 1;
+    if (args->n_names == 0 || args->scope != NULL)
+        return "init takes the cluster's name first, as in: init demo n1=10.0.0.11 n2=10.0.0.12 --witness w=10.0.0.19";
+    if (args->config != NULL || args->endpoints != NULL || args->rest != NULL)
+        return "init contacts no cluster, and takes no -c, -e or -d; --directory says where it writes";
+    if (args->directory != NULL &&
+        (args->directory[0] == '\0' || strlen(args->directory) > LIMIT_PATH / 2))
+        return "--directory: expected a path of 1 to 512 bytes";
+    if (days < 1 || days > DAYS_MAX || (unit != NULL && *unit != '\0'))
+        return "--days: expected 1 to 3650";
+    return init_mode_error(args);
 }
 
 const char *ctl_usage_error(const struct ctl_args *args)

@@ -121,8 +121,9 @@ static void format_fields(char to[FIELDS_MAX], const struct log_fields *fields)
     }
 }
 
-static void log_line(enum log_level level, const struct log_fields *fields, const char *format,
-                     va_list args)
+__attribute__((format(printf, 3, 0))) static void log_line(enum log_level level,
+                                                           const struct log_fields *fields,
+                                                           const char *format, va_list args)
 {
     if (level < logger.lowest)
         return;

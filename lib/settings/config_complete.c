@@ -413,17 +413,23 @@ static enum err_code validate_scripts(struct config_scripts *scripts, struct err
     return code;
 }
 
+static enum err_code check_names(const struct config *config, struct err *err)
+{
+    enum err_code code = check_name("name", config->name, err);
+    if (code == ERR_OK)
+        code = check_name("scope", config->scope, err);
+    if (code == ERR_OK && config->site != NULL && strlen(config->site) >= LIMIT_NAME)
+        code = err_set(err, ERR_INVALID, "site: longer than %d bytes", LIMIT_NAME - 1);
+    return code;
+}
+
 enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
                               struct err *err)
 {
     struct tags tags;
     enum err_code code = check_required_options(config, witness, err);
     if (code == ERR_OK)
-        code = check_name("name", config->name, err);
-    if (code == ERR_OK)
-        code = check_name("scope", config->scope, err);
-    if (code == ERR_OK && config->site != NULL && strlen(config->site) >= LIMIT_NAME)
-        code = err_set(err, ERR_INVALID, "site: longer than %d bytes", LIMIT_NAME - 1);
+        code = check_names(config, err);
     if (code == ERR_OK)
         code = validate_log_settings(config, err);
     if (code == ERR_OK)
