@@ -39,7 +39,7 @@ UNIT_LDFLAGS := $(if $(CROSS),,$(if $(shell command -v ld.mold),-fuse-ld=mold -W
 $(BUILD)/tidy/%.ok: %.c $(FLAGS_STAMP) .clang-tidy
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  TIDY    $<')
-	$(Q)clang-tidy --quiet $< -- $(COMPILE_FLAGS) $(CHECK_CFLAGS) -Wp,-MMD,$(@:.ok=.d) -Wp,-MT,$@,-MP 2>/dev/null
+	$(Q)clang-tidy --quiet $< -- $(COMPILE_FLAGS) $(CHECK_CFLAGS) -Wp,-MMD,$(@:.ok=.d) -Wp,-MT,$@,-MP 2>/dev/null || { rm -f $(@:.ok=.d); false; }
 	@sed -i 's| $(CURDIR)/| |' $(@:.ok=.d) && touch $@
 
 $(call library,fake): $(call objects,$(FAKE_SRC))
