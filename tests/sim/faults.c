@@ -109,6 +109,11 @@ static void etcd_cut(struct sim *sim, const struct fault *fault, int by)
     }
 }
 
+void fault_cut_from_etcd(struct sim *sim, int host, int by)
+{
+    etcd_cut(sim, &(const struct fault){ .target = host }, by);
+}
+
 static bool etcd_away(struct sim *sim, struct fault *fault)
 {
     etcd_cut(sim, fault, 1);

@@ -33,6 +33,7 @@ int fault_kind_named(const char *name);
 
 /* faults.c: from everybody, both ways; by +1 and -1. */
 void fault_cut(struct sim *sim, int host, int by);
+void fault_cut_from_etcd(struct sim *sim, int host, int by);
 
 /* faults_etcd.c: this node's member goes, and comes back */
 void fault_etcd_ended(struct sim *sim, int host);

@@ -2,6 +2,7 @@
  * key is gone, while every other key in its table is stale. */
 #include "tests/sim/dcs_internal.h"
 #include "tests/sim/faults.h"
+#include "tests/sim/focus.h"
 
 static int standby_in(struct sim *sim, node_set set)
 {
@@ -19,13 +20,21 @@ static void stall_after(struct sim *sim, int purpose)
     sim->dcs.stall = (struct stall){ .active = true, .after = purpose, .cut = NODE_NONE };
 }
 
+static void cut_writer(struct sim *sim, int by)
+{
+    if (sim->focus != NULL && sim->focus->spares_non_voters)
+        fault_cut_from_etcd(sim, sim->dcs.stall.cut, by);
+    else
+        fault_cut(sim, sim->dcs.stall.cut, by);
+}
+
 static void on_cut(struct sim *sim, const struct event *event)
 {
     struct stall *stall = &sim->dcs.stall;
     if (!stall->stalled || stall->cut != NODE_NONE)
         return;
     stall->cut = (int)event->arg[0];
-    fault_cut(sim, stall->cut, 1);
+    cut_writer(sim, 1);
 }
 
 /* The writer gets its reply and is cut off before its next renewal. */
@@ -43,7 +52,7 @@ void fault_watch_applied(struct sim *sim, const struct request *request)
 void fault_watches_resume(struct sim *sim, const struct fault *)
 {
     if (sim->dcs.stall.cut != NODE_NONE)
-        fault_cut(sim, sim->dcs.stall.cut, -1);
+        cut_writer(sim, -1);
     sim->dcs.stall = (struct stall){ .active = false };
     for (int i = 0; i < sim->n; i++)
         dcs_watch_send(sim, i);

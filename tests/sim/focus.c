@@ -226,6 +226,7 @@ static const struct focus focuses[] = {
     { .name = "sync-missed", .faults = { "watches miss that /sync shrinks" } },
     { .name = "failsafe-missed",
       .faults = { "watches miss that /failsafe shrinks" },
+      .spares_non_voters = true,
       .failsafe = true,
       .sync_off = true },
     { .name = "renewals-missed", .faults = { "watches miss renewals, then the lease ends early" } },

@@ -32,6 +32,8 @@ struct focus {
     unsigned kills; /* enum moment */
     /* The node of a killed sidecar is cut off soon after. */
     bool cuts_killed;
+    /* A leader whose write the watches miss still reaches the members without etcd, for its rounds. */
+    bool spares_non_voters;
 
     /* Some requests of one kind are delayed by least_ms to late_ms. */
     enum request_kind late;
