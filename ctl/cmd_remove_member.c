@@ -1,4 +1,4 @@
-/* remove-member: removes a member that is gone for good: its vote in managed etcd, its keys and its
+/* remove-member: removes a member that is permanently gone: its vote in managed etcd, its keys and its
  * slot. Each part is skipped if it is done already, so the command can be repeated. */
 #include <stdio.h>
 
@@ -107,7 +107,7 @@ int ctl_cmd_remove_member(struct ctl *ctl)
     const json_t *leader = ctl_cluster_leader(&cluster);
     if (is_registered(&cluster, vote.name))
         return ctl_fail(
-            "%s is still registered, so nothing was removed. Stop it for good, and repeat "
+            "%s is still registered, so nothing was removed. Stop it permanently, and repeat "
             "the command when \"pgvigilctl list\" no longer shows it",
             vote.name);
     auto_json json_t *status =

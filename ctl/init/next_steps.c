@@ -165,7 +165,7 @@ static void add_voter_steps(struct text *to, const struct successor *successor)
     if (former[0] != '\0' && !text_equal(former, name))
         text_addf(
             to,
-            "- If %s still runs, stop it for good once %s is up. Then run \"pgvigilctl remove-member %s\" on a member.\n",
+            "- If %s still runs, stop it permanently once %s is up. Then run \"pgvigilctl remove-member %s\" on a member.\n",
             former, name, former);
 }
 

@@ -4,7 +4,7 @@
 DEB_VERSION ?= $(VERSION)
 DEB_SOURCE  := $(BUILD)/deb/pgvigil
 
-# The etcd of the images. Never that of ETCD=3.6, because an upgrade of the package would move clusters to it for good.
+# The etcd of the images. Never that of ETCD=3.6, because an upgrade of the package would move clusters to it permanently.
 DEB_ETCD := $(DEB_SOURCE)/root/usr/lib/pgvigil/etcd
 ifeq ($(PGVIGIL_NATIVE),1)
 PRINT_ETCD = folder=$$(scripts/setup/etcd.sh 3.5) && cat "$$folder/etcd"
