@@ -37,6 +37,8 @@ json_t *json_at_path(const json_t *object, const char *path);
 int64_t json_int_at_path(const json_t *object, const char *path);
 const char *json_text_at_path(const json_t *object, const char *path); /* never NULL */
 bool json_true_at_path(const json_t *object, const char *path);
+/* Sets the entry at `path`, which has at most one dot, to a copy of `value`. NULL removes it. */
+void json_set_at_path(json_t *tree, const char *path, const json_t *value);
 
 /* Adds a string to the object unless it is NULL or "". */
 void json_set_nonempty(json_t *object, const char *key, const char *string);

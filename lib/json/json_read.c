@@ -212,3 +212,19 @@ enum err_code json_copy_string(struct json_reader reader, const char *key, char 
     text_copy(ret_string, size, string);
     return ERR_OK;
 }
+
+void json_set_at_path(json_t *tree, const char *path, const json_t *value)
+{
+    const char *dot = strchr(path, '.');
+    if (dot != NULL) {
+        size_t len = (size_t)(dot - path);
+        if (!json_is_object(json_object_getn(tree, path, len)))
+            json_object_setn_new(tree, path, len, json_object());
+        tree = json_object_getn(tree, path, len);
+        path = dot + 1;
+    }
+    if (value == NULL)
+        json_object_del(tree, path);
+    else
+        json_object_set_new(tree, path, json_deep_copy(value));
+}

@@ -1,7 +1,5 @@
 #include "settings/refused.h"
 
-#include <string.h>
-
 #include "base/clean.h"
 #include "base/limits.h"
 #include "settings/settings.h"
@@ -26,14 +24,6 @@ enum err_code refused_check(const struct option *option, const json_t *tree,
                    option->path);
 }
 
-/* The path has at most one dot. */
-static void remove_at_path(json_t *tree, const char *path)
-{
-    const char *dot = strchr(path, '.');
-    json_t *section = dot != NULL ? json_object_getn(tree, path, (size_t)(dot - path)) : tree;
-    (void)json_object_del(section, dot != NULL ? dot + 1 : path);
-}
-
 static void remove_keys(json_t *tree, enum option_where where, const char *prefix,
                         struct text *problems)
 {
@@ -43,7 +33,7 @@ static void remove_keys(json_t *tree, enum option_where where, const char *prefi
         if (refused_check(&table.rows[i], tree, where, &err) == ERR_OK)
             continue;
         text_addf(problems, "%s%s\n", prefix, err.text);
-        remove_at_path(tree, table.rows[i].path);
+        json_set_at_path(tree, table.rows[i].path, NULL);
     }
 }
 
@@ -57,7 +47,7 @@ static void remove_unknown_site_rule(json_t *dcs, const char *prefix, struct tex
         return;
     text_make_printable(err.text);
     text_addf(problems, "%s%s: %s\n", prefix, option->path, err.text);
-    remove_at_path(dcs, option->path);
+    json_set_at_path(dcs, option->path, NULL);
 }
 
 void refused_remove_local(json_t *tree, const char *name, struct text *problems)

@@ -68,23 +68,6 @@ bool settings_read_entry(const json_t *stored, const char *path, struct settings
     return false;
 }
 
-/* Sets the entry at `path`, which has at most one dot, to a copy of `value`. NULL removes it. */
-static void set_at_path(json_t *tree, const char *path, const json_t *value)
-{
-    const char *dot = strchr(path, '.');
-    if (dot != NULL) {
-        size_t len = (size_t)(dot - path);
-        if (!json_is_object(json_object_getn(tree, path, len)))
-            json_object_setn_new(tree, path, len, json_object());
-        tree = json_object_getn(tree, path, len);
-        path = dot + 1;
-    }
-    if (value == NULL)
-        json_object_del(tree, path);
-    else
-        json_object_set_new(tree, path, json_deep_copy(value));
-}
-
 static bool has_nul(const json_t *value)
 {
     for (size_t i = 0; i < json_array_size(value); i++)
@@ -145,7 +128,7 @@ static enum err_code check_entry(const char *path, const json_t *value, struct e
         return err_set(err, ERR_INVALID, "config: %s: more than %d entries", path,
                        LIMIT_PARAMETERS);
     auto_json json_t *alone = json_object();
-    set_at_path(alone, path, value);
+    json_set_at_path(alone, path, value);
     return check_settings_build(alone, &no_file, NULL, err);
 }
 
@@ -195,13 +178,13 @@ static void add_problem(struct settings_repair *repair, const char *path, const 
 static const char *apply_safe_value(struct settings_repair *repair, const char *path)
 {
     repair->guessed = true;
-    set_at_path(repair->usable, path, NULL);
+    json_set_at_path(repair->usable, path, NULL);
     for (size_t i = 0; i < sizeof(safe_values) / sizeof(safe_values[0]); i++) {
         if (strcmp(safe_values[i].path, path) != 0)
             continue;
         const char *json = safe_values[i].json;
         auto_json json_t *value = json != NULL ? json_loads(json, JSON_DECODE_ANY, NULL) : NULL;
-        set_at_path(repair->usable, path, value);
+        json_set_at_path(repair->usable, path, value);
         return safe_values[i].outcome;
     }
     bool role = false;
@@ -222,8 +205,8 @@ static void repair_entry(struct settings_repair *repair, const char *path, const
         return;
     const char *outcome = kept;
     if (has_last_valid_value(last, path)) {
-        set_at_path(repair->usable, path, json_at_path(last, path));
-        set_at_path(repair->known, path, json_at_path(last, path));
+        json_set_at_path(repair->usable, path, json_at_path(last, path));
+        json_set_at_path(repair->known, path, json_at_path(last, path));
     } else {
         outcome = apply_safe_value(repair, path);
     }
@@ -239,7 +222,7 @@ static void skip_refused_entry(struct settings_repair *repair, const struct opti
     err_wrap(&err, "config");
     add_problem(repair, option->path, json_at_path(repair->usable, option->path), err.text,
                 "not enforced");
-    set_at_path(repair->usable, option->path, NULL);
+    json_set_at_path(repair->usable, option->path, NULL);
 }
 
 /* Rejects entries that no PostgreSQL version could read. parameters_build() checks the rest. */
@@ -292,7 +275,7 @@ static void repair_use_slots(struct settings_repair *repair)
     if (check_settings_build(repair->usable, &no_file, NULL, &err) == ERR_OK)
         return;
     add_problem(repair, path, json_at_path(repair->usable, path), err.text, "using slots");
-    set_at_path(repair->usable, path, json_true());
+    json_set_at_path(repair->usable, path, json_true());
 }
 
 static json_t *safest_config(void)
@@ -323,9 +306,9 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
     repair_parameters(&repair, last);
     repair_use_slots(&repair);
     if (repair.may_be_standby)
-        set_at_path(repair.usable, STANDBY, NULL);
+        json_set_at_path(repair.usable, STANDBY, NULL);
     if (repair.forced_pause)
-        set_at_path(repair.usable, "pause", json_true());
+        json_set_at_path(repair.usable, "pause", json_true());
     *ret_repair = repair;
 }
 
