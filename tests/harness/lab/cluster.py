@@ -1,4 +1,5 @@
 """Nodes as containers on a network of their own: made, started, stopped, cut off, looked at."""
+import contextlib
 import json
 import os
 import re
@@ -11,7 +12,7 @@ import yaml
 
 from . import engine_api, etcd_gateway, faults, pace
 from .docker import CommandFailed, docker, in_network_of, is_running, pid_of, run
-from .engine import create_network, remove_labelled
+from .engine import create_network, create_volume, remove_labelled
 from .proc import live_process
 
 IMAGE = os.environ.get("NODE_IMAGE", "pgvigil/node")
@@ -30,17 +31,21 @@ def wait_for(what, look, timeout, pause=None):
     """Waits until look() is true and returns it; else says what was seen last."""
     end = time.monotonic() + timeout
     last = None
-    while True:
-        polled = time.monotonic()
-        try:
-            last = look()
-            if last:
-                return last
-        except (OSError, CommandFailed, psycopg2.Error, ValueError, KeyError) as error:
-            last = error
-        if time.monotonic() > end:
-            raise Timeout(f"{what}: not within {timeout} s; last seen: {last!r}")
-        time.sleep(pace.poll_pause(polled - end + timeout, time.monotonic() - polled) if pause is None else pause)
+    with contextlib.ExitStack() as slowed:
+        while True:
+            polled = time.monotonic()
+            try:
+                last = look()
+                if last:
+                    return last
+            except (OSError, CommandFailed, psycopg2.Error, ValueError, KeyError) as error:
+                last = error
+            if time.monotonic() > end:
+                raise Timeout(f"{what}: not within {timeout} s; last seen: {last!r}")
+            waited = polled - end + timeout
+            if waited > 1:
+                slowed.enter_context(pace.long_wait())
+            time.sleep(pace.poll_pause(waited, time.monotonic() - polled) if pause is None else pause)
 
 
 class Node:
@@ -62,16 +67,14 @@ class Node:
     # --- life ---
 
     def create(self):
-        small = ["--opt", "type=tmpfs", "--opt", "device=tmpfs",
-                 "--opt", f"o=size={self.cluster.disk_mb}m,uid=999,gid=999,mode=0700"] if self.cluster.disk_mb else []
-        docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", *small, self.volume)
+        small = self.cluster.disk_mb and f"size={self.cluster.disk_mb}m,uid=999,gid=999,mode=0700"
+        create_volume(self.volume, self.cluster.name, tmpfs=small)
         command = ["pgvigil-sidecar"] + (["--witness"] if self.witness else []) + ["/etc/pgvigil/pgvigil.yml"]
         options = ["--cap-add", "SYS_PTRACE"] if os.environ.get("LAB_TRACE") else []
         options += ["-e", f"PGVIGIL_GRACE={self.cluster.grace}"] if self.cluster.grace else []
         options += [*pace.docker_options(), *self.cluster.docker_options, *self.docker_options]
         if self.cluster.shared:
-            docker("volume", "create", "--label", f"pgvigil={self.cluster.name}", "--opt", "type=tmpfs",
-                   "--opt", "device=tmpfs", "--opt", "o=uid=999,gid=999", f"{self.cluster.name}-shared")
+            create_volume(f"{self.cluster.name}-shared", self.cluster.name, tmpfs="uid=999,gid=999")
             options += ["-v", f"{self.cluster.name}-shared:/shared"]
         docker("create", "--name", self.container, "--hostname", self.name, "--network", self.cluster.network,
                "--ip", self.ip, "--label", f"pgvigil={self.cluster.name}", "--shm-size", "256m",

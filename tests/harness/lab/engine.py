@@ -8,7 +8,7 @@ import sys
 from collections.abc import Callable
 
 from .docker import CommandFailed, docker
-from .engine_api import labelled, request
+from .engine_api import labelled, post, request
 
 NETWORK_ATTEMPTS = 3
 kept_networks: set[str] = set()  # the labels of those that a lane keeps from case to case
@@ -34,6 +34,12 @@ def create_network(name: str, subnet: str, label: str) -> None:
         raise CommandFailed(f"the network {name} is still used by {', '.join(users)}; remove them with docker rm -f")
     if subnet not in [pool["Subnet"] for pool in network["IPAM"]["Config"]]:
         raise CommandFailed(f"the network {name} does not have the subnet {subnet}; remove it with docker network rm")
+
+
+def create_volume(name: str, cluster: str, tmpfs: str | None = None) -> None:
+    """tmpfs: the mount options of a volume in memory. A volume that exists is kept."""
+    options = {"type": "tmpfs", "device": "tmpfs", "o": tmpfs} if tmpfs else {}
+    post("/volumes/create", {"Name": name, "Labels": {"pgvigil": cluster}, "DriverOpts": options})
 
 
 def _remove(path: str) -> None:

@@ -30,10 +30,12 @@ class _Connection(http.client.HTTPConnection):
         self.sock.connect((os.environ.get("DOCKER_HOST") or "/var/run/docker.sock").removeprefix("unix://"))
 
 
-def request(method: str, path: str, /, tar: bytes | None = None, timeout: float = 60, **query: str) -> bytes:
+def request(method: str, path: str, /, content: bytes | None = None, timeout: float = 60, **query: str) -> bytes:
+    """The content of a POST is JSON, and that of a PUT a tar archive."""
+    headers = {"Content-Type": "application/json"} if content and method == "POST" else {}
     connection = _Connection("localhost", timeout=timeout)
     try:
-        connection.request(method, f"{path}?{urllib.parse.urlencode(query)}", tar)
+        connection.request(method, f"{path}?{urllib.parse.urlencode(query)}", content, headers)
         response = connection.getresponse()
         body = response.read()
     except (OSError, http.client.HTTPException) as error:
@@ -44,6 +46,10 @@ def request(method: str, path: str, /, tar: bytes | None = None, timeout: float 
         said = f"{ENGINE_ERROR}: {body.decode(errors='replace').strip()}"
         raise (NotFound if response.status == 404 else CommandFailed)(f"docker {method} {path}: {said}", said)
     return body
+
+
+def post(path: str, document: object) -> None:
+    request("POST", path, json.dumps(document).encode())
 
 
 def state(container: str) -> Any:

@@ -1,7 +1,33 @@
 """Cases share the CPU. Where no time is measured, the harness polls less often and the members use less of it."""
+import contextlib
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+PAUSE_S = 0.02
+SLOW_WRITE_S = 0.25
 
 relaxed = False
 cheap_logins = False
+_case_acts = threading.Event()  # clear while the case is in a long wait
+_case_acts.set()
+
+
+@contextlib.contextmanager
+def long_wait() -> Iterator[None]:
+    """Slows the writer. Its next commit follows the end of the wait at once, so the next fault meets commits."""
+    if threading.current_thread() is not threading.main_thread() or not _case_acts.is_set():
+        yield
+        return
+    _case_acts.clear()
+    try:
+        yield
+    finally:
+        _case_acts.set()
+
+
+def rest_during_long_wait() -> None:
+    _case_acts.wait(SLOW_WRITE_S)
 
 
 def poll_pause(waited: float, poll_took: float) -> float:
@@ -19,5 +45,6 @@ def initdb_options() -> list[dict[str, str]]:
     return [{"set": "scram_iterations=64"}] if cheap_logins else []
 
 
-def writer_options() -> dict[str, float]:
-    return {"pause": 0.02, "poll": 0.2} if relaxed else {}
+def writer_options(own: dict[str, Any]) -> dict[str, Any]:
+    """A case that asks for a higher rate keeps it while it waits."""
+    return ({"pause": PAUSE_S, "poll": 0.2, "rests": own.get("pause", PAUSE_S) >= PAUSE_S} if relaxed else {}) | own

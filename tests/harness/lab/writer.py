@@ -9,7 +9,15 @@ import time
 
 import psycopg2
 
-from .cluster import PASSWORDS
+from . import pace
+from .cluster import PASSWORDS, CommandFailed
+
+
+def is_running(node):
+    try:
+        return node.running
+    except CommandFailed:
+        return True
 
 
 class Ack:
@@ -21,9 +29,11 @@ class Ack:
 
 
 class Writer:
-    def __init__(self, cluster, lanes=2, table="load", synchronous_commit="on", pause=0.002, poll=0.02):
+    def __init__(self, cluster, lanes=2, table="load", synchronous_commit="on", pause=0.002, poll=0.02, rests=False):
         self.cluster, self.table, self.pause, self.poll = cluster, table, pause, poll
         self.synchronous_commit = synchronous_commit
+        self.rests = rests        # slows down while the case waits and only one node can be primary
+        self.possible = set(cluster.data)  # the nodes that run and have not said that they are no primary
         self.acks = []            # appended by all threads; list.append is atomic
         self.warned = []          # commits that came back with a warning: not acknowledged
         self.lost_answers = 0
@@ -59,10 +69,14 @@ class Writer:
         """False after a moment's wait: the node says that it is no primary."""
         try:
             if node.rest("/primary", timeout=0.5)[0] == 200:
+                self.possible.add(node)
                 return True
+            self.possible.discard(node)
             self.ending.wait(self.poll)
             return False
         except OSError:
+            if self.rests:
+                (self.possible.add if is_running(node) else self.possible.discard)(node)
             self.ending.wait(0.1)
             return True
 
@@ -94,6 +108,8 @@ class Writer:
                         else:
                             self.acks.append(Ack(sent, now, node.name, timeline, lane, number))
                         time.sleep(self.pause)
+                        if self.rests and self.possible == {node}:
+                            pace.rest_during_long_wait()
             except psycopg2.Error:
                 self.lost_answers += 1
                 self.failures.append((time.monotonic(), node.name))

@@ -65,7 +65,7 @@ class Context:
 
     def load(self, **options):
         """A writer on the cluster. settle() looks for its commits, check_primaries() for two nodes that took them at once."""
-        self.writer = Writer(self.cluster, **pace.writer_options() | options).start()
+        self.writer = Writer(self.cluster, **pace.writer_options(options)).start()
         self.writer.wait_writes(30)
         return self.writer
 
