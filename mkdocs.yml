@@ -83,12 +83,12 @@ nav:
       - reference/limits.md
       - reference/versions.md
       - reference/patroni.md
-      - reference/rules.md
       - Chart values: source/charts/pgvigil/README.md
       - source/CHANGELOG.md
   - Design:
       - internals/design.md
       - internals/design/cycle.md
+      - internals/rules.md
       - internals/design/fencing.md
       - internals/design/short-lease.md
       - internals/design/guard.md
