@@ -109,7 +109,8 @@ check-features) stages=("${features[@]}") ;;
 check-ci) stages=("${ci[@]}") ;;
 check-kube) stages=("kubernetes-short|engine cases|$kubernetes --record --short") ;;
 check-clusters)
-	stages=("clusters|engine cases|$nodes && $deb && tests/integration/run --resume --elastic -m 'not soak'")
+	[ "${TIER:-1}" = 2 ] || deb=true
+	stages=("clusters|engine cases|$nodes && $deb && tests/integration/run --resume --elastic -m tier${TIER:-1}")
 	;;
 check-all) stages=("${check[@]}" "${long[@]}" "${rest[@]}") ;;
 *)

@@ -253,7 +253,9 @@ class Results:
             self.counts[EARLIER] += 1
         elif self.recorder:
             recorded = journal.FAILED if failures else journal.SKIPPED if skips else journal.PASSED
-            self.recorder.record(case_name(nodeid), recorded, seconds, "\n".join(words), sum(cpu.values()))
+            self.recorder.record(case_name(nodeid), journal.Result(
+                recorded, seconds=seconds, text="\n".join(words), cpu=sum(cpu.values()),
+                file=dict(properties).get("case_file", "")))
         cost = f"{seconds:6.1f} s  " + (f"CPU {sum(cpu.values()):5.1f} s  " if cpu else "")
         print(f"{outcome:4} {case_name(nodeid):44} {cost}" + "\n     ".join(words + notes), flush=True)
 
@@ -277,8 +279,8 @@ class Results:
             if self.cpu:
                 print("CPU time: " + ", ".join(f"{part} {seconds:.0f} s" for part, seconds in self.cpu.items()))
             if self.counts[EARLIER]:
-                where = f"since {self.recorder.since}" if self.recorder.since else f"on {self.recorder.revision}"
-                print(f"{self.counts[EARLIER]} case(s) had passed {where} and were not repeated; RERUN=1 repeats them.")
+                print(f"{self.counts[EARLIER]} case(s) had passed on {self.recorder.revision} and were not repeated;"
+                      " RERUN=1 repeats them.")
             if self.left > 0:
                 print(f"{self.left} case(s) were not started in time; run the command again to continue.")
             if self.recorder and self.recorder.unrecorded:

@@ -6,9 +6,9 @@
 ## check-long: the long simulation, chart rendering, sanitizers, the demo and the main failover cases
 ## check-features: a cluster case for each feature, the Debian package and a short soak test
 ## check-kube: the short Kubernetes run
-## check-clusters: every cluster case on the default versions (SHARD=i/n, STOP_AFTER=minutes, RERUN=1)
+## check-clusters: the first tier of the cluster cases, or TIER=2 (SHARD=i/n, STOP_AFTER=minutes, RERUN=1)
 ## check-all: every stage, with the same variables
-## results: the cases that have passed, failed or not run (SINCE=commit)
+## results: the cases that have passed, failed or not run (TIER); costs prints their CPU time
 ## lint: formatting, static analysis and the second compiler (CHECKS); format applies clang-format
 ## unit: the fast unit tests (ALL=1); also sim (SEEDS), mutations, coverage, fuzz (SECONDS) and cross
 ## integration: cluster cases on containers (CASE, LANES, PG=16, ETCD=3.6, PGBACKREST=testing)
@@ -18,7 +18,7 @@
 ## dev-shell: a shell in the dev container
 
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
-PORTABLE += check-quick check-long check-ci check-clusters integration demo results
+PORTABLE += check-quick check-long check-ci check-clusters integration demo results costs
 INNER += soak cross bench bench-backups node-image demo-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs etcd-next patroni-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += applications-image drivers-image debezium-image kube-neighbors cloud-emulators cert-manager compose-program argo-cd zsh-program
@@ -27,7 +27,7 @@ OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
 
 HANDED_ON += SEEDS QUICK SECONDS FUZZ CASE NODE_IMAGE LANES CHECKS ALL PG
-HANDED_ON += STAGES SHARD RERUN CASE_TIMEOUT SEED MINUTES AGAINST SINCE KUBE_SEEDS KUBE_MINUTES
+HANDED_ON += STAGES SHARD RERUN CASE_TIMEOUT SEED MINUTES AGAINST TIER KUBE_SEEDS KUBE_MINUTES
 HANDED_ON += CHANGED_SINCE STOP_AFTER
 ifneq ($(filter soak,$(MAKECMDGOALS)),)
 HANDED_ON := $(filter-out $(if $(filter environment,$(origin SEEDS)),SEEDS),$(HANDED_ON))
@@ -41,6 +41,10 @@ ifneq ($(SHARD),)
 ifeq ($(shell echo '$(SHARD)' | awk -F/ '/^[1-9][0-9]*\/[1-9][0-9]*$$/ && $$1 <= $$2 && $$2 <= 9999'),)
 $(error invalid SHARD=$(SHARD); use i/n with 1 <= i <= n <= 9999, such as SHARD=2/4)
 endif
+endif
+
+ifneq ($(filter-out 1 2,$(TIER))$(word 2,$(TIER)),)
+$(error invalid TIER=$(TIER); use 1 or 2)
 endif
 
 include tests/programs.mk
@@ -61,7 +65,7 @@ ifneq ($(PGVIGIL_DEV),1)
 needs = $(sort $(shell tests/needs $(1) $(foreach word,$(subst ',,$(2)),'$(word)')))
 ifneq ($(PGVIGIL_NATIVE),1)
 integration: $(call needs,integration,$(CASE))
-check-all check-clusters: $(call needs,integration)
+check-all $(if $(filter 2,$(TIER)),check-clusters): $(call needs,integration)
 check-long: upgrade-postgres
 check-features check-ci: upgrade-postgres s3-server compose-program
 bench: upgrade-postgres s3-server
@@ -144,7 +148,7 @@ coverage: $(TESTS) $(BUILD)/pgvigil-sim
 endif
 
 check check-quick check-long check-all check-kube check-features check-ci check-clusters:
-	@STAGES='$(STAGES)' tests/check.sh $@
+	@STAGES='$(STAGES)' TIER=$(TIER) tests/check.sh $@
 
 # Without containers the members are processes, started from $(BUILD).
 NODES := $(if $(filter 1,$(PGVIGIL_NATIVE)),all pgbouncer,node-image)
@@ -156,8 +160,8 @@ integration: $(if $(filter debian-package machines-%,$(CASE)),deb)
 	+@$(MAKE_IN_TURN) $(NODES)
 	BUILD=$(BUILD) NODE_IMAGE=$(NODE_IMAGE) PG=$(PG) ETCD=$(ETCD) tests/integration/run --resume $(CASE)
 
-results:
-	@BUILD=$(BUILD) tests/results
+results costs:
+	@BUILD=$(BUILD) tests/results $(addprefix --tier=,$(TIER)) $(if $(filter costs,$@),--costs)
 
 # The default of SEEDS is the simulation's. The long cluster cases take no such options; they read SEED themselves.
 SOAK_OPTIONS := $(addprefix --seed=,$(SEED)) $(addprefix --seeds=,$(if $(filter command,$(origin SEEDS)),$(SEEDS)))

@@ -35,7 +35,7 @@ demo13 | check1? | unit1?) ;;
 esac
 case "$target: ${STAGES:-} " in
 check:*" lint "*) all_tools=1 ;;
-demo:* | deb:* | check:* | check-long:* | results:*) all_tools= ;;
+demo:* | deb:* | check:* | check-long:* | results:* | costs:*) all_tools= ;;
 *) all_tools=1 ;;
 esac
 if [ -n "$all_tools" ]; then

@@ -44,7 +44,7 @@ case "$target: ${STAGES:-} " in
 demo:* | deb:*) export PGVIGIL_STAGE=demo ;;
 check:*" lint "*) export PGVIGIL_STAGE=dev ;;
 "check:  ") export PGVIGIL_STAGE=check-packages ;;
-check:* | check-long:* | results:*) export PGVIGIL_STAGE=check ;;
+check:* | check-long:* | results:* | costs:*) export PGVIGIL_STAGE=check ;;
 *) export PGVIGIL_STAGE=dev ;;
 esac
 

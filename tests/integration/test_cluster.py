@@ -2,6 +2,7 @@
 import importlib
 import os
 import pkgutil
+import sys
 
 import pytest
 
@@ -12,7 +13,7 @@ from lab.cluster import PG
 from lab.cpu import CpuMeter
 from lab.engine_api import ENGINE_ERROR
 from lab.released import NoHistory
-from suite import features
+from suite import features, tiers
 
 NATIVE = os.environ.get("PGVIGIL_NATIVE") == "1"
 
@@ -53,6 +54,9 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "standby-silent-ttl3", "standby-silent-ttl10", "sidecar-restarted", "witness-lost-ttl10", "pooler-node-lost",
          "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers",
          *(name for name in CASES if name.startswith("partition-")))
+# Each of these has a twin with a shorter ttl. CI runs the outage of etcd with the default settings.
+TIMED_ONLY = tuple(name for name in CASES if name.endswith(("-ttl10", "-60s")) and name != "failsafe-etcd-stopped-60s")
+TIMED = tuple(dict.fromkeys(TIMED + TIMED_ONLY))
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package", "machines-closed", "machines-add-and-renew", "machines-replace",
              "package-etcd", "machines-restore")
@@ -67,12 +71,19 @@ REJOIN_FILES = ("former_primary", "leftovers", "prepared", "rejoin", "rewind_rej
 REJOIN_PREFIXES = ("diverged-", "rewind-")
 
 MARKED = {"main": CHECK, "processes": WITHOUT_CONTAINERS, "sanitized": SANITIZED, "other_postgres": MAIN,
-          "other_etcd": MAIN_ETCD, "timed": TIMED}
+          "other_etcd": MAIN_ETCD, "timed": TIMED, "timed_only": TIMED_ONLY}
+SECOND_TIER = tiers.listed(CASES)
+
+
+def tier(case):
+    if case.soak or case.name in TIMED_ONLY:
+        return []
+    return ["tier2" if case.name in SECOND_TIER or hasattr(sys.modules[case.function.__module__], "NEEDS") else "tier1"]
 
 
 def describe(case):
     flags = [flag for flag in ("short", "soak", "demo") if getattr(case, flag)]
-    return case.name, flags + [marker for marker, names in MARKED.items() if case.name in names]
+    return case.name, flags + tier(case) + [marker for marker, names in MARKED.items() if case.name in names]
 
 
 def named(names):
@@ -106,6 +117,7 @@ def select(option):
     if PG != "17" and not NATIVE:
         return named(MAIN)
     return [case for case in CASES.values() if case.name not in OWN_STAGE
+            if option.timed or case.name not in TIMED_ONLY
             if case.soak == option.soak and not case.demo and (case.short or not option.short)]
 
 
@@ -130,6 +142,7 @@ def context(case, lane, build, failure, record_property, pytestconfig):
         pytest.skip("needs a container engine")
     meter = CpuMeter(lane.name, has_containers=not cases.processes)
     file = case.function.__module__.removeprefix("cases.")
+    record_property("case_file", file)
     pace.relaxed = not (option.timed or file in FULL_RATE)
     pace.cheap_logins = pace.relaxed and file not in STRICT_DRIVERS
     faults.injected = faults.Faults()

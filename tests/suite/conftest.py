@@ -24,7 +24,7 @@ NAMES = list("fedcba")
 
 
 def describe(case):
-    return case, ["short"] if case in "abc" else []
+    return case, ["short", "tier1"] if case in "abc" else ["tier2"]
 
 
 def select(option):
@@ -49,7 +49,9 @@ def hang_twice():
 
 
 @pytest.fixture
-def context(case, failure):
+def context(case, failure, record_property):
+    record_property("case_file", "vowels" if case in "ae" else "consonants")
+    record_property("cpu_harness", 1 + "abcdef".index(case))
     yield
     if os.environ.get(f"DO_{case}") == "hang_in_teardown":
         time.sleep(600)

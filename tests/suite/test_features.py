@@ -44,3 +44,9 @@ def test_an_unknown_case_or_suite_is_an_error(tmp_path):
     table.write_text("tls.md kubernetes tls\n")
     with pytest.raises(pytest.fail.Exception, match="features:1: expected"):
         features.rows(table)
+
+
+def test_each_cluster_case_has_one_place():
+    places = [listed("integration", "-m", marker) for marker in ("tier1", "tier2", "timed_only", "soak")]
+    assert sum(map(len, places)) == len(set().union(*places)) == len(listed("integration", "-m", "soak or not soak"))
+    assert places[2] <= listed("integration", "--timed")

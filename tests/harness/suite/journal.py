@@ -6,10 +6,9 @@ import json
 import os
 import time
 import uuid
+from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
-
-from .revision import descendants
 
 PASSED, FAILED, SKIPPED, UNFINISHED, NOT_RUN = "passed", "failed", "skipped", "unfinished", "not run"
 OUTCOMES = (PASSED, FAILED, SKIPPED, UNFINISHED, NOT_RUN)
@@ -21,44 +20,51 @@ class Result(NamedTuple):
     seconds: float = 0
     text: str = ""
     failures: int = 0  # of all runs that count
-    revision: str = ""
+    cpu: float = 0
+    file: str = ""
 
 
 class Journal:
     def __init__(self, build: Path, revision: str) -> None:
         self.directory = build / "results" / revision
         self.path = self.directory / f"{time.strftime('%Y%m%d-%H%M%S')}-{uuid.uuid4().hex[:8]}.jsonl"
-        self.counted = {revision}
 
-    def count_since(self, root: Path, commit: str) -> None:
-        """Also reads the results of this commit and its descendants. Raises ValueError unless HEAD is one of them."""
-        self.counted.update(descendants(root, commit, (path.name for path in self.directory.parent.glob("*"))))
-
-    def append(self, suite: str, case: str, outcome: str, seconds: float = 0, text: str = "", cpu: float = 0) -> None:
-        entry = {"time": time.time(), "suite": suite, "case": case, "outcome": outcome, "seconds": round(seconds, 1),
-                 "cpu": round(cpu, 1), "text": text[:500]}
+    def append(self, suite: str, case: str, result: Result) -> None:
+        entry = {"time": time.time(), "suite": suite, "case": case, "outcome": result.outcome, "file": result.file,
+                 "seconds": round(result.seconds, 1), "cpu": round(result.cpu, 1), "text": result.text[:500]}
         self.directory.mkdir(parents=True, exist_ok=True)
         with self.path.open("a", encoding="utf-8") as file:
             file.write(json.dumps(entry) + "\n")
 
     def read(self) -> dict[str, dict[str, Result]]:
         """{suite: {case: latest result}}"""
-        entries = []
-        for path in sorted(path for name in self.counted for path in self.directory.with_name(name).glob("*.jsonl")):
-            for line in path.read_bytes().splitlines():
-                try:
-                    entry = json.loads(line)
-                    result = Result(entry["outcome"], float(entry["time"]), float(entry["seconds"]), str(entry["text"]),
-                                    revision=path.parent.name)
-                    if result.outcome in OUTCOMES:
-                        entries.append((str(entry["suite"]), str(entry["case"]), result))
-                except (ValueError, KeyError, TypeError):
-                    continue  # cut off by a crash or a full disk; the entry before it says "unfinished"
         suites: dict[str, dict[str, Result]] = {}
-        for suite, case, result in sorted(entries, key=lambda entry: entry[2].time):
+        for suite, case, result in _entries(self.directory.glob("*.jsonl")):
             cases = suites.setdefault(suite, {})
             cases[case] = result._replace(failures=cases.get(case, Result()).failures + (result.outcome == FAILED))
         return suites
+
+
+def _entries(paths: Iterable[Path]) -> list[tuple[str, str, Result]]:
+    """(suite, case, result), the oldest first."""
+    entries = []
+    for path in sorted(paths):
+        for line in path.read_bytes().splitlines():
+            try:
+                entry = json.loads(line)
+                result = Result(entry["outcome"], float(entry["time"]), float(entry["seconds"]), str(entry["text"]),
+                                cpu=float(entry["cpu"]), file=str(entry["file"]))
+                if result.outcome in OUTCOMES:
+                    entries.append((str(entry["suite"]), str(entry["case"]), result))
+            except (ValueError, KeyError, TypeError):
+                continue  # cut off by a crash or a full disk; the entry before it says "unfinished"
+    return sorted(entries, key=lambda entry: entry[2].time)
+
+
+def latest_passes(build: Path, suite: str) -> dict[str, Result]:
+    """Of any revision. They tell what a case costs, and never count as a result."""
+    return {case: result for name, case, result in _entries(build.glob("results/*/*.jsonl"))
+            if name == suite and result.outcome == PASSED}
 
 
 def build_directory() -> Path:

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from .journal import PASSED, Journal, build_directory
+from .journal import build_directory, latest_passes
 from .resume import case_name
 
 
@@ -14,15 +14,12 @@ class LongestFirst:
         if hasattr(config, "workerinput"):
             self.seconds = config.workerinput["seconds"]
             return
-        journal = Journal(build_directory(), "any")
-        journal.counted = {path.name for path in journal.directory.parent.glob("*")}
-        self.seconds = {case: result.seconds for case, result in journal.read().get(suite, {}).items()
-                        if result.outcome == PASSED}
+        self.seconds = {case: result.seconds for case, result in latest_passes(build_directory(), suite).items()}
 
     def pytest_configure_node(self, node: Any) -> None:
         node.workerinput["seconds"] = self.seconds
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
-        """New cases and those that failed come before all others."""
+        """Cases that have never passed come before all others."""
         if hasattr(config, "workerinput"):
             items.sort(key=lambda item: -self.seconds.get(case_name(item.nodeid), math.inf))

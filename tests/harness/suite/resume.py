@@ -31,12 +31,6 @@ class Recorder:
         self.revision = revision(self.root)
         self.images = image_ids(self.root, suite)
         self.journal = Journal(build_directory(), self.revision)
-        self.since = os.environ.get("SINCE")
-        if self.since:
-            try:
-                self.journal.count_since(self.root, self.since)
-            except ValueError as error:
-                raise pytest.UsageError(str(error)) from None
         self.unrecorded = 0
         option = config.option
         self.rerun = enabled("RERUN")
@@ -57,19 +51,19 @@ class Recorder:
     def forget(self, nodeids: list[str]) -> None:
         """If a forced run stops, the next one continues it and does not fall back on older results."""
         for nodeid in nodeids if self.rerun else ():
-            self.journal.append(self.suite, case_name(nodeid), NOT_RUN)
+            self.journal.append(self.suite, case_name(nodeid), Result(NOT_RUN))
         self.rerun = False
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         if case_name(nodeid) not in self.passed:
-            self.record(case_name(nodeid), UNFINISHED)
+            self.record(case_name(nodeid), Result(UNFINISHED))
 
-    def record(self, case: str, outcome: str, seconds: float = 0, text: str = "", cpu: float = 0) -> None:
+    def record(self, case: str, result: Result) -> None:
         # Cases read the chart and scripts from the tree while they run.
         unchanged = revision(self.root) == self.revision
-        if unchanged and (outcome == UNFINISHED or image_ids(self.root, self.suite) == self.images):
-            self.journal.append(self.suite, case, outcome, seconds, text, cpu)
-        elif outcome != UNFINISHED:
+        if unchanged and (result.outcome == UNFINISHED or image_ids(self.root, self.suite) == self.images):
+            self.journal.append(self.suite, case, result)
+        elif result.outcome != UNFINISHED:
             self.unrecorded += 1
 
 
@@ -90,8 +84,6 @@ class Resumer:
         if result is None:
             return None
         when = time.strftime("%Y-%m-%d %H:%M:%S %Z", time.localtime(result.time))
-        if os.environ.get("SINCE"):
-            when += f" on {result.revision}"
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         for phase in ("setup", "call", "teardown"):
             item.ihook.pytest_runtest_logreport(report=pytest.TestReport(

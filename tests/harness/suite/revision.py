@@ -69,18 +69,3 @@ def revision(root: Path) -> str:
         except (FileNotFoundError, subprocess.CalledProcessError):
             pass  # no git, or a work tree whose repository is not mounted in the container
     return _from_files(root)
-
-
-def _is_ancestor(root: Path, ancestor: str, commit: str) -> bool:
-    try:
-        _git(root, "merge-base", "--is-ancestor", "--end-of-options", ancestor, commit)
-    except (FileNotFoundError, subprocess.CalledProcessError):
-        return False
-    return True
-
-
-def descendants(root: Path, since: str, revisions: Iterable[str]) -> list[str]:
-    """Those revisions that are the commit `since` or a descendant, without uncommitted changes."""
-    if not _is_ancestor(root, since, "HEAD"):
-        raise ValueError(f'invalid SINCE={since}; use a commit that "git log" lists')
-    return [name for name in revisions if re.fullmatch("[0-9a-f]+", name) and _is_ancestor(root, since, name)]

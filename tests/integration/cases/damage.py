@@ -7,8 +7,7 @@ from pathlib import Path
 
 import psycopg2
 
-from lab import majors, upgrade
-from lab.cluster import DATA, IMAGE, wait_for
+from lab.cluster import DATA, wait_for
 from lab.docker import docker
 from scenarios import evidence
 from scenarios.members import psql, restart, wait_alarm, wait_no_alarms
@@ -17,7 +16,6 @@ from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 
 from . import case, now
 
-NEEDS = "upgrade-postgres"
 DAMAGED = evidence.alarm("data-damaged")
 STALLED = evidence.alarm("transfer-stalled")
 FINDING = f"{PGDATA}/pgsql_tmp.pgvigil_damage.DS_Store"
@@ -555,29 +553,6 @@ def postgres_database_alone(context):
     holds("it serves", 15, serves)
     primary.ctl("switchover", "--force")
     replace_damaged(context, standby, primary, "app")
-
-
-@case("major-upgrade-missed-half-rewound")
-def half_rewound(context):
-    """A member returns without the old programs. Its half-rewound data and its unarchived WAL are moved aside."""
-    cluster = context.make(**majors.V16_TO_17.options(lambda node, config: None), data=3)
-    cluster.start()
-    cluster.wait_leader(120)
-    upgrade.wait_whole(cluster, 16)
-    context.load(lanes=1, pause=0.02)
-    late, segment = cluster.data[2], "000000010000000000000002"
-    late.stop()
-    late.on_volume(f"cd {DATA}/pg; mkdir -p data.unarchived; touch pgvigil/rewinding data.unarchived/{segment};"
-                   " chown -R --reference=data data.unarchived pgvigil")
-    cluster.wait_leader(other_than=late)
-    upgrade.request(cluster, 17)
-    upgrade.wait_end(cluster, "done")
-    cluster.image = IMAGE
-    late.recreate()
-    upgrade.wait_whole(cluster, 17)
-    assert old_directories(late) and not evidence.planned(late, "keep old data")
-    assert late.exec("sh", "-c", f"ls {PGDATA}.unarchived.old-*").split() == [segment]
-    context.settle()
 
 
 @case("damage-not-seen-in-ddl")

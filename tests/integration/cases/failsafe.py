@@ -229,10 +229,10 @@ def paused_20(context):
     return paused(context, 3, 20)
 
 
-@case("failsafe-and-pause-etcd-stopped-60s")
+@case("failsafe-and-pause-etcd-stopped-20s")
 def paused_and_failsafe(context):
-    """Both ways round the lease at once, etcd stopped everywhere for 60 s: no write fails (L6, L8)."""
-    return paused(context, 10, 60, failsafe_mode=True)
+    """Both ways round the lease at once, etcd stopped everywhere for 20 s: no write fails (L6, L8)."""
+    return paused(context, 3, 20, failsafe_mode=True)
 
 
 @case("pause-sidecar-killed")

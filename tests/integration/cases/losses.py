@@ -38,8 +38,8 @@ def witness_lost_10(context):
     return witness_lost(context, 10)
 
 
-def volume_lost(context, folders, of_primary, ttl=3):
-    cluster = context.up(ttl=ttl)
+def volume_lost(context, folders, of_primary):
+    cluster = context.up(ttl=3)
     writer = context.load()
     primary = cluster.leader()
     victim = primary if of_primary else next(n for n in cluster.data if n is not primary)
@@ -61,10 +61,10 @@ def etcd_data_lost(context):
     return volume_lost(context, ["etcd"], False)
 
 
-@case("etcd-data-lost-primary-ttl10")
+@case("etcd-data-lost-primary")
 def etcd_data_lost_primary(context):
-    """The primary's etcd data lost, ttl 10."""
-    return volume_lost(context, ["etcd"], True, ttl=10)
+    """The primary's etcd data lost."""
+    return volume_lost(context, ["etcd"], True)
 
 
 @case("etcd-data-spoilt")
@@ -99,10 +99,10 @@ def postgres_data_lost(context):
     return volume_lost(context, ["pg/data"], True)
 
 
-@case("postgres-data-lost-standby-ttl10")
+@case("postgres-data-lost-standby")
 def postgres_data_lost_standby(context):
-    """The standby's Postgres data lost, ttl 10."""
-    return volume_lost(context, ["pg/data"], False, ttl=10)
+    """The standby's Postgres data lost."""
+    return volume_lost(context, ["pg/data"], False)
 
 
 @case("both-data-lost", short=True)
@@ -111,15 +111,15 @@ def both_lost(context):
     return volume_lost(context, ["pg", "etcd"], True)
 
 
-@case("both-data-lost-standby-ttl10")
+@case("both-data-lost-standby")
 def both_lost_standby(context):
-    """The standby comes back with an empty volume, ttl 10."""
-    return volume_lost(context, ["pg", "etcd"], False, ttl=10)
+    """The standby comes back with an empty volume."""
+    return volume_lost(context, ["pg", "etcd"], False)
 
 
-def two_lost(context, which, ttl=3):
+def two_lost(context, which):
     """which(primary, standby, witness) names the two nodes that are lost, and then come back."""
-    cluster = context.up(ttl=ttl)
+    cluster = context.up(ttl=3)
     writer = context.load()
     primary = cluster.leader()
     standby = next(n for n in cluster.data if n is not primary)
@@ -153,10 +153,10 @@ def primary_and_witness_lost(context):
     return two_lost(context, lambda primary, standby, witness: [primary, witness])
 
 
-@case("both-data-nodes-lost-ttl10")
+@case("both-data-nodes-lost")
 def data_nodes_lost(context):
-    """Primary and standby lost and back, ttl 10."""
-    return two_lost(context, lambda primary, standby, witness: [primary, standby], ttl=10)
+    """Primary and standby lost and back."""
+    return two_lost(context, lambda primary, standby, witness: [primary, standby])
 
 
 def all_stopped(context, how, order):

@@ -3,10 +3,12 @@ import contextlib
 import signal
 
 from lab import loop_disk, majors, upgrade
-from lab.cluster import wait_for
+from lab.cluster import DATA, IMAGE, wait_for
 from lab.docker import docker
 from lab.proc import SIDECAR
 from lab.upgrade import PGDATA, WAL, WORK
+from scenarios import evidence
+from scenarios.rejoin import old_directories
 
 from . import case
 
@@ -145,3 +147,26 @@ def reverted(context):
     standby.ctl("reinit", primary.name, "--force", "--wait")
     upgrade.wait_whole(cluster, PAIR.old)
     context.compare_copies()
+
+
+@case("major-upgrade-missed-half-rewound")
+def half_rewound(context):
+    """A member returns without the old programs. Its half-rewound data and its unarchived WAL are moved aside."""
+    cluster = context.make(**PAIR.options(lambda node, config: None), data=3)
+    cluster.start()
+    cluster.wait_leader(120)
+    upgrade.wait_whole(cluster, 16)
+    context.load(lanes=1, pause=0.02)
+    late, segment = cluster.data[2], "000000010000000000000002"
+    late.stop()
+    late.on_volume(f"cd {DATA}/pg; mkdir -p data.unarchived; touch pgvigil/rewinding data.unarchived/{segment};"
+                   " chown -R --reference=data data.unarchived pgvigil")
+    cluster.wait_leader(other_than=late)
+    upgrade.request(cluster, 17)
+    upgrade.wait_end(cluster, "done")
+    cluster.image = IMAGE
+    late.recreate()
+    upgrade.wait_whole(cluster, 17)
+    assert old_directories(late) and not evidence.planned(late, "keep old data")
+    assert late.exec("sh", "-c", f"ls {PGDATA}.unarchived.old-*").split() == [segment]
+    context.settle()
