@@ -22,7 +22,7 @@ def wait_statement_metrics(release):
 def monitoring(context):
     """Statement metrics and the JSON log across a failover, a failed start, and a wrong option of the exporter."""
     log, statements = (yaml.safe_load(block_of(f"operate/{page}.md", f"# {name}.yaml"))
-                       for page, name in (("logs", "json-log"), ("monitoring", "statements")))
+                       for page, name in (("monitoring", "json-log"), ("monitoring", "statements")))
     statements["postgresql"]["parameters"] |= log["postgresql"]["parameters"]
     context.values = log | statements
     release, former = context.up()
