@@ -105,6 +105,7 @@ nav:
       - internals/architecture.md
       - internals/controller.md
       - internals/formats.md
+      - internals/patroni.md
       - internals/testing.md
       - internals/benchmarks.md
       - internals/release.md

@@ -37,7 +37,8 @@ static void print_overview(void)
     print_options(NULL);
     print_entry("--version", "print the version");
     puts("\nWithout -c, -e or -d, the configuration file is PGVIGILCTL_CONFIG_FILE, else\n"
-         "PATRONICTL_CONFIG_FILE, else /etc/pgvigil/pgvigil.yml.\n\n"
+         "PATRONICTL_CONFIG_FILE, else /etc/pgvigil/pgvigil.yml,\n"
+         "else ~/.config/patroni/patronictl.yaml.\n\n"
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
          "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.\n"
          "compare: 0 equal, 3 different, 4 something could not be checked.\n"

@@ -174,8 +174,8 @@ paths:
       tags: [status]
       security: *protected
       description: >-
-        For `doctor`: the list `lacks` of files and locales that are in use and missing, the list `unlogged` of such tables with rows, and the object `has` of
-        settings that a successor needs. It opens each database. After 2 s it returns a result of the last 10 minutes,
+        For `doctor`: the list `lacks` of files and locales that are in use and missing, the list `unlogged` of such tables with rows, the object `has` of
+        settings that a successor needs, the `trusts` that admit a superuser, and `client_tls` on clients without TLS. It opens each database. After 2 s it returns a result of the last 10 minutes,
         or 202
       responses:
         "200":
