@@ -285,7 +285,7 @@ help:
 ## images: build the images that the chart runs (ETCD=3.6, PGBACKREST=testing)
 ## push: build them on fresh base layers, and push them to REGISTRY=host/folder (NEWER_PGBACKREST=none)
 ## release: also push the chart, and write the package, plugin, SBOMs and checksums (REGISTRY, COSIGN_KEY)
-## manifests: regenerate deploy/kubernetes/pgvigil.yaml, and the descriptions of the chart's values
+## manifests: regenerate deploy/kubernetes/pgvigil.yaml, the descriptions of the chart's values and the runbook's table of alerts
 
 # These use this machine's registry login.
 push release:
@@ -317,6 +317,7 @@ images: all
 manifests:
 	@cp deploy/prometheus/pgvigil.rules.yml charts/pgvigil/files/
 	@python3 scripts/docs/chart_values.py
+	@python3 scripts/docs/alerts.py
 	@echo '# The chart with its defaults, release db in namespace default; made by `make manifests`.' >deploy/kubernetes/pgvigil.yaml
 	@echo '---' >>deploy/kubernetes/pgvigil.yaml
 	@$$(tests/kube/build --print helm)/helm template db charts/pgvigil --namespace default --skip-tests | \
