@@ -3,23 +3,30 @@
  *
  * A branch is the WAL of one timeline from a position on, with every timeline that descends from it.
  * It is identified by content, because the source can use a number again once the files are deleted. */
+#include "base/fields.h"
 #include "cluster/timeline.h"
 
 enum { BRANCH_MARKS_MAX = 64 };
 
+#define BRANCH_MARK_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(uint32_t, tli) /* 0: none */                                                             \
+    FIELD(lsn_t, begin)  /* where that timeline begins; LSN_NONE for the first */                  \
+    /* `begin` for a whole timeline, or else the fork at which the cluster left it */              \
+    FIELD(lsn_t, from)                                                                             \
+    /* it is not the source's. Otherwise the cluster has left it, and it goes on */                \
+    FIELD(bool, dismissed)                                                                         \
+    /* If it has WAL that no failover explains, in Unix time: its last commit, and the */          \
+    /* promotion that began the timeline that was followed instead. 0: there is none. */           \
+    FIELD(int64_t, commit_ms)                                                                      \
+    FIELD(int64_t, promoted_ms)
 struct branch_mark {
-    uint32_t tli; /* 0: none */
-    lsn_t begin;  /* where that timeline begins; LSN_NONE for the first */
-    lsn_t from;   /* `begin` for a whole timeline, or else the fork at which the cluster left it */
-    bool dismissed; /* it is not the source's. Otherwise the cluster has left it, and it goes on */
-    /* If it has WAL that no failover explains, in Unix time: its last commit, and the promotion that
-     * began the timeline that was followed instead. 0: there is none. */
-    int64_t commit_ms, promoted_ms;
+    STRUCT_MEMBERS(BRANCH_MARK_FIELDS)
 };
 
+#define BRANCH_MARKS_FIELDS(FIELD, TEXT, LIST)                                                     \
+    LIST(struct branch_mark, marks, BRANCH_MARKS_MAX, n) /* oldest first */
 struct branch_marks {
-    size_t n;
-    struct branch_mark marks[BRANCH_MARKS_MAX]; /* oldest first */
+    STRUCT_MEMBERS(BRANCH_MARKS_FIELDS)
 };
 
 /* All of timeline `tli`, which must be in `history`. */

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/instant.h"
 #include "base/limits.h"
 
@@ -12,40 +13,44 @@ enum { LEASE_TTL_MIN_MS = 3000 }; /* the shortest allowed ttl */
 
 /* The result of a renewal by a member that does not own the leader key. It proves that the lease
  * was alive when the keepalive was answered. */
+#define LEASE_PROOF_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(struct mono, sent) /* when the keepalive was sent */                                     \
+    FIELD(int64_t, ttl_ms)   /* 0: there was no such renewal */                                    \
+    FIELD(uint64_t, term)    /* raft term of all its replies */                                    \
+    FIELD(uint64_t, member_id)
 struct lease_proof {
-    struct mono sent; /* when the keepalive was sent */
-    int64_t ttl_ms;   /* 0: there was no such renewal */
-    uint64_t term;    /* raft term of all its replies */
-    uint64_t member_id;
+    STRUCT_MEMBERS(LEASE_PROOF_FIELDS)
 };
 
 /* This process's lease and its ownership of the leader key. */
+#define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
+    FIELD(int64_t, id) /* etcd lease ID; 0: none granted */                                        \
+    FIELD(int64_t, ttl_ms)                                                                         \
+    FIELD(bool, owns_key) /* this process created or adopted the leader key and has kept it */     \
+    FIELD(int64_t, create_revision) /* create_revision of the owned leader key */                  \
+    FIELD(int64_t, mod_revision)    /* revision of this process's last write to the key */         \
+    /* held_until was set: by a renewal, at acquisition, or from the guard's deadline. */          \
+    FIELD(bool, held_once)                                                                         \
+    FIELD(struct mono, held_until) /* at most send time + ttl; valid if held_once */               \
+    FIELD(int64_t, held_ms)        /* the ttl used to compute held_until; 0: ttl_ms */             \
+    /* Every member in /failsafe has promised not to acquire the leader key before this time */    \
+    /* (L6). 0 if there is no such promise. */                                                     \
+    FIELD(struct mono, failsafe_until)                                                             \
+    /* This process took over the leader key from the previous sidecar process and has not */      \
+    /* renewed the lease yet, so held_until may depend on that process's failsafe */               \
+    /* acknowledgements. */                                                                        \
+    FIELD(bool, inherited)                                                                         \
+    /* The leader key is gone, but failsafe mode or a pause keeps other members from */            \
+    /* acquiring it (L6, L8). The lease still counts as held, and the key must be reacquired. */   \
+    FIELD(bool, keyless)                                                                           \
+    /* The guard has confirmed that it will not fence PostgreSQL during the pause, so the lease */ \
+    /* is treated as held indefinitely (L8). */                                                    \
+    FIELD(bool, fencing_suspended)                                                                 \
+    /* ID of the last lease under which this process tried to acquire the leader key; 0: none. */  \
+    FIELD(int64_t, acquire_attempt_id)                                                             \
+    FIELD(struct lease_proof, proof) /* from the last renewal made without the leader key */
 struct lease {
-    int64_t id; /* etcd lease ID; 0: none granted */
-    int64_t ttl_ms;
-    bool owns_key;           /* this process created or adopted the leader key and has kept it */
-    int64_t create_revision; /* create_revision of the owned leader key */
-    int64_t mod_revision;    /* revision of this process's last write to the key */
-    /* True once held_until is set: by a renewal, at acquisition, or from the guard's deadline. */
-    bool held_once;
-    struct mono held_until; /* at most send time + ttl; valid if held_once */
-    int64_t held_ms;        /* the ttl used to compute held_until; 0: ttl_ms */
-
-    /* Every member in /failsafe has promised not to acquire the leader key before this time (L6). 0
-     * if there is no such promise. */
-    struct mono failsafe_until;
-    /* This process took over the leader key from the previous sidecar process and has not renewed
-     * the lease yet, so held_until may depend on that process's failsafe acknowledgements. */
-    bool inherited;
-    /* The leader key is gone, but failsafe mode or a pause keeps other members from acquiring it
-     * (L6, L8). The lease is still treated as held, and the key must be reacquired. */
-    bool keyless;
-    /* The guard has confirmed that it will not fence PostgreSQL during the pause, so the lease is
-     * treated as held indefinitely (L8). */
-    bool fencing_suspended;
-    /* ID of the last lease under which this process tried to acquire the leader key; 0: none. */
-    int64_t acquire_attempt_id;
-    struct lease_proof proof; /* from the last renewal made without the leader key */
+    STRUCT_MEMBERS(LEASE_FIELDS)
 };
 
 /* The result of one renewal on one endpoint: a read, a keepalive, and then a read of the leader key
@@ -150,28 +155,33 @@ const char *race_basis_name(enum race_basis basis);
 enum race_basis race_basis_from_name(const char *name);
 
 /* What the leader race has shown. The acquiring transaction stores it in the holder record. */
+#define RACE_FIELDS(FIELD, TEXT, LIST)                                                             \
+    FIELD(enum race_basis, basis)                                                                  \
+    FIELD(int64_t, request) /* mod_revision of the /failover that named the member; 0: none did */ \
+    FIELD(bool, accepts_loss) /* that request accepted a loss of commits */
 struct race {
-    enum race_basis basis;
-    int64_t request;   /* mod_revision of the /failover that named the member; 0: none did */
-    bool accepts_loss; /* that request accepted a loss of commits */
+    STRUCT_MEMBERS(RACE_FIELDS)
 };
 
 /* The current or last holder of the leader key, from pgvigil/release. An absent leader key may be
  * acquired only if this record is absent, is flagged as released, or names this member's own lease
  * or a lease known to be gone (L7). The caller checks for suspended fencing separately (L8). */
+#define LEASE_HOLDER_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(bool, exists)                                                                            \
+    FIELD(int64_t, lease_id)                                                                       \
+    FIELD(bool, released)                                                                          \
+    FIELD(bool, lease_gone) /* LeaseTimeToLive answered -1 */                                      \
+    /* The holder's primary may be running without a fencing deadline, because it has not yet */   \
+    /* recorded the end of the pause (L8). */                                                      \
+    FIELD(bool, fencing_suspended)                                                                 \
+    TEXT(name, LIMIT_NAME)       /* the holder's member name; "" if not recorded */                \
+    FIELD(int64_t, mod_revision) /* compared by the transaction that acquires the key */           \
+    FIELD(struct race, race)                                                                       \
+    FIELD(bool, crashed) /* the key was released without a clean shutdown (W2) */
 struct lease_holder {
-    bool exists;
-    int64_t lease_id;
-    bool released;
-    bool lease_gone; /* LeaseTimeToLive answered -1 */
-    /* The holder's primary may be running without a fencing deadline, because it has not yet
-     * recorded the end of the pause (L8). */
-    bool fencing_suspended;
-    char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
-    int64_t mod_revision;  /* compared by the transaction that acquires the key */
-    struct race race;
-    bool crashed; /* the key was released without a clean shutdown (W2) */
-    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. It is not recorded. */
+    STRUCT_MEMBERS(LEASE_HOLDER_FIELDS)
+    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. It is a secret, and stays
+     * out of the list so that no recorded view has it. */
     char wal_token[WAL_TOKEN_MAX];
 };
 bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id);

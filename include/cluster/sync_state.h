@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/limits.h"
 
 /* A sorted set of member names. Names are compared case-insensitively, as in Patroni. */
@@ -21,12 +22,15 @@ bool names_full(const struct names *names);
 /* Writes "a,b" into `buffer`, omitting names that do not fit, and returns `buffer`. */
 const char *names_join(const struct names *names, char *buffer, size_t size);
 
+#define SYNC_STATE_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(bool, exists)                                                                            \
+    TEXT(leader, LIMIT_NAME) /* "" when null */                                                    \
+    FIELD(struct names, standbys)                                                                  \
+    /* how many standbys may lack an acknowledged commit; 0 outside quorum mode */                 \
+    FIELD(int, quorum)                                                                             \
+    FIELD(int64_t, mod_revision) /* 0 when the key does not exist */
 struct sync_state {
-    bool exists;
-    char leader[LIMIT_NAME]; /* "" when null */
-    struct names standbys;
-    int quorum; /* how many standbys may lack an acknowledged commit; 0 outside quorum mode */
-    int64_t mod_revision; /* 0 when the key does not exist */
+    STRUCT_MEMBERS(SYNC_STATE_FIELDS)
 };
 
 /* Synchronous mode is in force whenever /sync names a leader, regardless of /config. */

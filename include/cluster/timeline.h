@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/fields.h"
 #include "base/limits.h"
 #include "cluster/lsn.h"
 
@@ -13,21 +14,24 @@ enum { TIMELINE_FILE_MAX = 1 << 24 }; /* bytes of a history file: about 300,000 
 /* The content of a history file that only reserves its number (V3). */
 #define TIMELINE_RESERVED "# Reserved by pgvigil: another server has archived this timeline.\n"
 
+#define TIMELINE_ENTRY_FIELDS(FIELD, TEXT, LIST)                                                   \
+    FIELD(uint32_t, tli)    /* a former timeline */                                                \
+    FIELD(lsn_t, switch_at) /* the position where that timeline ended */
 struct timeline_entry {
-    uint32_t tli;    /* a former timeline */
-    lsn_t switch_at; /* the position where that timeline ended */
+    STRUCT_MEMBERS(TIMELINE_ENTRY_FIELDS)
 };
 
 /* A timeline and its ancestors, oldest first. `tli` is 0 if unknown. Switch points never decrease.
  *
  * Only the newest LIMIT_TIMELINES entries are kept. They suffice to compare members that diverged
  * fewer promotions ago; see timeline_comparable(). */
+#define TIMELINE_FIELDS(FIELD, TEXT, LIST)                                                         \
+    FIELD(uint32_t, tli)                                                                           \
+    LIST(struct timeline_entry, entries, LIMIT_TIMELINES, n)                                       \
+    /* The history file shows that this timeline began at a recovery target, not at a failover. */ \
+    FIELD(bool, targeted)
 struct timeline {
-    uint32_t tli;
-    uint32_t n;
-    struct timeline_entry entries[LIMIT_TIMELINES];
-    /* The history file shows that this timeline began at a recovery target, not at a failover. */
-    bool targeted;
+    STRUCT_MEMBERS(TIMELINE_FIELDS)
 };
 
 /* Parses PostgreSQL's `<tli>.history` file. Timeline 1 has no file; pass "". Errors: ERR_PROTOCOL

@@ -3,6 +3,7 @@
  * restore in place takes the same steps with the same record, so the two exclude each other (T1 to T3). */
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "cluster/operation.h"
@@ -29,53 +30,69 @@ enum { UPGRADE_CONSUMERS_MS = 5000 }; /* how long the stop waits for WAL consume
 enum { RESTORE_KIND_MAX = 8, RESTORE_STOP_MAX = 224 };
 
 /* What an administrator has asked to restore. pgvigil-restore validates the target. */
+#define RESTORE_REQUEST_FIELDS(FIELD, TEXT, LIST)                                                  \
+    /* "latest", "time", "lsn", "name", "backup" or "undo"; "": this is no restore */              \
+    TEXT(kind, RESTORE_KIND_MAX, "kind", ALWAYS)                                                   \
+    TEXT(target, LIMIT_NAME, "target", ALWAYS)                                                     \
+    TEXT(backup, LIMIT_NAME, "backup", ALWAYS)                                                     \
+    FIELD(uint32_t, timeline, "timeline", ALWAYS)                                                  \
+    FIELD(bool, exclusive, "exclusive", ALWAYS)                                                    \
+    FIELD(bool, accepts_unarchived, "accepts_unarchived", ALWAYS)                                  \
+    FIELD(bool, accepts_predecessor, "accepts_predecessor", ALWAYS)                                \
+    /* the cluster had no leader, so the member works without the key */                           \
+    FIELD(bool, leaderless, "leaderless", ALWAYS)                                                  \
+    FIELD(bool, canceled, "canceled", ALWAYS)                                                      \
+    FIELD(uint64_t, system_id, "system_id", ALWAYS | QUOTED) /* of the repository */               \
+    FIELD(bool, accepts_growth, "accepts_growth", ALWAYS)                                          \
+    /* of an undo: the directory in <data_dir>.abandoned */                                        \
+    FIELD(int64_t, source, "source", ALWAYS)                                                       \
+    FIELD(uint32_t, new_timeline, "new_timeline", ALWAYS) /* of an undo */
 struct restore_request {
-    /* "latest", "time", "lsn", "name", "backup" or "undo"; "": this is no restore */
-    char kind[RESTORE_KIND_MAX];
-    char target[LIMIT_NAME], backup[LIMIT_NAME];
-    uint32_t timeline;
-    bool exclusive;
-    bool accepts_unarchived, accepts_predecessor, accepts_growth;
-    bool leaderless; /* the cluster had no leader, so the member works without the key */
-    bool canceled;
-    uint64_t system_id;    /* of the repository */
-    int64_t source;        /* of an undo: the directory in <data_dir>.abandoned */
-    uint32_t new_timeline; /* of an undo */
+    STRUCT_MEMBERS(RESTORE_REQUEST_FIELDS)
 };
 
 /* The last restore that was committed. Every later record inherits it (T2). */
+#define LAST_RESTORE_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(int64_t, id, "id", ALWAYS) /* its requested_ms; 0: there was none */                     \
+    FIELD(uint64_t, system_id, "system_id", ALWAYS | QUOTED)                                       \
+    FIELD(uint32_t, timeline, "timeline", ALWAYS) /* the one that it began */                      \
+    /* the cluster's timeline before the first restore that can be undone; 0: none can be */       \
+    FIELD(uint32_t, original, "original", ALWAYS)                                                  \
+    /* data from before this timeline may have commits that the archive lacks */                   \
+    FIELD(uint32_t, unarchived, "unarchived", ALWAYS)                                              \
+    /* the last ID whose abandoned data an administrator has released */                           \
+    FIELD(int64_t, finished, "finished", ALWAYS)                                                   \
+    /* the ID of that first restore, and of its directory; 0: not recorded */                      \
+    FIELD(int64_t, kept, "kept", ALWAYS)                                                           \
+    TEXT(keeper, LIMIT_NAME, "keeper", ALWAYS)   /* the member that has this directory */          \
+    TEXT(stop, RESTORE_STOP_MAX, "stop", ALWAYS) /* where recovery stopped, in words */            \
+    FIELD(uint32_t, undone, "undone", ALWAYS)    /* if it was an undo: the former `original` */
 struct last_restore {
-    int64_t id; /* its requested_ms; 0: there was none */
-    uint64_t system_id;
-    uint32_t timeline; /* the one that it began */
-    /* The cluster's timeline before the first restore that can be undone; 0: none can be. */
-    uint32_t original;
-    uint32_t
-        unarchived;   /* data from before this timeline may have commits that the archive lacks */
-    int64_t finished; /* the last ID whose abandoned data an administrator has released */
-    int64_t kept;     /* the ID of that first restore, and of its directory; 0: not recorded */
-    char keeper[LIMIT_NAME];     /* the member that has this directory */
-    char stop[RESTORE_STOP_MAX]; /* where recovery stopped, in words */
-    uint32_t undone;             /* if it was an undo: the former `original` */
+    STRUCT_MEMBERS(LAST_RESTORE_FIELDS)
 };
 
+#define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
+    FIELD(enum upgrade_phase, phase, "phase", CUSTOM)                                              \
+    FIELD(int, from, "from", ALWAYS) /* major versions */                                          \
+    FIELD(int, to, "to", ALWAYS)                                                                   \
+    FIELD(int64_t, requested_ms, "requested_ms", ALWAYS) /* since 1970 */                          \
+    FIELD(int64_t, max_pause_ms, "max_pause_ms", ALWAYS)                                           \
+    FIELD(bool, accepts_slots, "accepts_slots", ALWAYS)                                            \
+    FIELD(bool, accepts_space, "accepts_space", ALWAYS)                                            \
+    FIELD(uint64_t, old_system_id, "old_system_id", ALWAYS | QUOTED)                               \
+    FIELD(uint64_t, new_system_id, "new_system_id", ALWAYS | QUOTED) /* 0 before the commit */     \
+    TEXT(id, LIMIT_NAME, "id")                                                                     \
+    TEXT(leader, LIMIT_NAME, "leader")                                                             \
+    TEXT(reason, LIMIT_REASON, "reason")           /* what is happening, or why it failed */       \
+    FIELD(struct sync_state, sync, "sync", CUSTOM) /* /sync just before the commit */              \
+    /* in the record of a restore: the ID of the last upgrade */                                   \
+    TEXT(last_upgrade, LIMIT_NAME, "last_upgrade")                                                 \
+    FIELD(struct restore_request, restore, "restore", CUSTOM)                                      \
+    FIELD(uint64_t, predecessor, "predecessor", QUOTED) /* inherited; see upgrade_predecessor */   \
+    FIELD(struct last_restore, restored, "restored", CUSTOM)                                       \
+    FIELD(int64_t, mod_revision)
 struct upgrade {
-    enum upgrade_phase phase;
-    char id[LIMIT_NAME];
-    char reason[LIMIT_REASON]; /* what is happening, or why it failed */
-    int from, to;              /* major versions */
-    int64_t requested_ms;      /* since 1970 */
-    int64_t max_pause_ms;
-    bool accepts_slots, accepts_space;
-    char leader[LIMIT_NAME];
-    uint64_t old_system_id;
-    uint64_t new_system_id; /* 0 before the commit */
-    struct sync_state sync; /* /sync just before the commit */
-    struct restore_request restore;
-    struct last_restore restored;
-    char last_upgrade[LIMIT_NAME]; /* in the record of a restore: the ID of the last upgrade */
-    uint64_t predecessor;          /* likewise inherited; see upgrade_predecessor */
-    int64_t mod_revision;
+    STRUCT_MEMBERS(UPGRADE_FIELDS)
 };
 
 /* What a member reports about itself before an upgrade, as pgvigil_upgrade in its key. */
@@ -104,15 +121,20 @@ enum upgrade_finding { UPGRADE_FINDINGS(UPGRADE_FINDING_ENUM) };
 
 enum { UPGRADE_DETAIL_MAX = 128 };
 
+#define UPGRADE_REPORT_FIELDS(FIELD, TEXT, LIST)                                                   \
+    /* the revision of pgvigil/upgrade-survey that `finding` answers; 0: none */                   \
+    FIELD(int64_t, survey, "survey", ALWAYS)                                                       \
+    FIELD(enum upgrade_finding, finding, "finding", CUSTOM)                                        \
+    /* its data is of the version that the cluster has left */                                     \
+    FIELD(bool, superseded, "superseded", ALWAYS)                                                  \
+    FIELD(bool, unfinished, "unfinished", ALWAYS) /* it has directories of an upgrade */           \
+    /* this standby has slots that its clone would lack */                                         \
+    FIELD(bool, own_slots, "own_slots", ALWAYS)                                                    \
+    TEXT(detail, UPGRADE_DETAIL_MAX, "detail", ALWAYS) /* of the finding */                        \
+    FIELD(bool, moved_back, "moved_back") /* its data directory is one that a restore keeps */     \
+    FIELD(int, newest_major, "newest_major", ALWAYS) /* that its pgvigil can upgrade to */
 struct upgrade_report {
-    int64_t survey; /* the revision of pgvigil/upgrade-survey that `finding` answers; 0: none */
-    enum upgrade_finding finding;
-    bool superseded;                 /* its data is of the version that the cluster has left */
-    bool unfinished;                 /* it has directories of an upgrade */
-    bool own_slots;                  /* this standby has slots that its clone would lack */
-    bool moved_back;                 /* its data directory is one that a restore keeps */
-    char detail[UPGRADE_DETAIL_MAX]; /* of the finding */
-    int newest_major;                /* that its pgvigil can upgrade to */
+    STRUCT_MEMBERS(UPGRADE_REPORT_FIELDS)
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);

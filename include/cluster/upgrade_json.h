@@ -9,6 +9,6 @@
 struct upgrade upgrade_from_json(const char *value, int64_t mod_revision);
 void upgrade_write(struct text *to, const struct upgrade *upgrade);
 
-/* These read and set pgvigil_upgrade in the value of a member key. An empty report is left out. */
-struct upgrade_report upgrade_report_from_json(const json_t *member);
-void upgrade_report_to_json(const struct upgrade_report *report, json_t *member);
+/* The value of pgvigil_upgrade in a member key. NULL stands for an empty report. */
+struct upgrade_report upgrade_report_from_json(const json_t *json);
+json_t *upgrade_report_to_json(const struct upgrade_report *report); /* a new reference */

@@ -266,7 +266,7 @@ static void assign_history_to_peers(const struct etcd_table *table, const struct
     const struct history_entry *last = &history->entries[history->n - 1];
     view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
     view->history.tli = history_latest_timeline(view);
-    view->history.n = (uint32_t)history->n;
+    view->history.n = history->n;
     for (size_t at = 0; at < history->n; at++)
         view->history.entries[at] =
             (struct timeline_entry){ history->entries[at].tli, history->entries[at].lsn };

@@ -15,23 +15,20 @@
 #define TYPE_lsn_t SCALAR(FIELD_LSN)
 #define SCALAR(field_kind) (&(const struct field_type){ .kind = (field_kind) })
 
-/* The rows of a list of fields (core/view/view_struct.h), as members of struct PARENT. */
-#define MEMBER(name) (((struct PARENT *)NULL)->name)
-#define ROW(name, field_type, json_key, ...)                                                       \
-    .key = (json_key), .type = (field_type), .offset = offsetof(struct PARENT, name)
-#define FIELD_ROW(type, name, ...) { ROW(name, TYPE_##type, ##__VA_ARGS__, #name) },
-#define TEXT_ROW(name, bytes, ...)                                                                 \
-    { ROW(name, SCALAR(FIELD_TEXT), ##__VA_ARGS__, #name), .size = sizeof(MEMBER(name)) },
-#define LIST_ROW(type, name, limit, count, ...)                                                    \
-    { ROW(name, TYPE_##type, ##__VA_ARGS__, #name), .size = sizeof(type),                          \
-      .capacity = sizeof(MEMBER(name)) / sizeof(type),                                             \
-      .count_offset = offsetof(struct PARENT, count), .count_size = sizeof(MEMBER(count)) },
+/* The rows of a list of fields (base/fields.h), as members of struct PARENT. */
+#define ROW(name, field_type)                                                                      \
+    .key = #name, .type = (field_type), .offset = offsetof(struct PARENT, name)
+#define FIELD_ROW(type, name, ...) { ROW(name, TYPE_##type) },
+#define TEXT_ROW(name, bytes, ...) { ROW(name, SCALAR(FIELD_TEXT)), .size = (bytes) },
+#define LIST_ROW(type, name, limit, count)                                                         \
+    { ROW(name, TYPE_##type), .size = sizeof(type), .capacity = (limit),                           \
+      .count_offset = offsetof(struct PARENT, count) },
 
-#define DESCRIBE_STRUCT(FIELDS)                                                                    \
-    static const struct field_type PARENT = {                                                      \
-        .kind = FIELD_STRUCT,                                                                      \
-        .fields = (const struct field[]){ FIELDS(FIELD_ROW, TEXT_ROW, LIST_ROW){ .key = NULL } }   \
-    }
+#define DESCRIBE_STRUCT(FIELDS, ...)                                                               \
+    static const struct field_type PARENT = { .kind = FIELD_STRUCT,                                \
+                                              .fields = (const struct field[]){ FIELDS(            \
+                                                  FIELD_ROW, TEXT_ROW, LIST_ROW){ .key = NULL } }, \
+                                              __VA_ARGS__ }
 #define DESCRIBE_ENUM(tag, ...)                                                                    \
     static const char *const tag##_texts[] = { __VA_ARGS__ };                                      \
     static const struct field_type tag = { .kind = FIELD_ENUM,                                     \
@@ -87,174 +84,6 @@ DESCRIBE_ENUM(upgrade_finding, UPGRADE_FINDINGS(FINDING_TEXT));
 DESCRIBE_ENUM(upgrade_stage, UPGRADE_STAGES(STAGE_TEXT));
 #define STATE_TEXT(name, text) [MEMBER_##name] = (text),
 DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "unknown");
-
-/* --- lib/cluster: other programs use these structs too, so they are declared in plain C. A new
- * field must be added here as well, which view_json_test.c checks. --- */
-
-#define TIMELINE_ENTRY_FIELDS(FIELD, TEXT, LIST)                                                   \
-    FIELD(uint32_t, tli)                                                                           \
-    FIELD(lsn_t, switch_at)
-#define TIMELINE_FIELDS(FIELD, TEXT, LIST)                                                         \
-    FIELD(uint32_t, tli)                                                                           \
-    LIST(struct timeline_entry, entries, LIMIT_TIMELINES, n)                                       \
-    FIELD(bool, targeted)
-#define BRANCH_MARK_FIELDS(FIELD, TEXT, LIST)                                                      \
-    FIELD(uint32_t, tli)                                                                           \
-    FIELD(lsn_t, begin)                                                                            \
-    FIELD(lsn_t, from)                                                                             \
-    FIELD(bool, dismissed)                                                                         \
-    FIELD(int64_t, commit_ms)                                                                      \
-    FIELD(int64_t, promoted_ms)
-#define BRANCH_MARKS_FIELDS(FIELD, TEXT, LIST) LIST(struct branch_mark, marks, BRANCH_MARKS_MAX, n)
-#define TAG_FIELDS(FIELD, TEXT, LIST)                                                              \
-    TEXT(name, LIMIT_NAME)                                                                         \
-    TEXT(value, LIMIT_NAME)
-#define TAGS_FIELDS(FIELD, TEXT, LIST)                                                             \
-    FIELD(bool, nofailover)                                                                        \
-    FIELD(bool, nosync)                                                                            \
-    FIELD(bool, clonefrom)                                                                         \
-    FIELD(bool, noloadbalance)                                                                     \
-    FIELD(int, failover_priority)                                                                  \
-    FIELD(int, sync_priority)                                                                      \
-    FIELD(bool, nostream)                                                                          \
-    TEXT(replicatefrom, LIMIT_NAME)                                                                \
-    LIST(struct tag, all, LIMIT_TAGS + 2, n)
-#define MEMBER_FIELDS(FIELD, TEXT, LIST)                                                           \
-    TEXT(name, LIMIT_NAME)                                                                         \
-    TEXT(conn_url, LIMIT_URL)                                                                      \
-    TEXT(api_url, LIMIT_URL)                                                                       \
-    TEXT(site, LIMIT_NAME)                                                                         \
-    FIELD(bool, takes_https)                                                                       \
-    FIELD(enum member_state, state)                                                                \
-    FIELD(enum member_role, role)                                                                  \
-    TEXT(version, LIMIT_NAME)                                                                      \
-    FIELD(bool, checkpoint_pending)                                                                \
-    FIELD(bool, pending_restart)                                                                   \
-    FIELD(bool, pause)                                                                             \
-    FIELD(bool, votes)                                                                             \
-    FIELD(bool, stalled)                                                                           \
-    TEXT(stall, MEMBER_STALL_MAX)                                                                  \
-    FIELD(bool, damaged)                                                                           \
-    TEXT(lost, LIMIT_REASON)                                                                       \
-    FIELD(bool, checking)                                                                          \
-    TEXT(unsearched, LIMIT_REASON)                                                                 \
-    FIELD(int64_t, searched)                                                                       \
-    FIELD(int64_t, checked)                                                                        \
-    FIELD(bool, verified)                                                                          \
-    FIELD(bool, closed)                                                                            \
-    FIELD(bool, resumes)                                                                           \
-    FIELD(bool, complete)                                                                          \
-    FIELD(bool, disputes)                                                                          \
-    FIELD(bool, unproven)                                                                          \
-    FIELD(bool, replay_waits)                                                                      \
-    FIELD(int64_t, replay_ms)                                                                      \
-    FIELD(bool, log_blocked)                                                                       \
-    TEXT(backup, LIMIT_NAME)                                                                       \
-    TEXT(lacks_slot, LIMIT_NAME)                                                                   \
-    TEXT(saves_slot, LIMIT_NAME)                                                                   \
-    FIELD(bool, warming)                                                                           \
-    FIELD(bool, streaming)                                                                         \
-    FIELD(bool, has_receive_lsn)                                                                   \
-    FIELD(lsn_t, xlog_location)                                                                    \
-    FIELD(lsn_t, receive_lsn)                                                                      \
-    FIELD(lsn_t, replay_lsn)                                                                       \
-    FIELD(uint32_t, timeline)                                                                      \
-    FIELD(uint32_t, data_timeline)                                                                 \
-    FIELD(struct upgrade_report, upgrade)                                                          \
-    FIELD(struct tags, tags)
-#define RACE_FIELDS(FIELD, TEXT, LIST)                                                             \
-    FIELD(enum race_basis, basis)                                                                  \
-    FIELD(int64_t, request)                                                                        \
-    FIELD(bool, accepts_loss)
-#define LEASE_HOLDER_FIELDS(FIELD, TEXT, LIST)                                                     \
-    FIELD(struct race, race)                                                                       \
-    FIELD(bool, exists)                                                                            \
-    FIELD(int64_t, lease_id)                                                                       \
-    FIELD(bool, released)                                                                          \
-    FIELD(bool, crashed)                                                                           \
-    FIELD(bool, lease_gone)                                                                        \
-    FIELD(bool, fencing_suspended)                                                                 \
-    TEXT(name, LIMIT_NAME)                                                                         \
-    FIELD(int64_t, mod_revision)
-#define SYNC_STATE_FIELDS(FIELD, TEXT, LIST)                                                       \
-    FIELD(bool, exists)                                                                            \
-    TEXT(leader, LIMIT_NAME)                                                                       \
-    FIELD(struct names, standbys)                                                                  \
-    FIELD(int, quorum)                                                                             \
-    FIELD(int64_t, mod_revision)
-#define RESTORE_REQUEST_FIELDS(FIELD, TEXT, LIST)                                                  \
-    TEXT(kind, RESTORE_KIND_MAX)                                                                   \
-    TEXT(target, LIMIT_NAME)                                                                       \
-    TEXT(backup, LIMIT_NAME)                                                                       \
-    FIELD(uint32_t, timeline)                                                                      \
-    FIELD(bool, exclusive)                                                                         \
-    FIELD(bool, accepts_unarchived)                                                                \
-    FIELD(bool, accepts_predecessor)                                                               \
-    FIELD(bool, accepts_growth)                                                                    \
-    FIELD(int64_t, source)                                                                         \
-    FIELD(uint32_t, new_timeline)                                                                  \
-    FIELD(bool, leaderless)                                                                        \
-    FIELD(bool, canceled)                                                                          \
-    FIELD(uint64_t, system_id)
-#define LAST_RESTORE_FIELDS(FIELD, TEXT, LIST)                                                     \
-    FIELD(int64_t, id)                                                                             \
-    FIELD(uint64_t, system_id)                                                                     \
-    FIELD(uint32_t, timeline)                                                                      \
-    FIELD(uint32_t, original)                                                                      \
-    FIELD(uint32_t, unarchived)                                                                    \
-    FIELD(int64_t, finished)                                                                       \
-    FIELD(int64_t, kept)                                                                           \
-    TEXT(keeper, LIMIT_NAME)                                                                       \
-    TEXT(stop, RESTORE_STOP_MAX)                                                                   \
-    FIELD(uint32_t, undone)
-#define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
-    FIELD(enum upgrade_phase, phase)                                                               \
-    TEXT(id, LIMIT_NAME)                                                                           \
-    TEXT(reason, LIMIT_REASON)                                                                     \
-    FIELD(int, from)                                                                               \
-    FIELD(int, to)                                                                                 \
-    FIELD(int64_t, requested_ms)                                                                   \
-    FIELD(int64_t, max_pause_ms)                                                                   \
-    FIELD(bool, accepts_slots)                                                                     \
-    FIELD(bool, accepts_space)                                                                     \
-    TEXT(leader, LIMIT_NAME)                                                                       \
-    FIELD(uint64_t, old_system_id)                                                                 \
-    FIELD(uint64_t, new_system_id)                                                                 \
-    FIELD(struct sync_state, sync)                                                                 \
-    FIELD(struct restore_request, restore)                                                         \
-    FIELD(struct last_restore, restored)                                                           \
-    TEXT(last_upgrade, LIMIT_NAME)                                                                 \
-    FIELD(uint64_t, predecessor)                                                                   \
-    FIELD(int64_t, mod_revision)
-#define UPGRADE_REPORT_FIELDS(FIELD, TEXT, LIST)                                                   \
-    FIELD(int64_t, survey)                                                                         \
-    FIELD(enum upgrade_finding, finding)                                                           \
-    FIELD(bool, superseded)                                                                        \
-    FIELD(bool, unfinished)                                                                        \
-    FIELD(bool, own_slots)                                                                         \
-    FIELD(bool, moved_back)                                                                        \
-    TEXT(detail, UPGRADE_DETAIL_MAX)                                                               \
-    FIELD(int, newest_major)
-#define LEASE_PROOF_FIELDS(FIELD, TEXT, LIST)                                                      \
-    FIELD(struct mono, sent)                                                                       \
-    FIELD(int64_t, ttl_ms)                                                                         \
-    FIELD(uint64_t, term)                                                                          \
-    FIELD(uint64_t, member_id)
-#define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
-    FIELD(int64_t, id)                                                                             \
-    FIELD(int64_t, ttl_ms)                                                                         \
-    FIELD(bool, owns_key)                                                                          \
-    FIELD(int64_t, create_revision)                                                                \
-    FIELD(int64_t, mod_revision)                                                                   \
-    FIELD(bool, held_once)                                                                         \
-    FIELD(struct mono, held_until)                                                                 \
-    FIELD(int64_t, held_ms)                                                                        \
-    FIELD(struct mono, failsafe_until)                                                             \
-    FIELD(bool, keyless)                                                                           \
-    FIELD(bool, fencing_suspended)                                                                 \
-    FIELD(struct lease_proof, proof)                                                               \
-    FIELD(int64_t, acquire_attempt_id)                                                             \
-    FIELD(bool, inherited)
 
 /* --- every struct, after those that it contains --- */
 
@@ -313,13 +142,13 @@ DESCRIBE_STRUCT(WALSENDER_FIELDS);
 DESCRIBE_STRUCT(STALL_FACTS_FIELDS);
 #undef PARENT
 #define PARENT pg_down_view
-DESCRIBE_STRUCT(PG_DOWN_VIEW_FIELDS);
+DESCRIBE_STRUCT(PG_DOWN_VIEW_FIELDS, .flat = true);
 #undef PARENT
 #define PARENT pg_standby_view
-DESCRIBE_STRUCT(PG_STANDBY_VIEW_FIELDS);
+DESCRIBE_STRUCT(PG_STANDBY_VIEW_FIELDS, .flat = true);
 #undef PARENT
 #define PARENT pg_primary_view
-DESCRIBE_STRUCT(PG_PRIMARY_VIEW_FIELDS);
+DESCRIBE_STRUCT(PG_PRIMARY_VIEW_FIELDS, .flat = true);
 #undef PARENT
 #define PARENT pg_view
 DESCRIBE_STRUCT(PG_VIEW_FIELDS);

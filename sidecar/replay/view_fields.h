@@ -20,6 +20,7 @@ enum field_kind {
 struct field_type {
     enum field_kind kind;
     const struct field *fields; /* FIELD_STRUCT; ends with a NULL key */
+    bool flat;                  /* FIELD_STRUCT: its fields go directly into the parent's object */
     const char *const *texts;   /* FIELD_ENUM: the name of each value */
     size_t n_texts;
 };
@@ -30,8 +31,7 @@ struct field {
     size_t offset;
     size_t size;         /* of a FIELD_TEXT's buffer, or of a list's element */
     size_t capacity;     /* maximum length of a list; 0: the field is not a list */
-    size_t count_offset; /* a list's length is another member of the same struct */
-    size_t count_size;   /* sizeof(size_t) or sizeof(uint32_t) */
+    size_t count_offset; /* a list's length is a size_t in the same struct */
 };
 
 extern const struct field_type *const view_type;

@@ -11,26 +11,14 @@
 #include "sidecar/replay/view_fields.h"
 #include "json/json.h"
 
-static bool is_inlined_in_parent(const struct field *field)
-{
-    return strcmp(field->key, VIEW_FLAT) == 0;
-}
-
 /* ---- writing ---- */
 
 static json_t *write_fields(const struct field *fields, const void *base);
 
 static size_t get_list_length(const struct field *field, const char *base)
 {
-    const char *at = base + field->count_offset;
     size_t n;
-    if (field->count_size == sizeof(uint32_t)) {
-        uint32_t small;
-        memcpy(&small, at, sizeof(small));
-        n = small;
-    } else {
-        memcpy(&n, at, sizeof(n));
-    }
+    memcpy(&n, base + field->count_offset, sizeof(n));
     return n < field->capacity ? n : field->capacity;
 }
 
@@ -129,7 +117,7 @@ static json_t *write_fields(const struct field *fields, const void *base)
     json_t *object = json_object();
     for (const struct field *field = fields; field->key != NULL; field++) {
         json_t *value = write_field(field, base);
-        if (value != NULL && is_inlined_in_parent(field))
+        if (value != NULL && field->type->flat)
             json_object_update_new(object, value);
         else if (value != NULL)
             json_object_set_new(object, field->key, value);
@@ -240,12 +228,7 @@ static enum err_code read_list(const struct field *field, char *base, const json
         if (read_fields(field->type->fields, element, json_array_get(value, i), err) != ERR_OK)
             return err_wrap(err, "%s[%zu]", field->key, i);
     }
-    if (field->count_size == sizeof(uint32_t)) {
-        uint32_t small = (uint32_t)n;
-        memcpy(base + field->count_offset, &small, sizeof(small));
-    } else {
-        memcpy(base + field->count_offset, &n, sizeof(n));
-    }
+    memcpy(base + field->count_offset, &n, sizeof(n));
     return ERR_OK;
 }
 
@@ -304,11 +287,11 @@ static enum err_code read_field(const struct field *field, char *base, const jso
     return ERR_OK;
 }
 
-/* Finds a field by JSON key, also in inlined structs, whose offset it adds to `offset`. */
+/* Finds a field by JSON key, also in flat structs, whose offset it adds to `offset`. */
 static const struct field *find_field(const struct field *fields, const char *name, size_t *offset)
 {
     for (const struct field *field = fields; field->key != NULL; field++) {
-        if (is_inlined_in_parent(field)) {
+        if (field->type->flat) {
             const struct field *inner = find_field(field->type->fields, name, offset);
             if (inner != NULL) {
                 *offset += field->offset;

@@ -9,7 +9,7 @@
 
 /* Returns the newest skip before the history's entry `*end`, and moves `*end` to it. The ID has the
  * position too, because the numbers begin again after a major upgrade. */
-static struct api_timeline_skip previous_skip(const struct timeline *timeline, uint32_t *end)
+static struct api_timeline_skip previous_skip(const struct timeline *timeline, size_t *end)
 {
     char lsn[LSN_TEXT_MAX];
     while (*end > 0) {
@@ -27,7 +27,7 @@ static struct api_timeline_skip previous_skip(const struct timeline *timeline, u
 static bool is_unacknowledged_skip(const struct timeline *timeline, const char *id,
                                    const char *acknowledged)
 {
-    for (uint32_t end = timeline->n;;) {
+    for (size_t end = timeline->n;;) {
         struct api_timeline_skip skip = previous_skip(timeline, &end);
         if (skip.id[0] == '\0' || text_equal(skip.id, acknowledged))
             return false;
@@ -76,7 +76,7 @@ struct api_timeline_skip timeline_skip_find(const struct view *view, const struc
                                             const char *record, const char *acknowledged)
 {
     static const struct api_timeline_skip none;
-    uint32_t end = view->pg.timeline.n;
+    size_t end = view->pg.timeline.n;
     struct api_timeline_skip skip = previous_skip(&view->pg.timeline, &end);
     if (skip.id[0] == '\0' || !view->dcs.loaded || text_equal(skip.id, acknowledged))
         return none;

@@ -121,8 +121,9 @@ static int each_flag(const struct field *fields, const char *prefix, size_t base
     int sum = 0;
     for (const struct field *field = fields; field->key != NULL; field++) {
         char path[PATH_BYTES];
-        bool joins = prefix[0] != '\0' && field->key[0] != '\0';
-        (void)snprintf(path, sizeof(path), "%s%s%s", prefix, joins ? "." : "", field->key);
+        const char *key = field->type->flat ? "" : field->key;
+        bool joins = prefix[0] != '\0' && key[0] != '\0';
+        (void)snprintf(path, sizeof(path), "%s%s%s", prefix, joins ? "." : "", key);
         if (field->type->kind == FIELD_BOOL)
             sum += fn(flags, path, base + field->offset);
         else if (field->type->kind == FIELD_STRUCT)

@@ -334,7 +334,7 @@ static void fill_survey(struct sim *sim, int i, struct dcs_view *dcs)
 static void fill_history(const struct sim *sim, const struct kv *kv, struct dcs_view *dcs)
 {
     dcs->history_end = (struct timeline_entry){ 0 };
-    dcs->history.tli = dcs->history.n = 0;
+    dcs->history.n = dcs->history.tli = 0;
     if (kv->history_mod == 0 || kv->history_branch < 0)
         return;
     const struct timeline *told = &sim->branch[kv->history_branch].timeline;

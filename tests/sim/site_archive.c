@@ -33,7 +33,7 @@ void site_archive_fill_view(struct sim *sim, int i, struct pg_view *view)
     struct timeline *later = &view->down.later_history;
     bool has_copy = view->state == PG_DOWN && site_archive_offers_copy(sim, i) &&
                     node->view.policy.remote_archive;
-    later->tli = later->n = 0;
+    later->n = later->tli = 0;
     if (has_copy && view->timeline.tli != 0 && view->timeline.n < LIMIT_TIMELINES) {
         *later = view->timeline;
         later->entries[later->n++] = (struct timeline_entry){ later->tli, node->copy_forks_at };

@@ -4,8 +4,8 @@
  * since which the condition has held without interruption, or 0 if it does not hold or was not
  * observed.
  */
+#include "base/fields.h"
 #include "base/instant.h"
-#include "sidecar/core/view/view_struct.h"
 
 #define STALL_FACTS_FIELDS(FIELD, TEXT, LIST)                                                      \
     /* a commit, or a standby's WAL receiver, waits and no WAL is flushed */                       \
@@ -34,5 +34,5 @@
     FIELD(struct mono, startup_active_at)                                                          \
     FIELD(struct mono, stalled_at) /* a stall was last reported */
 struct stall_facts {
-    VIEW_MEMBERS(STALL_FACTS_FIELDS)
+    STRUCT_MEMBERS(STALL_FACTS_FIELDS)
 };

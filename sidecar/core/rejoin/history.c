@@ -79,7 +79,7 @@ uint32_t history_last_common_timeline(const struct view *view)
     const struct timeline *leader = history_of_leader(view), *own = &view->pg.timeline;
     if (leader == NULL || !timeline_was_skipped(leader, own->tli))
         return 0;
-    uint32_t n = own->n;
+    size_t n = own->n;
     while (n > 0 && timeline_was_skipped(leader, own->entries[n - 1].tli))
         n--;
     return n > 0 ? own->entries[n - 1].tli : 0;

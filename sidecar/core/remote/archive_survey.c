@@ -183,7 +183,7 @@ static void hide_fork_segment(const struct archive_survey *survey, const struct 
     const struct timeline *aim = facts->aim;
     uint64_t size = facts->segment_size;
     uint32_t needed = view->pg.in_backup && facts->asks_for_hidden ? survey->own : 0;
-    for (uint32_t i = aim->n; size != 0 && i-- > 0 && hidden->n_segments < SURVEY_SEGMENTS_MAX;) {
+    for (size_t i = aim->n; size != 0 && i-- > 0 && hidden->n_segments < SURVEY_SEGMENTS_MAX;) {
         const struct timeline_entry *fork = &aim->entries[i];
         bool lies_ahead = view->pg.in_backup || fork->tli >= survey->own;
         if (lies_ahead && fork->tli != needed)

@@ -30,8 +30,8 @@ void branches_init(struct side_branches *branches, const struct timeline *own,
         return;
     uint32_t oldest = own->entries[own->n > ANCESTORS_MAX ? own->n - ANCESTORS_MAX : 0].tli;
     /* A promotion can skip many numbers, which must leave room for the ancestors. */
-    size_t skipped = 0;
-    for (uint32_t i = own->n, tli = own->tli - 1; i > 0 && tli >= oldest; tli--) {
+    size_t skipped = 0, i = own->n;
+    for (uint32_t tli = own->tli - 1; i > 0 && tli >= oldest; tli--) {
         if (tli > own->entries[i - 1].tli && skipped++ < SIDE_BRANCHES_MAX - ANCESTORS_MAX) {
             branches->all[branches->n++].tli = tli;
             continue;
@@ -168,7 +168,7 @@ static enum question next_question(const struct side_branches *branches)
 /* Where this member's first timeline with a higher number begins. */
 static lsn_t successor_begin(const struct timeline *own, uint32_t tli)
 {
-    uint32_t i = own->n - 1;
+    size_t i = own->n - 1;
     while (i > 0 && own->entries[i].tli > tli)
         i--;
     return own->entries[i].switch_at;

@@ -232,13 +232,15 @@ void upgrade_note_plan_end(struct view *view, const struct ended *end)
 /* The other version's positions and timelines mean nothing to the cluster. */
 void upgrade_fill_member(const struct view *view, enum action running, struct member *member)
 {
-    member->upgrade = (struct upgrade_report){ view->upgrade.survey,
-                                               view->upgrade.finding,
-                                               upgrade_data_is_superseded(view),
-                                               view->upgrade.files.stage != STAGE_NONE,
-                                               view->upgrade.own_slots,
-                                               restore_kept_data_was_moved_back(view) };
-    member->upgrade.newest_major = POSTGRES_NEWEST_TESTED;
+    member->upgrade = (struct upgrade_report){
+        .survey = view->upgrade.survey,
+        .finding = view->upgrade.finding,
+        .superseded = upgrade_data_is_superseded(view),
+        .unfinished = view->upgrade.files.stage != STAGE_NONE,
+        .own_slots = view->upgrade.own_slots,
+        .moved_back = restore_kept_data_was_moved_back(view),
+        .newest_major = POSTGRES_NEWEST_TESTED,
+    };
     (void)text_copy(member->upgrade.detail, UPGRADE_DETAIL_MAX, view->upgrade.detail);
     /* An unread directory may be superseded, and a new clone is "stopped" until its start. */
     if (upgrade_is_restore(&view->dcs.upgrade) && view->dcs.upgrade.phase == UPGRADE_COMMITTED)

@@ -2,12 +2,13 @@
 /*
  * The input of decide(): one observation of the member and the cluster, taken at `now`. It is plain
  * data, without pointers to live objects or access to a clock. Unless noted otherwise, the
- * positions of other members are the last ones read from etcd. view_struct.h explains the lists of
- * fields.
+ * positions of other members are the last ones read from etcd. base/fields.h explains the lists
+ * of fields.
  */
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/instant.h"
 #include "base/limits.h"
 #include "cluster/lease.h"
@@ -17,7 +18,6 @@
 #include "sidecar/core/view/view_dcs.h"
 #include "sidecar/core/view/view_drain.h"
 #include "sidecar/core/view/view_pg.h"
-#include "sidecar/core/view/view_struct.h"
 #include "sidecar/core/view/view_upgrade.h"
 
 #define GUARD_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
@@ -47,7 +47,7 @@
     FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
     FIELD(bool, watchdog_unarmed) /* the watchdog is required and is not armed now (G4) */
 struct guard_view {
-    VIEW_MEMBERS(GUARD_VIEW_FIELDS)
+    STRUCT_MEMBERS(GUARD_VIEW_FIELDS)
 };
 
 /* The settings that decisions depend on. */
@@ -92,7 +92,7 @@ struct guard_view {
     FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */      \
     FIELD(bool, clone_without_leader) /* a replica method has no_leader */
 struct policy {
-    VIEW_MEMBERS(POLICY_FIELDS)
+    STRUCT_MEMBERS(POLICY_FIELDS)
 };
 
 /* The response of a standby cluster's remote primary; all zero if there is none. */
@@ -103,7 +103,7 @@ struct policy {
     FIELD(bool, foreign)                                                                               \
     FIELD(bool, awaited) /* see remote_is_awaited_after_demotion() */
 struct remote_view {
-    VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
+    STRUCT_MEMBERS(REMOTE_VIEW_FIELDS)
 };
 
 /* What a standby cluster's archive has shown (core/remote/archive_survey.h). */
@@ -120,14 +120,14 @@ struct remote_view {
           aim) /* recovery may aim at this timeline, which has not begun here; 0: none */          \
     FIELD(struct branch_mark, finding) /* to be added to pgvigil/branches; tli 0: none */
 struct archive_view {
-    VIEW_MEMBERS(ARCHIVE_VIEW_FIELDS)
+    STRUCT_MEMBERS(ARCHIVE_VIEW_FIELDS)
 };
 
 #define POOLERS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
     FIELD(unsigned, registered)                                                                    \
     FIELD(int64_t, paused) /* ID of the pause that all poolers have acknowledged; 0: none */
 struct poolers_view {
-    VIEW_MEMBERS(POOLERS_VIEW_FIELDS)
+    STRUCT_MEMBERS(POOLERS_VIEW_FIELDS)
 };
 
 /* Requests that an administrator made through the REST API. Each is kept until it is done. */
@@ -149,7 +149,7 @@ struct poolers_view {
     /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
     FIELD(bool, claim)
 struct admin_requests {
-    VIEW_MEMBERS(ADMIN_REQUESTS_FIELDS)
+    STRUCT_MEMBERS(ADMIN_REQUESTS_FIELDS)
 };
 
 /*
@@ -162,7 +162,7 @@ struct admin_requests {
     FIELD(lsn_t, goal)           /* retry at once when the standby has flushed this position */    \
     FIELD(struct mono, retry_at) /* otherwise retry no earlier than this */
 struct sync_backoff {
-    VIEW_MEMBERS(SYNC_BACKOFF_FIELDS)
+    STRUCT_MEMBERS(SYNC_BACKOFF_FIELDS)
 };
 
 /* State of cascading replication from the member named by `replicatefrom` (core/rejoin/cascade.h). */
@@ -172,7 +172,7 @@ struct sync_backoff {
     /* The replicatefrom member did not supply WAL; follow the leader until this time. */          \
     FIELD(struct mono, detour_until)
 struct cascade_memory {
-    VIEW_MEMBERS(CASCADE_MEMORY_FIELDS)
+    STRUCT_MEMBERS(CASCADE_MEMORY_FIELDS)
 };
 
 /* State of manual operations while the cluster is paused (core/operations/pause.h). */
@@ -188,7 +188,7 @@ struct cascade_memory {
     /* An unmanaged primary is not replaced by a standby before this time. */                      \
     FIELD(struct mono, restart_until)
 struct pause_memory {
-    VIEW_MEMBERS(PAUSE_MEMORY_FIELDS)
+    STRUCT_MEMBERS(PAUSE_MEMORY_FIELDS)
 };
 
 enum replay_stall {
@@ -212,7 +212,7 @@ enum replay_stall {
     FIELD(int64_t, renewal)                                                                        \
     FIELD(lsn_t, optime)
 struct replay_memory {
-    VIEW_MEMBERS(REPLAY_MEMORY_FIELDS)
+    STRUCT_MEMBERS(REPLAY_MEMORY_FIELDS)
 };
 
 /* When a successor asks for the other standbys' positions (core/election/catch_up.h). */
@@ -221,7 +221,7 @@ struct replay_memory {
     FIELD(struct mono, renewed_at)                                                                 \
     FIELD(struct mono, vacant_since) /* the leader key can be acquired; 0: it cannot */
 struct catch_up_memory {
-    VIEW_MEMBERS(CATCH_UP_MEMORY_FIELDS)
+    STRUCT_MEMBERS(CATCH_UP_MEMORY_FIELDS)
 };
 
 enum replay_wait_stage {
@@ -237,7 +237,7 @@ enum replay_wait_stage {
     FIELD(struct mono, since)                                                                      \
     FIELD(int64_t, request_revision) /* of /failover; 0 for a stop */
 struct replay_wait_memory {
-    VIEW_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)
+    STRUCT_MEMBERS(REPLAY_WAIT_MEMORY_FIELDS)
 };
 
 /* The last short lease that this standby has granted (core/lease/short_grant.h). */
@@ -254,7 +254,7 @@ struct replay_wait_memory {
     FIELD(struct mono, silent_since)  /* the first of the probes that went unanswered; 0: none */  \
     FIELD(unsigned, probes_at_reload) /* their number once etcd was read again; 0: not yet */
 struct short_grant {
-    VIEW_MEMBERS(SHORT_GRANT_FIELDS)
+    STRUCT_MEMBERS(SHORT_GRANT_FIELDS)
 };
 
 /* State that this process keeps between cycles, mostly the results of its own actions. */
@@ -318,7 +318,7 @@ struct short_grant {
     /* standbys that failed in /sync, and replace no other until retry_at */                       \
     LIST(struct sync_backoff, failed, LIMIT_MEMBERS, n_failed)
 struct memory {
-    VIEW_MEMBERS(MEMORY_FIELDS)
+    STRUCT_MEMBERS(MEMORY_FIELDS)
 };
 
 /* Why an empty cluster may not be meant to stay empty. The values are stored in etcd. */
@@ -345,7 +345,7 @@ enum { ORIGIN_SOURCE = 1, ORIGIN_HAD_DATA = 2, ORIGIN_UNREAD = 4 };
     FIELD(struct admin_requests, requests)                                                         \
     FIELD(struct memory, memory)
 struct view {
-    VIEW_MEMBERS(VIEW_FIELDS)
+    STRUCT_MEMBERS(VIEW_FIELDS)
 };
 
 /* Discards the state that applies only to the previous leader. */

@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/instant.h"
 #include "base/limits.h"
 #include "cluster/branches.h"
@@ -12,7 +13,6 @@
 #include "cluster/timeline.h"
 #include "cluster/upgrade.h"
 #include "sidecar/core/view/fact.h"
-#include "sidecar/core/view/view_struct.h"
 
 /* A quorum standby's final WAL position in a failover. It has confirmed nothing beyond `position`,
  * and will not during the leader race that `revision` identifies (S9). */
@@ -20,7 +20,7 @@
     FIELD(int64_t, revision)                                                                       \
     FIELD(lsn_t, position) /* LSN_NONE: no vote */
 struct vote {
-    VIEW_MEMBERS(VOTE_FIELDS)
+    STRUCT_MEMBERS(VOTE_FIELDS)
 };
 /* Value of vote.revision for Patroni, which reports only a position. */
 enum { VOTE_OF_PATRONI = -1 };
@@ -56,7 +56,7 @@ enum { VOTE_OF_PATRONI = -1 };
     FIELD(struct timeline, timeline)                                                               \
     FIELD(struct vote, vote)
 struct peer {
-    VIEW_MEMBERS(PEER_FIELDS)
+    STRUCT_MEMBERS(PEER_FIELDS)
 };
 
 /* A switchover or failover request: the key /failover. */
@@ -73,7 +73,7 @@ struct peer {
     FIELD(int64_t, age_ms)         /* time since this process first saw it */                      \
     FIELD(bool, after_leader_loss) /* written after the leader key disappeared */
 struct failover_request {
-    VIEW_MEMBERS(FAILOVER_REQUEST_FIELDS)
+    STRUCT_MEMBERS(FAILOVER_REQUEST_FIELDS)
 };
 
 #define DCS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                         \
@@ -135,7 +135,7 @@ struct failover_request {
     TEXT(unreported, LIMIT_NAME)                                                                   \
     LIST(struct peer, peers, LIMIT_MEMBERS, n_peers) /* all members except this one */
 struct dcs_view {
-    VIEW_MEMBERS(DCS_VIEW_FIELDS)
+    STRUCT_MEMBERS(DCS_VIEW_FIELDS)
 };
 
 static inline bool dcs_has_initialize(const struct dcs_view *dcs)

@@ -5,10 +5,10 @@
  */
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/instant.h"
 #include "cluster/lsn.h"
 #include "cluster/sync_state.h"
-#include "sidecar/core/view/view_struct.h"
 
 /* If the remote has several hosts, the highest value among them is used. */
 enum remote_answer {
@@ -38,7 +38,7 @@ enum archive_verdict {
     FIELD(int64_t, idle_ms) /* time since this member's position last changed */                   \
     FIELD(int64_t, stalled_ms) /* time since the position changed or a check made progress */
 struct drain_view {
-    VIEW_MEMBERS(DRAIN_VIEW_FIELDS)
+    STRUCT_MEMBERS(DRAIN_VIEW_FIELDS)
 };
 
 #define PROMOTION_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                 \
@@ -51,5 +51,5 @@ struct drain_view {
     FIELD(uint32_t, later_timeline)                                                                \
     FIELD(struct names, later_members)
 struct promotion_memory {
-    VIEW_MEMBERS(PROMOTION_MEMORY_FIELDS)
+    STRUCT_MEMBERS(PROMOTION_MEMORY_FIELDS)
 };

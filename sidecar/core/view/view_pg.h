@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fields.h"
 #include "base/instant.h"
 #include "base/limits.h"
 #include "cluster/lsn.h"
@@ -10,7 +11,6 @@
 #include "cluster/timeline.h"
 #include "sidecar/core/health/stall_facts.h"
 #include "sidecar/core/view/fact.h"
-#include "sidecar/core/view/view_struct.h"
 
 /* State of the data directory. It is inspected only while no postmaster runs on it. */
 enum data_dir {
@@ -85,7 +85,7 @@ enum upstream_check {
     TEXT(stranger, LIMIT_NAME)                                                                     \
     FIELD(bool, stranger_confirms) /* such a client reports a flush position */
 struct walsender {
-    VIEW_MEMBERS(WALSENDER_FIELDS)
+    STRUCT_MEMBERS(WALSENDER_FIELDS)
 };
 
 /* Valid in PG_DOWN: the stopped data directory, and a server that was started by hand. */
@@ -126,7 +126,7 @@ struct walsender {
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
     FIELD(lsn_t, continues_at)
 struct pg_down_view {
-    VIEW_MEMBERS(PG_DOWN_VIEW_FIELDS)
+    STRUCT_MEMBERS(PG_DOWN_VIEW_FIELDS)
 };
 
 /* Valid for a server in recovery. */
@@ -171,7 +171,7 @@ struct pg_down_view {
     /* logical slots are copied or removed at the next start */                                    \
     FIELD(bool, slot_files_due)
 struct pg_standby_view {
-    VIEW_MEMBERS(PG_STANDBY_VIEW_FIELDS)
+    STRUCT_MEMBERS(PG_STANDBY_VIEW_FIELDS)
 };
 
 /* Valid for a server that runs as primary, or is shutting down as one. */
@@ -192,7 +192,7 @@ struct pg_standby_view {
     /* left to archive; else LSN_NONE */                                                           \
     FIELD(lsn_t, shutdown_at)
 struct pg_primary_view {
-    VIEW_MEMBERS(PG_PRIMARY_VIEW_FIELDS)
+    STRUCT_MEMBERS(PG_PRIMARY_VIEW_FIELDS)
 };
 
 #define PG_VIEW_FIELDS(FIELD, TEXT, LIST)                                                          \
@@ -248,9 +248,9 @@ struct pg_primary_view {
     FIELD(bool, slots_differ)   /* leader: member slots are missing or left over */                \
     /* this server started without workers for subscriptions, after a bootstrap by command */      \
     FIELD(bool, subscriptions_held)                                                                \
-    FIELD(struct pg_down_view, down, VIEW_FLAT)                                                    \
-    FIELD(struct pg_standby_view, standby, VIEW_FLAT)                                              \
-    FIELD(struct pg_primary_view, primary, VIEW_FLAT)
+    FIELD(struct pg_down_view, down)                                                               \
+    FIELD(struct pg_standby_view, standby)                                                         \
+    FIELD(struct pg_primary_view, primary)
 struct pg_view {
-    VIEW_MEMBERS(PG_VIEW_FIELDS)
+    STRUCT_MEMBERS(PG_VIEW_FIELDS)
 };

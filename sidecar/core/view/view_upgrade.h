@@ -1,8 +1,8 @@
 #pragma once
 /* Part of the view (core/view/view.h): this member's share in a major upgrade. */
+#include "base/fields.h"
 #include "base/instant.h"
 #include "cluster/upgrade.h"
-#include "sidecar/core/view/view_struct.h"
 
 /* The state of <data_dir>.upgrade. Each text is the name of a marker file there. */
 #define UPGRADE_STAGES(X)                                                                          \
@@ -36,7 +36,7 @@ static inline bool upgrade_stage_is_unsettled(enum upgrade_stage stage)
     FIELD(bool, has_abandoned)   /* <data_dir>.abandoned exists */                                 \
     FIELD(int64_t, abandoned_by) /* the restore that once replaced the data directory; 0: none */
 struct upgrade_files {
-    VIEW_MEMBERS(UPGRADE_FILES_FIELDS)
+    STRUCT_MEMBERS(UPGRADE_FILES_FIELDS)
 };
 
 enum { RESTORE_ANSWER_MAX = 512 };
@@ -59,7 +59,7 @@ enum { RESTORE_ANSWER_MAX = 512 };
     FIELD(bool, analyze_failed)                                                                      \
     FIELD(bool, has_warnings) /* known once `analyzed` is set */
 struct upgrade_view {
-    VIEW_MEMBERS(UPGRADE_VIEW_FIELDS)
+    STRUCT_MEMBERS(UPGRADE_VIEW_FIELDS)
 };
 
 #define UPGRADE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                   \
@@ -74,5 +74,5 @@ struct upgrade_view {
     FIELD(struct mono, restart_until)                                                              \
     FIELD(struct mono, revert_until) /* an administrator's request to revert expires then */
 struct upgrade_memory {
-    VIEW_MEMBERS(UPGRADE_MEMORY_FIELDS)
+    STRUCT_MEMBERS(UPGRADE_MEMORY_FIELDS)
 };

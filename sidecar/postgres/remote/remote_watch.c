@@ -140,7 +140,8 @@ static void reset_watch(struct remote_watch *watch)
 {
     watch->tool = tool_call_free(watch->tool);
     watch->result.system_id = 0;
-    watch->result.timeline.tli = watch->result.timeline.n = 0;
+    watch->result.timeline.tli = 0;
+    watch->result.timeline.n = 0;
     watch->result.foreign = watch->was_behind = false;
     watch->queried_at = (struct mono){ 0 };
 }

@@ -109,7 +109,8 @@ static void fill_dcs(struct dcs_view *dcs)
     memset(dcs->with_data, 0, LIMIT_NAME);
     memset(dcs->unreported, 0, LIMIT_NAME);
     text_copy(dcs->with_data, LIMIT_NAME, "b");
-    dcs->upgrade = (struct upgrade){ UPGRADE_REVERTED, "id", "why", .sync = dcs->sync };
+    dcs->upgrade =
+        (struct upgrade){ UPGRADE_REVERTED, .id = "id", .reason = "why", .sync = dcs->sync };
     dcs->survey_restore = (struct restore_request){ "name", "point", .timeline = 3 };
     memset(dcs->survey_member, 0, LIMIT_NAME);
     dcs->initialize = UINT64_MAX;
@@ -208,13 +209,13 @@ static void strike_out(const struct field_type *type, unsigned char *at, size_t 
         return;
     }
     for (const struct field *field = type->fields; field->key != NULL; field++) {
-        memset(at + field->count_offset, 0, field->count_size);
+        memset(at + field->count_offset, 0, field->capacity > 0 ? sizeof(size_t) : 0);
         for (size_t i = 0; i == 0 || i < field->capacity; i++)
             strike_out(field->type, at + field->offset + i * field->size, field->size, field->key);
     }
     for (size_t i = 0; i < size; i++)
         if (at[i] != 0) /* an assertion that passes costs a system call */
-            ck_abort_msg("view_fields.c lacks the field at offset %zu of %s", i, key);
+            ck_abort_msg("no list has the field at offset %zu of %s", i, key);
 }
 
 /* Every byte of the view is padding, a secret, or part of a recorded field. */

@@ -431,7 +431,7 @@ START_TEST(a_fork_before_the_kept_entries_is_unknown)
     leader_on_two(&view);
     struct timeline *leader = &view.dcs.confirmed;
     for (leader->n = 0; leader->n < LIMIT_TIMELINES; leader->n++)
-        leader->entries[leader->n] = (struct timeline_entry){ 10 + leader->n, VIEW_LSN };
+        leader->entries[leader->n] = (struct timeline_entry){ 10 + (uint32_t)leader->n, VIEW_LSN };
     leader->tli = view_edit_peer(&view, "b")->member.timeline = 10 + LIMIT_TIMELINES;
     ck_assert_ptr_nonnull(history_of_leader(&view));
     ck_assert_int_eq(history_compare(&view, HISTORY_OF_LEADER), HISTORY_UNKNOWN);

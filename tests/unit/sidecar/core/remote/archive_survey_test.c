@@ -41,7 +41,7 @@ static void setup(void)
     facts = (struct survey_facts){
         .segment_size = SEGMENT, .now = { VIEW_NOW_MS }, .local = &local, .aim = &aim
     };
-    local.tli = aim.tli = aim.n = 0;
+    aim.n = local.tli = aim.tli = 0;
 }
 
 static struct fetch fetch(struct wal_file file)

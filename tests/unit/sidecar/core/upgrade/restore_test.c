@@ -400,7 +400,7 @@ END_TEST
 
 START_TEST(a_new_record_inherits_the_last_restore_and_upgrade)
 {
-    const struct upgrade failed = { UPGRADE_FAILED, "helm-18-1",
+    const struct upgrade failed = { UPGRADE_FAILED, .id = "helm-18-1",
                                     .restored = { ID, UINT64_MAX, TIMELINE } };
     struct upgrade first = { UPGRADE_RUNNING, .restore = { "name", "it's" } },
                    upgrade = { UPGRADE_PREPARING };

@@ -268,7 +268,7 @@ static void switch_over(void)
     ck_assert_int_lt(mono_diff(clock_mono(), began), 5000);
     PQfinish(reader);
     ck_assert_int_eq(b.view.pg.timeline.tli, 2);
-    ck_assert_int_eq(b.view.pg.timeline.n, 1);
+    ck_assert_uint_eq(b.view.pg.timeline.n, 1);
     do_step(&b, STEP_WRITE_CONF);
     do_step(&b, STEP_RELOAD);
     do_step(&b, STEP_CHECKPOINT);
