@@ -179,7 +179,7 @@ static bool may_be_replaced(const struct api_state *state, const struct request 
 static bool passes_check(const struct api_state *state, const struct request *request,
                          enum check check)
 {
-    const struct api_postgres *pg = &state->postgres;
+    const struct pg_facts *pg = &state->postgres;
     bool running = postgres_is_up(state);
     bool holds_lock = api_holds_lock(state, request->now) && !may_be_replaced(state, request);
     bool serves = holds_lock && !postgres_is_stalled(state);

@@ -37,15 +37,15 @@ static void add_seconds_gauge(struct metrics *to, const char *name, const char *
 }
 
 /* Returns zeros if the server does not respond, so that stale values are not reported. */
-static const struct api_postgres *current_postgres_facts(const struct api_state *state)
+static const struct pg_facts *current_postgres_facts(const struct api_state *state)
 {
-    static const struct api_postgres nothing;
+    static const struct pg_facts nothing;
     return state->postgres.queryable ? &state->postgres : &nothing;
 }
 
 static void add_role_metrics(struct metrics *to, const struct api_state *state)
 {
-    const struct api_postgres *pg = current_postgres_facts(state);
+    const struct pg_facts *pg = current_postgres_facts(state);
     bool primary = state->postgres.role == MEMBER_ROLE_PRIMARY;
     bool replica = state->postgres.role == MEMBER_ROLE_REPLICA;
     bool standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER;
@@ -55,7 +55,7 @@ static void add_role_metrics(struct metrics *to, const struct api_state *state)
     add_sample(
         to, "patroni_xlog_location", "counter",
         "Current location of the Postgres transaction log, 0 if this node is not the leader.",
-        primary ? pg->flushed : 0);
+        primary ? pg->location : 0);
     add_gauge(to, "patroni_standby_leader",
               "Value is 1 if this node is the standby_leader, 0 otherwise.", standby_leader);
     add_gauge(to, "patroni_replica", "Value is 1 if this node is a replica, 0 otherwise.", replica);
@@ -76,12 +76,12 @@ static void add_role_metrics(struct metrics *to, const struct api_state *state)
                       "Current timestamp of the replayed Postgres transaction log, 0 if null.",
                       recovers ? pg->replayed_timestamp_us : 0);
     add_gauge(to, "patroni_xlog_paused", "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
-              recovers && pg->replay_paused);
+              recovers && pg->paused);
 }
 
 static void add_server_metrics(struct metrics *to, const struct api_state *state)
 {
-    const struct api_postgres *pg = current_postgres_facts(state);
+    const struct pg_facts *pg = current_postgres_facts(state);
     bool streaming = state->view != NULL && state->view->pg.standby.streaming;
     if (pg->server_version != 0) {
         add_gauge(to, "patroni_postgres_streaming",

@@ -45,8 +45,8 @@ static const char *streaming_address(const struct api_state *state, const char *
 {
     const struct walsender *known = view_walsender(state->view, member);
     for (size_t i = 0; known != NULL && known->only_one && i < state->postgres.n_walsenders; i++) {
-        const struct api_walsender *sender = &state->postgres.walsenders[i];
-        if (text_equal(sender->application_name, member) && sender->client_addr != NULL)
+        const struct pg_walsender_fact *sender = &state->postgres.walsenders[i];
+        if (text_equal(sender->application_name, member) && sender->client_addr[0] != '\0')
             return sender->client_addr;
     }
     return "";

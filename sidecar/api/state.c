@@ -18,7 +18,7 @@ bool api_holds_lock(const struct api_state *state, struct mono now)
 
 enum member_state api_postgres_state(const struct api_state *state)
 {
-    const struct api_postgres *postgres = &state->postgres;
+    const struct pg_facts *postgres = &state->postgres;
     if (state->view != NULL && state->view->requests.reinit)
         return MEMBER_CREATING_REPLICA;
     bool silent = postgres->state == MEMBER_RUNNING && !postgres->queryable;

@@ -18,6 +18,7 @@
 #include "sidecar/core/lease/short_lease.h"
 #include "sidecar/core/plan/poolers.h"
 #include "sidecar/core/view/view.h"
+#include "sidecar/facts/pg_facts.h"
 
 /* The Patroni version reported in the member key and the REST API. Clients require dotted integers
  * and at least 4.0. */
@@ -27,47 +28,6 @@
 struct api_key {
     const char *name; /* last path component: the member's name */
     const char *json; /* the value */
-};
-
-/* A row of pg_stat_replication as /patroni shows it; NULL shows as null. */
-struct api_walsender {
-    const char *usename;
-    const char *application_name;
-    const char *client_addr;
-    const char *state;
-    const char *sync_state;
-    int sync_priority;
-};
-
-/* PostgreSQL's state beyond what the view has, as of the last successful probe. */
-struct api_postgres {
-    enum member_state state; /* as in the member key; replies use api_postgres_state() */
-    enum member_role role;
-    bool queryable;     /* it has answered a recent probe */
-    bool unmonitored;   /* it cannot be queried, but may still serve clients */
-    int server_version; /* as server_version_num, such as 170004 */
-    int64_t postmaster_start_us;
-    lsn_t flushed;  /* primary */
-    lsn_t received; /* standby: the written LSN if known, else received, else replayed */
-    lsn_t replayed;
-    lsn_t latest_end; /* the primary's WAL end, as last reported to the WAL receiver */
-    int64_t replayed_timestamp_us;
-    bool replay_paused;
-    bool archive_recovery; /* standby, not streaming, restore_command is set */
-    const char *progress;  /* a message about the clone or rewind in progress */
-    const char *unchecked; /* databases that the search for damage has skipped, or NULL */
-    const char *warming_progress, *warming_error; /* as in struct pg_facts, or NULL */
-    const char *collations;                       /* databases with a collation version mismatch */
-    const char
-        *ssl_error; /* why the running server could not start again; NULL: no reason is known */
-    int64_t sync_wait_ms;
-    /* synchronous_commit, if commits do not wait for a standby's flush; static */
-    const char *weak_commit_level;
-    int subscriptions;
-    unsigned crashes;
-    struct mono crashed_at;
-    size_t n_walsenders;
-    const struct api_walsender *walsenders; /* all, including backups and non-member clients */
 };
 
 /* The etcd keys as JSON text, as last seen; NULL: the key does not exist. */
@@ -119,7 +79,9 @@ struct api_state {
     const struct decision *decision; /* of that view; NULL before the first cycle */
     const struct lease *lease; /* not the view's copy, because renewals run between cycles (L1) */
 
-    struct api_postgres postgres;
+    /* A copy as of the last cycle, without the lists `slots` and `pending`. `queryable` also
+     * requires a recent answer. Replies use api_postgres_state() in place of `state`. */
+    struct pg_facts postgres;
     struct api_dcs dcs;
     struct api_etcd etcd;
     struct api_operations operations;

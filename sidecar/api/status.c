@@ -37,11 +37,6 @@ static json_t *time_or_null(int64_t us)
     return us == 0 ? json_null() : json_string(status_format_time(us, buffer));
 }
 
-static json_t *text_or_null(const char *text)
-{
-    return text == NULL ? json_null() : json_string(text);
-}
-
 static void add_text(json_t *object, const char *key, const char *text)
 {
     if (text != NULL && text[0] != '\0')
@@ -62,27 +57,28 @@ static void set_from_json_text(json_t *object, const char *key, const char *json
         json_object_set_new(object, key, value);
 }
 
-static json_t *xlog_json(const struct api_postgres *postgres)
+static json_t *xlog_json(const struct pg_facts *postgres)
 {
     if (postgres->role == MEMBER_ROLE_PRIMARY)
-        return json_pack("{s:I}", "location", (json_int_t)postgres->flushed);
+        return json_pack("{s:I}", "location", (json_int_t)postgres->location);
     return json_pack("{s:I,s:I,s:o,s:b}", "received_location", (json_int_t)postgres->received,
                      "replayed_location", (json_int_t)postgres->replayed, "replayed_timestamp",
-                     time_or_null(postgres->replayed_timestamp_us), "paused",
-                     postgres->replay_paused);
+                     time_or_null(postgres->replayed_timestamp_us), "paused", postgres->paused);
 }
 
-static json_t *walsenders_json(const struct api_postgres *postgres)
+static json_t *walsenders_json(const struct pg_facts *postgres)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < postgres->n_walsenders; i++) {
-        const struct api_walsender *row = &postgres->walsenders[i];
+        const struct pg_walsender_fact *row = &postgres->walsenders[i];
         json_t *entry = json_object();
-        json_object_set_new(entry, "usename", text_or_null(row->usename));
-        json_object_set_new(entry, "application_name", text_or_null(row->application_name));
-        json_object_set_new(entry, "client_addr", text_or_null(row->client_addr));
-        json_object_set_new(entry, "state", text_or_null(row->state));
-        json_object_set_new(entry, "sync_state", text_or_null(row->sync_state));
+        json_object_set_new(entry, "usename", json_string(row->usename));
+        json_object_set_new(entry, "application_name", json_string(row->application_name));
+        json_object_set_new(entry, "client_addr",
+                            row->client_addr[0] != '\0' ? json_string(row->client_addr)
+                                                        : json_null());
+        json_object_set_new(entry, "state", json_string(row->state));
+        json_object_set_new(entry, "sync_state", json_string(row->sync_state));
         json_object_set_new(entry, "sync_priority", json_integer(row->sync_priority));
         json_array_append_new(list, entry);
     }
@@ -92,7 +88,7 @@ static json_t *walsenders_json(const struct api_postgres *postgres)
 /* Adds the fields that require a server that answers queries. */
 static void add_postgres_fields(json_t *body, const struct api_state *state)
 {
-    const struct api_postgres *postgres = &state->postgres;
+    const struct pg_facts *postgres = &state->postgres;
     json_object_set_new(body, "server_version", json_integer(postgres->server_version));
     json_object_set_new(body, "xlog", xlog_json(postgres));
     add_flag(body, "sync_standby", api_is_sync_standby(state));
@@ -108,7 +104,7 @@ static void add_postgres_fields(json_t *body, const struct api_state *state)
 /* Adds what the leader race and a manual failover need to know of a standby without sessions. */
 static void add_closed_standby_fields(json_t *body, const struct pg_view *pg)
 {
-    const struct api_postgres files = { .role = MEMBER_ROLE_REPLICA, .received = pg->position };
+    const struct pg_facts files = { .role = MEMBER_ROLE_REPLICA, .received = pg->position };
     json_object_set_new(body, "xlog", xlog_json(&files));
     json_object_set_new(body, "timeline", json_integer(pg->timeline.tli));
 }
@@ -241,7 +237,7 @@ static void add_failover_vote(json_t *object, const struct view *view)
 static void add_reason(json_t *object, const struct api_state *state)
 {
     const char *reason = state->decision->reason, *warming = state->postgres.warming_progress;
-    if (warming != NULL && text_equal(state->decision->rule, "idle"))
+    if (warming[0] != '\0' && text_equal(state->decision->rule, "idle"))
         json_object_set_new(object, "reason", json_sprintf("%s; %s", reason, warming));
     else
         add_text(object, "reason", reason);

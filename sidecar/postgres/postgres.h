@@ -13,10 +13,10 @@
 #include "settings/settings.h"
 #include "sidecar/core/health/space.h"
 #include "sidecar/core/view/view.h"
+#include "sidecar/facts/pg_facts.h"
 #include "sidecar/guard_client/guard_client.h"
 #include "sidecar/postgres/conf/ssl_check.h"
 #include "sidecar/postgres/passwords/passwords.h"
-#include "sidecar/postgres/probe/facts.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/storage/archiver.h"
 

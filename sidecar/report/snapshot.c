@@ -18,10 +18,9 @@
 struct snapshot {
     struct snapshot_spec spec;
     struct api_state state;
-    struct api_walsender *walsenders;
-    struct pg_walsender_fact *sender_facts; /* owns the strings that `walsenders` points to */
+    struct pg_walsender_fact *walsenders;
     struct slot_usage *slots;
-    size_t walsenders_capacity, sender_facts_capacity, slots_capacity;
+    size_t walsenders_capacity, slots_capacity;
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[LIMIT_MEMBERS];
     struct text pending;
@@ -63,7 +62,6 @@ struct snapshot *snapshot_free(struct snapshot *shot)
         return NULL;
     volume_meter_free(shot->etcd_volume);
     free(shot->walsenders);
-    free(shot->sender_facts);
     free(shot->slots);
     text_done(&shot->pending);
     free(shot);
@@ -98,27 +96,18 @@ static void fill_dcs(struct snapshot *shot)
     dcs->last_seen_us = cluster_last_seen(cluster).ms * 1000;
 }
 
-static const char *null_if_empty(const char *text)
+/* The lists in `facts` last for one iteration of the loop, so the snapshot has its own or none. */
+static void copy_facts(const struct pg_facts *facts, struct snapshot *shot)
 {
-    return text[0] != '\0' ? text : NULL;
-}
-
-static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
-{
+    struct pg_facts *copy = &shot->state.postgres;
     list_reserve(shot->walsenders, shot->walsenders_capacity, facts->n_walsenders);
-    list_reserve(shot->sender_facts, shot->sender_facts_capacity, facts->n_walsenders);
-    for (size_t i = 0; i < facts->n_walsenders; i++) {
-        const struct pg_walsender_fact *fact = &shot->sender_facts[i];
-        shot->sender_facts[i] = facts->walsenders[i];
-        shot->walsenders[i] = (struct api_walsender){
-            .usename = fact->usename,
-            .application_name = fact->application_name,
-            .client_addr = null_if_empty(fact->client_addr),
-            .state = fact->state,
-            .sync_state = fact->sync_state,
-            .sync_priority = fact->sync_priority,
-        };
-    }
+    for (size_t i = 0; i < facts->n_walsenders; i++)
+        shot->walsenders[i] = facts->walsenders[i];
+    *copy = *facts;
+    copy->walsenders = shot->walsenders;
+    copy->slots = NULL;
+    copy->pending = NULL;
+    copy->n_slots = copy->n_pending = 0;
 }
 
 /* Fills in the storage usage. Copies the slots, because they are measured again between cycles. */
@@ -156,40 +145,12 @@ static bool postgres_responds(const struct snapshot *shot, const struct pg_facts
 static void fill_postgres(struct snapshot *shot)
 {
     const struct pg_facts *facts = postgres_facts(shot->spec.postgres);
-    fill_walsenders(facts, shot);
+    copy_facts(facts, shot);
     fill_pending_restart(facts, shot);
-    shot->state.postgres = (struct api_postgres){
-        .state = facts->state,
-        .role = facts->role,
-        .queryable = postgres_responds(shot, facts),
-        .unmonitored = facts->unmonitored,
-        .server_version = facts->server_version,
-        .postmaster_start_us = facts->postmaster_start_us,
-        .flushed = facts->location,
-        .received = facts->received,
-        .replayed = facts->replayed,
-        .latest_end = facts->latest_end,
-        .replayed_timestamp_us = facts->replayed_timestamp_us,
-        .replay_paused = facts->paused,
-        .archive_recovery = facts->archive_recovery,
-        .progress = null_if_empty(facts->progress),
-        .unchecked = null_if_empty(facts->unchecked),
-        .warming_progress = null_if_empty(facts->warming_progress),
-        .warming_error = null_if_empty(facts->warming_error),
-        .collations = null_if_empty(facts->collations),
-        .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
-        .sync_wait_ms = facts->sync_wait_ms,
-        /* Failing that, the value that the next reload applies. */
-        .weak_commit_level = facts->weak_commit_level != NULL
-                                 ? facts->weak_commit_level
-                                 : parameters_weak_commit_level(postgres_configured_value(
-                                       shot->spec.postgres, "synchronous_commit")),
-        .subscriptions = facts->subscriptions,
-        .crashes = facts->crashes,
-        .crashed_at = facts->crashed_at,
-        .n_walsenders = facts->n_walsenders,
-        .walsenders = shot->walsenders,
-    };
+    shot->state.postgres.queryable = postgres_responds(shot, facts);
+    if (facts->weak_commit_level == NULL) /* the value that the next reload applies */
+        shot->state.postgres.weak_commit_level = parameters_weak_commit_level(
+            postgres_configured_value(shot->spec.postgres, "synchronous_commit"));
     fill_storage(shot);
     shot->state.timeline_skip = *shot->spec.timeline_skip;
     shot->state.warnings = postgres_warnings(shot->spec.postgres);

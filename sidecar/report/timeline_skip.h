@@ -7,7 +7,7 @@
  * the skip. A member notes such a client in pgvigil/receiver, so that the warning outlasts it. No I/O. */
 #include "sidecar/api/state.h"
 #include "sidecar/core/view/view.h"
-#include "sidecar/postgres/probe/facts.h"
+#include "sidecar/facts/pg_facts.h"
 
 /* Returns the newest skip in this member's history if it calls for a warning; otherwise `id` is "".
  * `record` is the value of pgvigil/receiver, and `acknowledged` the setting; both may be NULL. */

@@ -5,7 +5,7 @@
  * runner nor the guard. On a standby, or without the option, no timer runs.
  *
  * While active, it cycles through three states: waiting, loading the file, and running a pass. */
-#include "sidecar/postgres/probe/facts.h"
+#include "sidecar/facts/pg_facts.h"
 #include "sidecar/postgres/server.h"
 
 struct declared;

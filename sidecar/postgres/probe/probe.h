@@ -8,8 +8,8 @@
 #include "sidecar/core/health/stall_tracker.h"
 #include "sidecar/core/sync/sync_wait.h"
 #include "sidecar/core/view/view.h"
+#include "sidecar/facts/pg_facts.h"
 #include "sidecar/postgres/datadir/paths.h"
-#include "sidecar/postgres/probe/facts.h"
 
 struct probe;
 typedef void probe_changed_fn(void *arg);

@@ -11,7 +11,7 @@
 #include "cluster/status.h"
 #include "loop/loop.h"
 #include "sidecar/core/view/view.h"
-#include "sidecar/postgres/probe/facts.h"
+#include "sidecar/facts/pg_facts.h"
 
 struct slots;
 

@@ -90,13 +90,13 @@ void api_stub_leader(struct api_stub *stub)
     stub->decision = (struct decision){ .action = ACT_WAIT, .rule = "lead" };
     text_copy(stub->decision.reason, LIMIT_REASON, "primary with the key, b is sync");
     stub->state.postgres.role = MEMBER_ROLE_PRIMARY;
-    stub->state.postgres.flushed = 83886080;
-    stub->walsenders[0] = (struct api_walsender){ .usename = "replicator",
-                                                  .application_name = "b",
-                                                  .client_addr = "10.0.0.2",
-                                                  .state = "streaming",
-                                                  .sync_state = "sync",
-                                                  .sync_priority = 1 };
+    stub->state.postgres.location = 83886080;
+    stub->walsenders[0] = (struct pg_walsender_fact){ .usename = "replicator",
+                                                      .application_name = "b",
+                                                      .client_addr = "10.0.0.2",
+                                                      .state = "streaming",
+                                                      .sync_state = "sync",
+                                                      .sync_priority = 1 };
     stub->state.postgres.n_walsenders = 1;
     stub->state.postgres.walsenders = stub->walsenders;
     stub->view.pg.primary.sync_names = SYNC_NAMES_LIST;
@@ -116,7 +116,7 @@ void api_stub_witness(struct api_stub *stub)
 {
     fill_state(stub, "w");
     stub->state.witness = true;
-    stub->state.postgres = (struct api_postgres){ .state = MEMBER_STATE_UNKNOWN };
+    stub->state.postgres = (struct pg_facts){ .state = MEMBER_STATE_UNKNOWN };
     stub->state.etcd = (struct api_etcd){ .managed = true,
                                           .voter = true,
                                           .peer_status = "{\"data\":true,\"pgdata\":false,"

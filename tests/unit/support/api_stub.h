@@ -13,7 +13,7 @@ struct api_stub {
     struct lease lease;
     struct api_key members[3];
     struct api_key witnesses[1];
-    struct api_walsender walsenders[1];
+    struct pg_walsender_fact walsenders[1];
 };
 
 void api_stub_leader(struct api_stub *stub);

@@ -80,7 +80,7 @@ static void on_event(void *arg, const struct machine_event *event)
 static void run_cycle(void *arg)
 {
     struct world *world = arg;
-    const struct api_postgres *pg = &world_state(world)->postgres;
+    const struct pg_facts *pg = &world_state(world)->postgres;
     const struct server_report server = { pg->state, pg->role };
     on_event(world, &(struct machine_event){ MACHINE_REPORTED, .server = &server });
     source_arm_in(world->cycle, 10);

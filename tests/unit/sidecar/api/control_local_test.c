@@ -54,7 +54,7 @@ static void run_cycle(void *arg)
 {
     struct world *world = arg;
     const struct api_state *state = &world->stub.state;
-    const struct api_postgres *pg = &state->postgres;
+    const struct pg_facts *pg = &state->postgres;
     const struct server_report server = { pg->state, pg->role, pg->server_version,
                                           .postmaster_start_us = pg->postmaster_start_us,
                                           .alarms = &state->alarms };
@@ -230,7 +230,7 @@ END_TEST
 START_TEST(scheduled_for_another)
 {
     struct world *world = world_new();
-    struct api_postgres *postgres = &world->stub.state.postgres;
+    struct pg_facts *postgres = &world->stub.state.postgres;
     int64_t started_us = postgres->postmaster_start_us;
     rest_expect(&world->rest, "POST /restart", "{\"schedule\":\"2099-01-01T00:00:00Z\"}", 202,
                 "Restart scheduled");

@@ -177,12 +177,12 @@ START_TEST(the_report_lists_registered_members)
     stub.view.dcs.peers[1] = (struct peer){ .has_key = false, .member.name = "c" };
     stub.view.pg.n_walsenders = 1;
     stub.view.pg.walsenders[0] = (struct walsender){ .name = "b", .only_one = true };
-    stub.walsenders[0].application_name = "b";
-    stub.walsenders[0].client_addr = "10.0.0.2";
+    text_copy(stub.walsenders[0].application_name, LIMIT_NAME, "b");
+    text_copy(stub.walsenders[0].client_addr, LIMIT_NAME, "10.0.0.2");
     ask(NULL, "");
     ck_assert_uint_eq(first.answer.n_members, 1);
     ck_assert_str_eq(first.answer.members[0].address, "10.0.0.2");
-    stub.walsenders[0].application_name = "c";
+    text_copy(stub.walsenders[0].application_name, LIMIT_NAME, "c");
     ask(NULL, "");
     ck_assert_str_eq(first.answer.members[0].address, "");
     stub.state.view = NULL;

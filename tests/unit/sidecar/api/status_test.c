@@ -59,8 +59,8 @@ START_TEST(patroni_of_a_standby)
         "\"postmaster_start_time\":\"2026-01-31T23:59:59.000000+00:00\"}";
     stub.state.running = "clone";
     stub.state.running_step = "base backup";
-    stub.state.postgres.progress = "41 %";
-    stub.state.postgres.collations = "app";
+    text_copy(stub.state.postgres.progress, LIMIT_REASON, "41 %");
+    text_copy(stub.state.postgres.collations, LIMIT_REASON, "app");
     expect("GET /patroni", 200,
            "{\"state\": \"running\", \"postmaster_start_time\": \"2026-01-31 23:59:59+00:00\", "
            "\"role\": \"replica\", \"server_version\": 170004, "
