@@ -1,7 +1,7 @@
 #pragma once
 /* The library in commit/, which holds interrupted commits (S12): where it is, whether the settings
  * want it, and the alarm for a server that runs without it. steps/step_preload.c loads it. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct commit_library {
     char failure[LIMIT_REASON * 2]; /* why the last start went without it; "": nothing known */

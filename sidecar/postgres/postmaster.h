@@ -1,7 +1,7 @@
 #pragma once
 /* Tracks the postmasters that the guard starts, and derives the state in struct pg_server from the
  * guard's status and the probe. Counts failed starts, and raises the alarm probe-failing. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct postmaster;
 

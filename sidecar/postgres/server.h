@@ -3,7 +3,7 @@
  * under sidecar/postgres get it read-only. It has no pointers to those modules: one that needs
  * another gets it as an argument of its constructor. */
 #include "cluster/alarm.h"
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 #include "sidecar/postgres/probe/probe.h"
 #include "sidecar/postgres/probe/session.h"
 #include "sidecar/postgres/tools.h"

@@ -2,7 +2,7 @@
 /* Has the server validate pg_hba.conf and pg_ident.conf after each change, and restores the last
  * valid pair if it finds an error: a reload ignores an invalid file, but a start does not. The
  * check uses a new connection, so it also detects rules that lock us out. Raises hba-rejected. */
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 #include "sidecar/postgres/probe/session.h"
 
 struct pg_conf;

@@ -1,11 +1,11 @@
 #pragma once
-/* The definition of struct pg_conf, for the files that implement pg_conf.h. */
+/* The definition of struct pg_conf, for the files that implement conf_manager.h. */
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_hba.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 #include "sidecar/postgres/conf/conf_reject.h"
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/conf/conf_watch.h"
-#include "sidecar/postgres/conf/pg_conf.h"
 
 struct pg_conf {
     const struct pg_server *server;
@@ -45,7 +45,7 @@ struct pg_conf {
     struct hba_check hba;
 };
 
-/* Defined in postgres_conf.c. */
+/* Defined in conf_compare.c. */
 void conf_compare_user_files(struct pg_conf *conf); /* only postgresql.conf and the user's files */
 /* True if a standby uses a higher value than configured, because the primary had it. */
 bool conf_follows_primary_minimum(const struct pg_conf *conf);

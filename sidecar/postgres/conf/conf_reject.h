@@ -4,7 +4,7 @@
 #include <libpq-fe.h>
 
 #include "settings/parameters.h"
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 
 struct pg_conf;
 

@@ -7,8 +7,8 @@
 #include "base/file.h"
 #include "base/text.h"
 
-/* Parses "name = 'value'" as conf.c writes it. As in PostgreSQL, a later line overrides an earlier
- * one. */
+/* Parses "name = 'value'" as conf_render.c writes it. As in PostgreSQL, a later line
+ * overrides an earlier one. */
 static bool parse_setting(const char *line, const char *name, char *ret_value, size_t size)
 {
     size_t len = strlen(name);

@@ -7,7 +7,7 @@
  * includes a copy instead, which has their last valid settings overridden by the lines that are
  * valid now. postgresql.auto.conf is always read, so an offending line there is commented out. */
 #include "base/text.h"
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 #include "sidecar/postgres/conf/conf_scan.h"
 
 /* In the state directory. */

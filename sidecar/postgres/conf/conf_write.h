@@ -1,8 +1,8 @@
 #pragma once
-/* Writes the files of conf.h to disk (thread pool only). A file that already has the right content
- * is not touched. Others are replaced atomically and fsynced, never changed in place. */
+/* Writes the files of conf_render.h to disk (thread pool only). A file that already has the right
+ * content is not touched. Others are replaced atomically and fsynced, never changed in place. */
 #include "base/err.h"
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 #include "sidecar/postgres/conf/conf_survey.h"
 #include "sidecar/postgres/datadir/paths.h"
 

@@ -5,7 +5,7 @@
  * PostgreSQL itself decides, because it may have other mounts and another OpenSSL than the sidecar:
  * "postgres -C shared_memory_size" initializes SSL and exits before it allocates or listens. It locks
  * its data directory, so it gets a stub in state_dir. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct ssl_check;
 

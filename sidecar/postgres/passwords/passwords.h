@@ -3,7 +3,7 @@
  * (core/upkeep/password_rotation.h decides when). Until a member sees the new password in effect, it falls
  * back to the previous one. This runs in its own session, outside plans, so it never delays a
  * failover. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct passwords;
 

@@ -11,7 +11,7 @@ extern const char *const probe_pending_sql;
 enum { PROBE_SERVER_INFO_COLUMNS = 8, PROBE_MAIN_COLUMNS = 24 };
 
 /* For a row of pg_stat_get_wal_receiver(): it has another server or slot than the settings name. This
- * reads primary_conninfo as conf.c writes it. The row's own conninfo can be truncated. */
+ * reads primary_conninfo as conf_render.c writes it. The row's own conninfo can be truncated. */
 #define PROBE_FORMER_RECEIVER_SQL                                                                  \
     "(status <> 'stopping' AND (current_setting('primary_conninfo') = ''"                          \
     " OR sender_port::text <>"                                                                     \

@@ -1,7 +1,7 @@
 #pragma once
 /* Checks the upstream of a standby that does not stream: whether it accepts the standby's
  * connection, and whether it still has the WAL that the standby needs next. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 /* The state of the upstream check. Set `server` and `conf`, and zero the rest. */
 struct upstream {

@@ -2,7 +2,7 @@
 /* Runs the survey of a standby cluster's archive (core/remote/archive_survey.h), and keeps dismissed
  * timelines from PostgreSQL. */
 #include "sidecar/core/remote/archive_survey.h"
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct archive_watch;
 

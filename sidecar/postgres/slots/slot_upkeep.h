@@ -4,7 +4,7 @@
 #include <jansson.h>
 
 #include "cluster/status.h"
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 #include "sidecar/postgres/slots/slot_files.h"
 #include "sidecar/postgres/slots/slots.h"
 

@@ -3,7 +3,7 @@
  * programs, guard requests, queries and delays. At most one of each kind runs at a time, and
  * freeing the operation cancels them. Private to the implementations of steps. */
 #include "sidecar/core/plan/step_op.h"
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct pg_op;
 

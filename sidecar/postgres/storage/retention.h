@@ -2,7 +2,7 @@
 /* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots
  * only raise an alarm, which is why this does not use max_slot_wal_keep_size. */
 #include "sidecar/core/health/space.h"
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/archiver.h"
 

@@ -2,7 +2,7 @@
 /* Answers pgvigil/upgrade-survey: can this member take part in an upgrade to that version, or in
  * that restore? Only a
  * survey that begins while this process runs is answered, so every answer is recent. */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 #include "sidecar/postgres/conf/ssl_check.h"
 #include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/slots.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* Gathers the facts of core/election/wal_end.h. The files are read only while the startup process sleeps: a
  * replay that is still under way may fail, and a promotion excludes all other members (S4). */
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 struct wal_end_watch;
 

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/conf/conf_manager.h"
 
 #include <stdlib.h>
 #include <string.h>

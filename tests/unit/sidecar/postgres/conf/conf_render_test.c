@@ -1,5 +1,5 @@
 /* The files that we write for Postgres, and what is read back from them. */
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -415,7 +415,7 @@ END_TEST
 
 int main(void)
 {
-    Suite *suite = suite_create("conf");
+    Suite *suite = suite_create("conf_render");
     TCase *tcase = tcase_create("texts");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, test_standby);

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/conf/conf.h"
+#include "sidecar/postgres/conf/conf_render.h"
 
 #include <stdlib.h>
 #include <string.h>
