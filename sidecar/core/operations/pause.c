@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "sidecar/core/election/takeover.h"
-#include "sidecar/core/operations/unmanaged.h"
 #include "sidecar/core/rejoin/admission.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/history.h"
@@ -17,7 +16,7 @@ static bool is_self(const struct view *view, const char *name)
  * follow the new leader with its data unchanged: nothing is rewound or removed. */
 static bool restarts_after_switchover(const struct view *view)
 {
-    if (view->memory.pause.stays_down || unmanaged_server_seen(view))
+    if (view->memory.pause.stays_down || view_has_unmanaged_server(view))
         return false;
     if (view_failover_due(view) && is_self(view, view->dcs.failover.leader))
         return true;
@@ -29,7 +28,8 @@ static bool restarts_after_switchover(const struct view *view)
  * receive the leader's last WAL, so it does not count while another member leads. */
 static bool starts_as_failover_candidate(const struct view *view)
 {
-    return takeover_is_requested(view) && !(unmanaged_server_seen(view) && view_other_leads(view));
+    return takeover_is_requested(view) &&
+           !(view_has_unmanaged_server(view) && view_other_leads(view));
 }
 
 static bool start_needs_repair(const struct view *view)

@@ -111,10 +111,10 @@ bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
         return false;
     if (view->guard.connected)
         return set_decision(decision, ACT_STOP_UNMANAGED, "%s; %s", why,
-                            unmanaged_server_seen(view)
+                            view_has_unmanaged_server(view)
                                 ? "the server that was started by hand must be stopped"
                                 : "checking that no server was started by hand");
-    if (view_failover_due(view) && !unmanaged_server_seen(view))
+    if (view_failover_due(view) && !view_has_unmanaged_server(view))
         return false;
     return set_decision(
         decision, ACT_WAIT,

@@ -5,11 +5,6 @@
 #include "sidecar/core/decision.h"
 #include "sidecar/core/view/view.h"
 
-static inline bool unmanaged_server_seen(const struct view *view)
-{
-    return view->pg.down.unmanaged == FACT_TRUE;
-}
-
 /* Must this member set the flag that keeps the others from being promoted? During a pause an
  * administrator can start its data as a primary at any time, also while the sidecar is down. */
 bool unmanaged_needs_suspension_flag(const struct view *view);

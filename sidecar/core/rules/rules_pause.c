@@ -12,7 +12,7 @@ static bool decide_other_remedy(const struct view *view, struct decision *decisi
     bool is_empty = view->pg.dir == DATA_DIR_EMPTY && !view->lease.owns_key;
     bool needs_leader =
         is_empty || view->pg.down.rewinding || view->pg.down.was_primary || admission_holds(view);
-    if (view->guard.tree_alive || unmanaged_server_seen(view) || takeover_is_requested(view) ||
+    if (view->guard.tree_alive || view_has_unmanaged_server(view) || takeover_is_requested(view) ||
         view->requests.reinit)
         return false;
     if (needs_leader && pause_keeps_leader_down(view))
@@ -46,7 +46,7 @@ bool rule_pause(const struct view *view, struct decision *decision)
     if (unmanaged_needs_suspension_flag(view))
         return set_decision(decision, ACT_SUSPEND_FENCING,
                             "a primary that is started by hand in pause has no fencing deadline");
-    if (unmanaged_server_seen(view))
+    if (view_has_unmanaged_server(view))
         return set_decision(
             decision, ACT_WAIT,
             "the cluster is paused, and PostgreSQL was started by hand; it is not managed "

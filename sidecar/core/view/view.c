@@ -45,6 +45,11 @@ bool view_cannot_commit(const struct view *view)
            (view->guard.exiting || view->pg.primary.shutdown_at != LSN_NONE);
 }
 
+bool view_has_unmanaged_server(const struct view *view)
+{
+    return view->pg.down.unmanaged == FACT_TRUE;
+}
+
 bool view_is_halted(const struct view *view)
 {
     return view->guard.halted && !view_cannot_commit(view);

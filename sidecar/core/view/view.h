@@ -369,6 +369,8 @@ bool view_other_leads(const struct view *view);
 /* Processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint is
  * written (G1). That is enough to release the key, and not enough to touch the data directory. */
 bool view_cannot_commit(const struct view *view);
+/* A server that is not the guard's child runs on this data directory (L8). */
+bool view_has_unmanaged_server(const struct view *view);
 /* The guard has halted a server that could otherwise commit (N2). */
 bool view_is_halted(const struct view *view);
 /*

@@ -16,7 +16,6 @@
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/standby_signal.h"
-#include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -225,7 +224,7 @@ enum err_code datadir_wal_end(const struct pg_paths *paths, const struct control
             (struct wal_file){ datadir_segment_timeline(&timeline, at + size), at / size }, size,
             name);
         if (!wal_segment_matches_name(wal, name, size) ||
-            stat(path_join(path, wal, name), &st) != 0 || rewound_wal_is_stand_in(&st))
+            stat(path_join(path, wal, name), &st) != 0 || wal_segment_is_stand_in(&st))
             return ERR_OK;
         if (st.st_mtime > ret_end->changed_s)
             ret_end->changed_s = st.st_mtime;

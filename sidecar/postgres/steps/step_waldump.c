@@ -6,7 +6,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/storage/rewound_wal.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
@@ -111,7 +110,7 @@ static enum err_code link_segments(const struct pg_paths *paths, void *arg, stru
                                  job->linked / size };
         if (!wal_segment_matches_name(wal, wal_file_name(file, size, name), size) ||
             stat(path_join(from, wal, name), &st) != 0 ||
-            (open_ended && rewound_wal_is_stand_in(&st)))
+            (open_ended && wal_segment_is_stand_in(&st)))
             break;
         file.tli = 1;
         if (symlink(from, path_join(to, links, wal_file_name(file, size, name))) != 0)

@@ -2,8 +2,6 @@
 /* If recovery cannot get a new timeline's file of the fork's segment, it reads the old timeline's,
  * from the archive or pg_wal, and does not stop at the fork (XLogFileReadAnyTLI). After pg_rewind it
  * would replay the changes that were just undone, and the control file would not show that. */
-#include <sys/stat.h>
-
 #include "base/err.h"
 #include "cluster/timeline.h"
 #include "sidecar/postgres/datadir/paths.h"
@@ -21,12 +19,6 @@ enum err_code rewound_wal_read_source_history(const struct pg_paths *paths,
                                               struct timeline *ret_history, struct err *err);
 
 /* Erases this member's WAL past the fork. If the source no longer had the new timeline's file, what
- * remains also gets that name, and stands in for it. Blocks. */
+ * remains also gets that name, and stands in for it (wal_segment_is_stand_in). Blocks. */
 enum err_code rewound_wal_erase(const struct pg_paths *paths, const struct rewound_wal *rewound,
                                 struct err *err);
-
-/* The mark is the modification time, because it ends when PostgreSQL writes or replaces the file. */
-static inline bool rewound_wal_is_stand_in(const struct stat *segment)
-{
-    return segment->st_mtime == 0;
-}

@@ -2,6 +2,7 @@
 /* The segment and history files in pg_wal. Everything here blocks: thread pool only. */
 
 #include <stdint.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 #include "cluster/archive.h"
@@ -12,6 +13,12 @@
 bool wal_segment_matches_name(const char *directory, const char *name, uint64_t segment_size);
 /* True if the file is a recycled or preallocated segment that has not been written to yet. */
 bool wal_segment_is_unused(const char *directory, const char *name, uint64_t segment_size);
+/* True if rewound_wal_erase has made this file to stand in for the new timeline's. The mark is the
+ * modification time, because it ends when PostgreSQL writes or replaces the file. */
+static inline bool wal_segment_is_stand_in(const struct stat *segment)
+{
+    return segment->st_mtime == 0;
+}
 /* Removes the preallocated segments past `after` that hold only zeros. pg_waldump reads the segment
  * size from whichever file it lists first, and fails if that file is zeroed. */
 void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, lsn_t after);

@@ -163,7 +163,7 @@ START_TEST(rewound_wal_ends_at_the_fork)
     expected[copied] = size;
     expected[stand_in] = rewinds[_i].offset != 0 ? rewinds[_i].offset : 40;
     for (uint32_t tli = 1; tli <= 4; tli++) {
-        bool marked = stat(segment_path(tli, 7, path), &st) == 0 && rewound_wal_is_stand_in(&st);
+        bool marked = stat(segment_path(tli, 7, path), &st) == 0 && wal_segment_is_stand_in(&st);
         ck_assert_uint_eq(written(tli, 7), expected[tli]);
         ck_assert(marked == (tli == stand_in));
     }
