@@ -205,7 +205,7 @@ static enum err_code read_password(struct pooler_config *config, struct err *err
 
 static enum err_code check_name_dir_and_log_level(struct pooler_config *config, struct err *err)
 {
-    static const size_t dir_max =
+    constexpr size_t RUN_DIR_MAX =
         sizeof(((struct sockaddr_un *)NULL)->sun_path) - sizeof("/.s.PGSQL.65535");
     if (config->name == NULL) {
         char host[LIMIT_NAME * 2] = "";
@@ -217,11 +217,11 @@ static enum err_code check_name_dir_and_log_level(struct pooler_config *config, 
     if (!pooler_name_is_valid(config->name))
         return err_set(err, ERR_INVALID, "name: expected " POOLER_NAME_RULE ", not \"%s\"",
                        config->name);
-    if (config->run_dir[0] != '/' || strlen(config->run_dir) > dir_max ||
+    if (config->run_dir[0] != '/' || strlen(config->run_dir) > RUN_DIR_MAX ||
         strpbrk(config->run_dir, ",\r\n") != NULL)
         return err_set(err, ERR_INVALID,
                        "run_dir: expected an absolute path of at most %zu bytes, without a comma",
-                       dir_max);
+                       RUN_DIR_MAX);
     if (!log_level_from_name(config->log_level_name, &config->log_level))
         return err_set(err, ERR_INVALID, "log.level: expected debug, info, warn or error");
     return ERR_OK;

@@ -182,7 +182,7 @@ static bool segment_size_fits(const struct catalog *catalog, uint64_t size)
 
 uint64_t catalog_segment_size(const struct catalog *catalog)
 {
-    const uint64_t usual = 16 << 20;
+    constexpr uint64_t usual = 16 << 20;
     for (uint64_t size = 1 << 20; !segment_size_fits(catalog, usual) && size <= 1 << 30; size *= 2)
         if (segment_size_fits(catalog, size))
             return size;

@@ -2,7 +2,7 @@
 /* Schedules in the five-field syntax of crontab(5), in UTC. Times are seconds since 1970. */
 #include <stdint.h>
 
-#define CRON_NEVER INT64_MAX
+constexpr int64_t CRON_NEVER = INT64_MAX;
 
 /* One bit for each allowed value. A zero-initialized schedule never fires. */
 struct cron {

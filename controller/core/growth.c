@@ -1,6 +1,7 @@
 #include "controller/core/growth.h"
 
-static const uint64_t mebibyte = 1 << 20, gibibyte = 1 << 30;
+constexpr uint64_t MEBIBYTE = 1 << 20;
+constexpr uint64_t GIBIBYTE = 1 << 30;
 
 static bool reaches_threshold(const struct claim_wanted *wanted, uint64_t used, uint64_t size)
 {
@@ -11,7 +12,7 @@ static bool reaches_threshold(const struct claim_wanted *wanted, uint64_t used, 
 static uint64_t next_step(const struct claim_wanted *wanted, uint64_t size)
 {
     uint64_t bytes = size + size / 100 * wanted->step_percent;
-    uint64_t unit = size < gibibyte ? mebibyte : gibibyte;
+    uint64_t unit = size < GIBIBYTE ? MEBIBYTE : GIBIBYTE;
     return (bytes + unit - 1) / unit * unit;
 }
 

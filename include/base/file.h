@@ -8,7 +8,7 @@
 
 /* A mode for the functions below, as PostgreSQL uses it in its data directory: private, but readable
  * by the group if the parent directory has mode 0750. */
-#define MODE_OF_PGDATA ((mode_t) - 1)
+constexpr mode_t MODE_OF_PGDATA = (mode_t)-1;
 
 /* Appends the file's content to `to`. Errors name the file: ERR_NOT_FOUND, ERR_SYSTEM, or ERR_LIMIT
  * if it is longer than the maximum length of `to`. */

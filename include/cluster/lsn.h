@@ -4,7 +4,7 @@
 
 typedef uint64_t lsn_t;
 
-#define LSN_NONE ((lsn_t)0)
+constexpr lsn_t LSN_NONE = 0;
 
 enum { LSN_TEXT_MAX = 20 };
 

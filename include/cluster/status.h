@@ -13,10 +13,10 @@ struct slot_position {
 };
 
 /* The position of a logical slot that exists or is about to, but which no standby can copy yet. */
-#define SLOT_ANNOUNCED ((lsn_t)1)
+constexpr lsn_t SLOT_ANNOUNCED = 1;
 /* The position of a logical slot that the primary has lost without knowing how far its consumer has
  * read. No copy is advanced to it. */
-#define SLOT_POSITION_LOST ((lsn_t)2)
+constexpr lsn_t SLOT_POSITION_LOST = 2;
 
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
 struct status {

@@ -3,7 +3,7 @@
 #include "etcd/etcd.h"
 #include "http/http.h"
 
-#define ETCD_DEFAULT_QUOTA_BYTES (INT64_C(2) << 30)
+constexpr int64_t ETCD_DEFAULT_QUOTA_BYTES = INT64_C(2) << 30;
 
 /* Returns NULL if there is no such endpoint. */
 struct http_call *etcd_quota_request(struct etcd *etcd, struct etcd_options options,

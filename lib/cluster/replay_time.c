@@ -3,7 +3,7 @@
 #include <string.h>
 
 enum { SAMPLE_MS = 500 };
-#define ESTIMATE_MAX_MS 86400000.0
+constexpr double ESTIMATE_MAX_MS = 86400000.0;
 
 static void drop_first(struct replay_sample *samples, size_t *n, size_t dropped)
 {

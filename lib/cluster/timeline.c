@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const lsn_t lsn_end = UINT64_MAX;
+constexpr lsn_t LSN_END = UINT64_MAX;
 
 /* ---- the history file --------------------------------------------------------------- */
 
@@ -187,7 +187,7 @@ static struct timeline_entry entry_or_current(const struct timeline *timeline, u
 {
     if (i < timeline->n)
         return timeline->entries[i];
-    return (struct timeline_entry){ .tli = timeline->tli, .switch_at = lsn_end };
+    return (struct timeline_entry){ .tli = timeline->tli, .switch_at = LSN_END };
 }
 
 lsn_t timeline_divergence(const struct timeline *a, const struct timeline *b)

@@ -568,7 +568,7 @@ static const struct option rows[] = {
 
 /* clang-format on */
 
-static const size_t n_rows = sizeof(rows) / sizeof(rows[0]);
+constexpr size_t N_ROWS = sizeof(rows) / sizeof(rows[0]);
 
 static size_t first_dynamic_option_index(void)
 {
@@ -580,7 +580,7 @@ static size_t first_dynamic_option_index(void)
 
 struct option_table option_table(void)
 {
-    return (struct option_table){ .rows = rows, .n = n_rows };
+    return (struct option_table){ .rows = rows, .n = N_ROWS };
 }
 
 struct option_table config_options(void)
@@ -591,5 +591,5 @@ struct option_table config_options(void)
 struct option_table settings_options(void)
 {
     size_t first = first_dynamic_option_index();
-    return (struct option_table){ .rows = rows + first, .n = n_rows - first };
+    return (struct option_table){ .rows = rows + first, .n = N_ROWS - first };
 }

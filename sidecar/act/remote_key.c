@@ -25,7 +25,7 @@
 enum { ATTEMPT_MS = 2000, RETRY_MS = 500 };
 
 static const char section_name[] = "standby_cluster";
-static const int64_t merged_revision = INT64_C(1) << 62;
+constexpr int64_t MERGED_REVISION = INT64_C(1) << 62;
 
 struct remote_key {
     struct loop *loop;
@@ -109,7 +109,7 @@ bool remote_key_restore_standby_section(struct remote_key *remote, const struct 
         return false;
     config->value = remote->merged;
     config->len = strlen(remote->merged);
-    config->mod_revision += merged_revision;
+    config->mod_revision += MERGED_REVISION;
     return true;
 }
 

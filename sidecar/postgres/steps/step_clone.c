@@ -27,7 +27,7 @@
 #include "sidecar/postgres/upgrade/own_files.h"
 
 /* A cluster that has written less WAL than this is small: its checkpoint need not be spread. */
-static const lsn_t small_cluster = (lsn_t)1 << 30;
+constexpr lsn_t SMALL_CLUSTER_BYTES = (lsn_t)1 << 30;
 
 /* The first is refused only together with create-slot, because that slot then does not exist. */
 static const char *const refused[] = { "slot",     "create-slot", "no-slot",     "pgdata",
@@ -281,7 +281,7 @@ static void run_base_backup(struct pg_op *op)
     auto_arguments struct arguments arguments = { .n = 0 };
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
+    bool small = op->source_position != LSN_NONE && op->source_position < SMALL_CLUSTER_BYTES;
     op_conninfo(op, source_connection(op, &pg->replication, NULL), &conninfo);
     source_slot(op, slot);
     arguments_add(&arguments, "--pgdata=%s", op->server->paths.staging_data);

@@ -14,8 +14,8 @@
 #include "sidecar/postgres/upkeep.h"
 
 enum { IDLE_MS = 1000, SLACK_MS = 1000, URGENT_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
-static const uint64_t low_space_bytes = UINT64_C(4)
-                                        << 30; /* WAL can fill this much between two idle checks */
+/* WAL can fill this much between two idle checks. */
+constexpr uint64_t LOW_SPACE_BYTES = UINT64_C(4) << 30;
 
 struct retention {
     /* Schedules changes of the pgvigil_archive slot; `timer` schedules the free space checks. */
@@ -233,11 +233,11 @@ static void on_volumes_measured(void *arg)
     retention->usage.measured_at = loop_now(server->loop);
     check_space(retention, job);
     alarm_clear(server->alarms, ALARM_SLOT_RETENTION);
-    if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {
+    if (up && check_slots(retention, facts) && job->wal.free < LOW_SPACE_BYTES) {
         probe_run_now(server->probe);
         pg_server_changed(server);
         source_arm_in(retention->timer, URGENT_MS);
-    } else if (up && job->wal.free < low_space_bytes / 4) {
+    } else if (up && job->wal.free < LOW_SPACE_BYTES / 4) {
         source_arm_with_slack(retention->timer, URGENT_MS, 2 * URGENT_MS);
     } else {
         source_arm_with_slack(retention->timer, IDLE_MS, SLACK_MS);

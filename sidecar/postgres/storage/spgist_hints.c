@@ -13,8 +13,8 @@
 #include "base/file.h"
 #include "sidecar/postgres/storage/tree.h"
 
-#define SPGIST_MAGIC 0xBA0BABEE
-#define NO_BLOCK UINT32_MAX
+constexpr uint32_t SPGIST_MAGIC = 0xBA0BABEE;
+constexpr uint32_t NO_BLOCK = UINT32_MAX;
 
 enum { HINTS = 8, PAGE_SIZE_MASK = 0xFF00, FULL_SEGMENT = 1 << 30 };
 

@@ -35,7 +35,7 @@ enum {
     XACT_COMMIT_PREPARED = 0x30,
 };
 
-static const int64_t postgres_epoch_ms = 946684800000; /* 2000-01-01 */
+constexpr int64_t POSTGRES_EPOCH_MS = 946684800000; /* 2000-01-01 */
 
 static uint64_t read_u64(const uint8_t *at)
 {
@@ -67,7 +67,7 @@ static int64_t time_of_record(const uint8_t *record)
     if (*at != ID_DATA_SHORT && *at != ID_DATA_LONG)
         return 0;
     int64_t us = (int64_t)read_u64(at + 1 + (*at == ID_DATA_SHORT ? 1 : sizeof(uint32_t)));
-    return us / 1000 + postgres_epoch_ms;
+    return us / 1000 + POSTGRES_EPOCH_MS;
 }
 
 static void note_record(struct wal_times *times, const uint8_t *record, bool first)
