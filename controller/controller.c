@@ -321,10 +321,10 @@ static const char *resolve_member_host(void *arg, const char *host)
     struct controller *controller = arg;
     const char *address =
         hosts_resolve_from_pods(&controller->pods.pods, text_str(&controller->domain), host);
-    if (address == NULL || strchr(address, ':') == NULL)
-        return address;
+    if (address == NULL)
+        return NULL;
     text_clear(&controller->address);
-    text_addf(&controller->address, "[%s]", address);
+    url_add_host(&controller->address, address);
     return text_str(&controller->address);
 }
 

@@ -49,7 +49,7 @@ struct members {
     bool leaving;
     char failure[LIMIT_REASON];
     struct pooler_risks risks;
-    char bracketed[LIMIT_NAME + 2];
+    struct text address; /* the result of cached_address */
     struct link links[MEMBERS_MAX];
     struct member_report sightings[MEMBERS_MAX];
 };
@@ -64,8 +64,9 @@ static const char *cached_address(void *arg, const char *host)
     for (const struct link *link = members->links; link < members->links + MEMBERS_MAX; link++) {
         if (link->by_dns || link->address[0] == '\0' || strcmp(link->host, host) != 0)
             continue;
-        (void)snprintf(members->bracketed, sizeof(members->bracketed), "[%s]", link->address);
-        return strchr(link->address, ':') != NULL ? members->bracketed : link->address;
+        text_clear(&members->address);
+        url_add_host(&members->address, link->address);
+        return text_str(&members->address);
     }
     return NULL;
 }
@@ -359,6 +360,7 @@ struct members *members_new(const struct members_spec *spec)
 {
     struct members *members = mem_struct(struct members);
     members->spec = *spec;
+    members->address = text_new(LIMIT_URL);
     members->http = http_new(spec->loop, DEAD_PEER_MS);
     http_set_scope(members->http, (*spec->config)->scope);
     http_set_hosts(members->http, cached_address, members);
@@ -373,6 +375,7 @@ void members_free(struct members *members)
         stop_polling_member(&members->links[i]);
     http_free(members->http);
     http_tls_free(members->tls);
+    text_done(&members->address);
     free(members);
 }
 

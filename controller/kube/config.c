@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "settings/password.h"
 #include "settings/yaml.h"
 #include "json/json.h"
@@ -63,9 +64,9 @@ static enum err_code load_service_account(struct kube_config *config, struct err
         return err_set(
             err, ERR_INVALID,
             "neither KUBECONFIG nor KUBERNETES_SERVICE_HOST is set; outside a cluster, set KUBECONFIG to a kubeconfig file");
-    struct text server = text_new(LIMIT_URL);
-    bool bare_v6 = strchr(host, ':') != NULL && host[0] != '[';
-    text_addf(&server, bare_v6 ? "https://[%s]:%s" : "https://%s:%s", host, port);
+    struct text server = text_newf(LIMIT_URL, "https://");
+    url_add_host(&server, host);
+    text_addf(&server, ":%s", port);
     config->server = text_take(&server);
     enum err_code code = read_trimmed_file(ACCOUNT "token", &config->token, err);
     if (code == ERR_OK)

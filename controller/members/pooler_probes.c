@@ -5,6 +5,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "controller/core/lost_pooler.h"
 
 enum { STATUS_PORT = 8009, ANSWER_MS = POOLER_PROBE_MS * 9 / 10, EVICTION_MS = 5000 };
@@ -58,9 +59,9 @@ static void send_probe(struct pooler_probes *probes, const struct pod *pod)
     if (probe == NULL || probe->call != NULL)
         return;
     (void)text_copy(probe->pod, sizeof(probe->pod), pod->name);
-    bool v6 = strchr(pod->address, ':') != NULL;
-    auto_text struct text url = text_newf(LIMIT_URL, "http://%s%s%s:%d/liveness", v6 ? "[" : "",
-                                          pod->address, v6 ? "]" : "", STATUS_PORT);
+    auto_text struct text url = text_newf(LIMIT_URL, "http://");
+    url_add_host(&url, pod->address);
+    text_addf(&url, ":%d/liveness", STATUS_PORT);
     const struct http_request request = { .url = text_str(&url),
                                           .timeout_ms = ANSWER_MS,
                                           .new_connection = true };

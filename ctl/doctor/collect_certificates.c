@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/url.h"
 #include "cluster/roster_json.h"
 #include "ctl/doctor/doctor.h"
 #include "ctl/doctor/tls_probe.h"
@@ -49,8 +50,9 @@ static void store_probe_result(json_t *entry, const struct tls_result *result)
 static void probe_server(struct probes *probes, const char *kind, const char *member,
                          const char *host, const char *port)
 {
-    auto_text struct text where =
-        text_newf(LIMIT_PATH, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port);
+    auto_text struct text where = text_new(LIMIT_PATH);
+    url_add_host(&where, host);
+    text_addf(&where, ":%s", port);
     json_t *entry = add_certificate_entry(probes->list, kind, member, text_str(&where));
     if (entry == NULL)
         return;

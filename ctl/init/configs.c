@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/clean.h"
+#include "base/url.h"
 #include "json/json.h"
 
 #define POOLER_SECRETS "pooler"
@@ -40,21 +42,17 @@ const char *machine_secrets_name(const struct machine *machine)
 
 /* ---- parts ---- */
 
-static bool is_ipv6(const struct machine *machine)
-{
-    return strchr(machine->host, ':') != NULL;
-}
-
 static json_t *address(const char *scheme, const struct machine *machine, int port)
 {
-    return is_ipv6(machine) ? json_sprintf("%s[%s]:%d", scheme, machine->host, port)
-                            : json_sprintf("%s%s:%d", scheme, machine->host, port);
+    auto_text struct text text = text_newf(2 * LIMIT_URL, "%s", scheme);
+    url_add_host(&text, machine->host);
+    return json_sprintf("%s:%d", text_str(&text), port);
 }
 
 /* A host name may stand for either kind of address. */
 const char *machine_wildcard(const struct machine *machine)
 {
-    return text_is_address(machine->host) && !is_ipv6(machine) ? "0.0.0.0" : "*";
+    return text_is_address(machine->host) && strchr(machine->host, ':') == NULL ? "0.0.0.0" : "*";
 }
 
 static json_t *listen_address(const struct machine *machine, int port)

@@ -14,11 +14,6 @@
 
 /* ---- addresses ---- */
 
-static void add_host(struct text *to, const char *host)
-{
-    text_addf(to, strchr(host, ':') != NULL ? "[%s]" : "%s", host);
-}
-
 static json_t *with_port(struct text *address, int port)
 {
     if (port != 0)
@@ -32,7 +27,7 @@ static void move_connect_address(json_t *section, const struct machine *machine)
     char host[LIMIT_URL];
     int port = 0;
     (void)config_split_address(json_string_or_empty(section, "connect_address"), 0, host, &port);
-    add_host(&address, machine->host);
+    url_add_host(&address, machine->host);
     json_object_set_new(section, "connect_address", with_port(&address, port));
 }
 
@@ -56,10 +51,10 @@ static void move_listen_address(json_t *section, const struct machine *machine)
         on_all |= is_wildcard(host);
         if (inventory_is_loopback(host)) {
             text_add(&loopbacks, ",");
-            add_host(&loopbacks, host);
+            url_add_host(&loopbacks, host);
         }
     }
-    add_host(&address, on_all ? machine_wildcard(machine) : machine->host);
+    url_add_host(&address, on_all ? machine_wildcard(machine) : machine->host);
     if (!on_all)
         text_add(&address, text_str(&loopbacks));
     json_object_set_new(section, "listen", with_port(&address, port));
@@ -99,7 +94,7 @@ static void move_vote(json_t *config, const struct machine *machine, const char 
         if (!url_parse(json_string_or_empty(voter, keys[i]), &url))
             continue;
         auto_text struct text moved = text_newf(2 * LIMIT_URL, "%s://", url.scheme);
-        add_host(&moved, machine->host);
+        url_add_host(&moved, machine->host);
         json_object_set_new(voter, keys[i], with_port(&moved, url.port));
     }
 }

@@ -27,5 +27,8 @@ bool url_with_path(struct text *to, const char *base, const char *path);
  * nothing and returns false. */
 bool url_with_https(struct text *to, const char *url);
 
+/* Appends a host as it is written before a port: a bare IPv6 address gets brackets. */
+void url_add_host(struct text *to, const char *host);
+
 /* Appends `value` with every byte but letters, digits and "-._~" percent-encoded. */
 void url_add_encoded(struct text *to, const char *value);

@@ -98,6 +98,12 @@ bool url_with_https(struct text *to, const char *url)
     return ok && !to->overflow;
 }
 
+void url_add_host(struct text *to, const char *host)
+{
+    bool bare_ipv6 = strchr(host, ':') != NULL && host[0] != '[';
+    text_addf(to, bare_ipv6 ? "[%s]" : "%s", host);
+}
+
 void url_add_encoded(struct text *to, const char *value)
 {
     char *encoded = curl_easy_escape(NULL, value, 0);

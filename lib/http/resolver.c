@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "base/url.h"
 #include "loop/detached.h"
 
 enum {
@@ -157,7 +158,8 @@ static void format_addresses(const struct addrinfo *at, struct lookup *result)
             0)
             continue;
         one[strcspn(one, "%")] = '\0'; /* libcurl accepts no zone here */
-        text_addf(&all, at->ai_family == AF_INET6 ? "%s[%s]" : "%s%s", all.len > 0 ? "," : "", one);
+        text_add(&all, all.len > 0 ? "," : "");
+        url_add_host(&all, one);
     }
     (void)text_copy(result->addresses, sizeof(result->addresses), text_str(&all));
 }

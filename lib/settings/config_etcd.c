@@ -128,9 +128,9 @@ static enum err_code add_endpoint(struct config_etcd *etcd, const char *host, st
     } else if (!config_split_address(host, 2379, name, &port)) {
         return err_set(err, ERR_INVALID, "etcd3: expected host:port, not %s", host);
     } else {
-        bool v6 = strchr(name, ':') != NULL;
-        text_addf(&endpoint, "%s://%s%s%s:%d", etcd->protocol == NULL ? "http" : etcd->protocol,
-                  v6 ? "[" : "", name, v6 ? "]" : "", port);
+        text_addf(&endpoint, "%s://", etcd->protocol == NULL ? "http" : etcd->protocol);
+        url_add_host(&endpoint, name);
+        text_addf(&endpoint, ":%d", port);
     }
     if (endpoint.overflow || etcd->endpoints.n == LIMIT_ENDPOINTS) {
         text_done(&endpoint);

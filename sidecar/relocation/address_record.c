@@ -18,9 +18,9 @@ void address_format(const char *url, char ret_address[LIMIT_URL])
         !(url_has_scheme(url) ? url_parse(url, &parts)
                               : config_split_address(url, 0, parts.host, &parts.port)))
         return;
-    bool v6 = strchr(parts.host, ':') != NULL;
     auto_text struct text address = text_new(LIMIT_URL - 1);
-    text_addf(&address, "%s%s%s:%d", v6 ? "[" : "", parts.host, v6 ? "]" : "", parts.port);
+    url_add_host(&address, parts.host);
+    text_addf(&address, ":%d", parts.port);
     (void)text_copy(ret_address, LIMIT_URL, text_str(&address));
 }
 

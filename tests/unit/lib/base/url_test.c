@@ -102,6 +102,18 @@ START_TEST(https_keeps_the_port)
 }
 END_TEST
 
+START_TEST(only_a_bare_ipv6_address_gets_brackets)
+{
+    static const char *const hosts[] = { "h", "10.0.0.1", "fd00::1", "[::1]" };
+    auto_text struct text all = text_new(LIMIT_URL);
+    for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+        url_add_host(&all, hosts[i]);
+        text_add(&all, " ");
+    }
+    ck_assert_str_eq(text_str(&all), "h 10.0.0.1 [fd00::1] [::1] ");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("base/url");
@@ -113,6 +125,7 @@ int main(void)
     tcase_add_loop_test(tests, another_path, 0, sizeof(replaced) / sizeof(replaced[0]));
     tcase_add_test(tests, path_that_does_not_fit);
     tcase_add_loop_test(tests, https_keeps_the_port, 0, sizeof(upgraded) / sizeof(upgraded[0]));
+    tcase_add_test(tests, only_a_bare_ipv6_address_gets_brackets);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
