@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
 
 #include "base/clean.h"
 #include "base/limits.h"
@@ -17,20 +16,13 @@
 #define ADDRESS "&hostaddr="
 
 enum { POOLER_CONNECT_S = 7, POOLER_MARGIN_S = 5 }; /* for a handover, and beyond a hold */
-enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
+enum { ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
 
 json_t *login_secret_generate_password(void)
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
-    char password[PASSWORD_LEN + 1] = "";
-    size_t len = 0;
-    while (len < PASSWORD_LEN) {
-        unsigned char byte;
-        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62 avoids modulo bias */
-            password[len++] = letters[byte % 62];
-    }
+    char *password = password_generate();
     json_t *json = json_string(password);
-    explicit_bzero(password, sizeof(password));
+    password_free(password);
     return json;
 }
 
