@@ -21,7 +21,7 @@ struct write_job {
     enum conf_signal signal;
     bool starting, exclusive;
     bool unsynced; /* see conf_write */
-    op_after_fn *after;
+    op_after_fn *when_written;
     struct conf_survey *survey; /* result */
 };
 
@@ -38,7 +38,7 @@ static void on_written(struct pg_op *op, enum err_code code, const struct err *e
 {
     struct write_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
-    job->after(op, code, err);
+    job->when_written(op, code, err);
 }
 
 static void end_write(struct pg_op *op)
@@ -71,7 +71,7 @@ static enum err_code write_files(const struct pg_paths *paths, void *arg, struct
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
-static void start_write(struct pg_op *op, struct write_request request, op_after_fn *after)
+static void start_write(struct pg_op *op, struct write_request request, op_after_fn *when_written)
 {
     struct write_job *job = mem_struct(struct write_job);
     pg_begin_conf_write(op);
@@ -82,7 +82,7 @@ static void start_write(struct pg_op *op, struct write_request request, op_after
     job->starting = request.starting;
     job->unsynced = op->step.kind == STEP_CATCH_UP; /* clients are waiting */
     job->exclusive = request.starting && op_is_locked_without_server(op);
-    job->after = after;
+    job->when_written = when_written;
     op_work_with_job(op, job, drop_write_job, write_files, on_written);
 }
 
@@ -92,7 +92,7 @@ enum { CHECKS_MAX = 8 };
 
 struct checked_write {
     struct write_request request;
-    op_after_fn *after;
+    op_after_fn *when_validated;
     unsigned attempts;
 };
 
@@ -112,7 +112,7 @@ static void after_validation(struct pg_op *op, const struct tool_result *result)
     if (code != ERR_OK)
         log_warn("%s", err.text);
     conf_set_validated(op->conf, code == ERR_OK);
-    write->after(op, ERR_OK, NULL);
+    write->when_validated(op, ERR_OK, NULL);
 }
 
 /* Validates the files with "postgres -C", which reads everything that a start would read. */
@@ -121,7 +121,7 @@ static void validate_files(struct pg_op *op, enum err_code code, const struct er
     auto_arguments struct arguments argv = { .n = 0 };
     /* Settings that have not changed are not validated again, which saves time in a failover. */
     if (code != ERR_OK || conf_validated(op->conf)) {
-        op_state(op, struct checked_write)->after(op, code, err);
+        op_state(op, struct checked_write)->when_validated(op, code, err);
         return;
     }
     pg_make_postmaster_argv(op, !conf_role(op->conf)->standby, &argv);
@@ -140,9 +140,10 @@ static void write_and_validate(struct pg_op *op)
     start_write(op, write->request, validate_files);
 }
 
-void pg_write_and_validate_conf(struct pg_op *op, struct write_request request, op_after_fn *after)
+void pg_write_and_validate_conf(struct pg_op *op, struct write_request request,
+                                op_after_fn *when_validated)
 {
-    *op_state(op, struct checked_write) = (struct checked_write){ request, after };
+    *op_state(op, struct checked_write) = (struct checked_write){ request, when_validated };
     write_and_validate(op);
 }
 
@@ -155,7 +156,7 @@ enum { SHOWN_LOADED, SHOWN_SYNC_NAMES, SHOWN_CONNINFO, SHOWN_DELAY, SHOWN_COLUMN
 #define PG_LOAD_TIME "extract(epoch FROM pg_conf_load_time())"
 
 struct verification {
-    op_fn *then, *rewrite;
+    op_fn *when_reloaded, *retry_without_rejected;
     unsigned polls, rewrites;
     char loaded_at[LIMIT_NAME]; /* PG_LOAD_TIME before the signal; "": not known */
 };
@@ -184,7 +185,7 @@ static void handle_query_failure(struct pg_op *op, const struct session_answer *
                 "%s. Check that PostgreSQL's checkpointer is running",
                 answer->err->text);
     else
-        reload_verification(op)->then(op);
+        reload_verification(op)->when_reloaded(op);
 }
 
 static void after_checkpoint(struct pg_op *op, const struct session_answer *answer)
@@ -194,7 +195,7 @@ static void after_checkpoint(struct pg_op *op, const struct session_answer *answ
         return;
     }
     watch_confirm_commits_wait(op->conf);
-    reload_verification(op)->then(op);
+    reload_verification(op)->when_reloaded(op);
 }
 
 static void after_errors_read(struct pg_op *op, const struct session_answer *answer)
@@ -204,14 +205,15 @@ static void after_errors_read(struct pg_op *op, const struct session_answer *ans
         handle_query_failure(op, answer);
     else if (!reject_settings_from_rows(op->conf, answer->result))
         op_run_after(op, POLL_MS, poll_settings);
-    else if (verification->rewrite != NULL && verification->rewrites++ < REWRITES_MAX)
-        verification->rewrite(op);
-    else if (verification->rewrite != NULL)
+    else if (verification->retry_without_rejected != NULL &&
+             verification->rewrites++ < REWRITES_MAX)
+        verification->retry_without_rejected(op);
+    else if (verification->retry_without_rejected != NULL)
         op_fail(op, ERR_INVALID,
                 "PostgreSQL ignores its configuration files; see the errors in pg_file_settings");
     else {
         conf_compare_with_disk(op->conf); /* leads to another reload, without what was rejected */
-        verification->then(op);
+        verification->when_reloaded(op);
     }
 }
 
@@ -245,7 +247,7 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
     if (in_effect && must_confirm_commit_wait(op) && !watch_commits_wait(op->conf))
         op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, after_checkpoint);
     else if (in_effect)
-        reload_verification(op)->then(op);
+        reload_verification(op)->when_reloaded(op);
     else if (mono_diff(op->deadline, loop_now(op->server->loop)) < LAST_POLL_MS)
         op_fail(op, ERR_TIMEOUT, "PostgreSQL has not applied the reload; see the server log");
     else if (++reload_verification(op)->polls % POLLS_PER_ERROR_CHECK == 0)
@@ -263,38 +265,20 @@ static void poll_settings(struct pg_op *op)
              SHOWN_COLUMNS, after_settings_polled);
 }
 
-/* Calls then() once the reload is in effect. If an error in the files blocks the reload, rewrite()
- * (may be NULL) writes them without the cause and reloads again. */
-static void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then)
+/* Calls when_reloaded() once the reload is in effect. If an error in the files blocks the reload,
+ * retry_without_rejected() (may be NULL) writes them without the cause and reloads again. */
+static void pg_verify_reload(struct pg_op *op, op_fn *retry_without_rejected, op_fn *when_reloaded)
 {
     struct verification *verification = reload_verification(op);
     bool comparable = op->step.kind != STEP_RELOAD || verification->loaded_at[0] != '\0';
-    verification->rewrite = rewrite;
-    verification->then = then;
+    verification->retry_without_rejected = retry_without_rejected;
+    verification->when_reloaded = when_reloaded;
     if (op->step.sessionless && watch_commits_wait(op->conf))
-        then(op);
+        when_reloaded(op);
     else if (must_confirm_commit_wait(op) || (op->server->state == PG_UP && comparable))
         poll_settings(op);
     else
-        then(op);
-}
-
-static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
-{
-    struct verification *verification = reload_verification(op);
-    if (answer->code == ERR_OK)
-        session_copy_column(answer->result, 0, verification->loaded_at, LIMIT_NAME);
-    verification->then(op);
-}
-
-/* Reads pg_conf_load_time() before SIGHUP is sent, so that the reload can be recognized. */
-static void read_conf_load_time(struct pg_op *op, op_fn *then)
-{
-    reload_verification(op)->then = then;
-    if (op->server->state == PG_UP)
-        op_query(op, "SELECT " PG_LOAD_TIME, 1, after_load_time_read);
-    else
-        then(op);
+        when_reloaded(op);
 }
 
 /* ---- write, then reload ---- */
@@ -430,7 +414,7 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
     conf_set_role(op->conf, &role);
     pg_begin_conf_write(op);
     struct write_job *job = mem_struct(struct write_job);
-    job->after = after_write;
+    job->when_written = after_write;
     job->unsynced = true;
     conf_generate(op->conf, &job->files);
     op_work_with_job(op, job, drop_write_job, write_files, on_written);
@@ -464,7 +448,18 @@ static void signal_reload(struct pg_op *op)
     op_signal(op, SIGHUP, after_signal);
 }
 
+static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
+{
+    if (answer->code == ERR_OK)
+        session_copy_column(answer->result, 0, reload_verification(op)->loaded_at, LIMIT_NAME);
+    signal_reload(op);
+}
+
+/* Reads pg_conf_load_time() before SIGHUP is sent, so that the reload can be recognized. */
 void pg_reload(struct pg_op *op)
 {
-    read_conf_load_time(op, signal_reload);
+    if (op->server->state == PG_UP)
+        op_query(op, "SELECT " PG_LOAD_TIME, 1, after_load_time_read);
+    else
+        signal_reload(op);
 }

@@ -15,7 +15,8 @@ struct write_request {
 void pg_begin_conf_write(struct pg_op *op);
 /* Writes the files and validates them with `postgres -C`. Rejected parameters are left out, and the
  * files are written again. */
-void pg_write_and_validate_conf(struct pg_op *op, struct write_request request, op_after_fn *after);
+void pg_write_and_validate_conf(struct pg_op *op, struct write_request request,
+                                op_after_fn *when_validated);
 /* Handles the result of a write. On an error, restores the previous role, fails the operation and
  * returns false. */
 bool op_handle_write_result(struct pg_op *op, enum err_code code, const struct err *err);
