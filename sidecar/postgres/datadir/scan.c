@@ -1,6 +1,14 @@
-/* A scan classifies the data directory, locates PostgreSQL's programs, runs pg_controldata and
- * reads the timeline history. While PostgreSQL is down, it is repeated every few seconds, because
- * an administrator may have repaired the directory. */
+/* The phases of a scan:
+ *
+ * 1. start_scan (inspect_directory) classifies the data directory. Without data it continues at 5.
+ * 2. locate_programs finds PostgreSQL's programs, unless those of this version are known.
+ * 3. run_controldata reads the control file. After a failure, on_controldata returns to 2 if that
+ *    was skipped. If a program cannot be run, abort_scan begins again after RETRY_MS.
+ * 4. load_history reads the timeline history.
+ * 5. finish_scan publishes the result, or begins again if a rescan was requested meanwhile.
+ *
+ * While PostgreSQL is down, the scan is repeated every few seconds, because an administrator may
+ * have repaired the directory. */
 #include "sidecar/postgres/datadir/scan.h"
 
 #include <stdio.h>

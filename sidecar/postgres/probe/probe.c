@@ -1,10 +1,14 @@
-/* A round reads, in order: the server's identity (on a new connection), the main
- * query, the parameters (on request), IDENTIFY_SYSTEM (on a standby) and the history file (on a new
- * timeline). It then publishes the results. A failure ends the round, except that
- * IDENTIFY_SYSTEM is optional.
+/* The phases of a round. A failure ends it in fail_round, except that IDENTIFY_SYSTEM is optional.
+ *
+ * 1. begin_round reads the server's identity, on a new connection.
+ * 2. send_main_query reads its state. If the session has reconnected, the round begins again.
+ * 3. on_main_result reads the parameters, on request.
+ * 4. identify_if_standby sends IDENTIFY_SYSTEM.
+ * 5. load_history reads the history file, on a new timeline.
+ * 6. publish_round publishes the results.
  *
  * A primary at rest has one round in IDLE_MS. In place of the others, a much cheaper query asks
- * whether its WAL or its streams have changed, and begins a round if so. */
+ * whether its WAL or its streams have changed, and on_activity continues at 2 if so. */
 #include "sidecar/postgres/probe/probe.h"
 
 #include <stdio.h>

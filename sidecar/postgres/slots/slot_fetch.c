@@ -1,3 +1,13 @@
+/* One round of a fetch. A slot that meets an obstacle leaves the round, and the others go on.
+ *
+ * 1. begin_round queries the primary's slots, and on_primary_result reads them.
+ * 2. poll_until_replayed waits until this standby's replay has reached them.
+ * 3. check_standby checks their WAL, and that there is room.
+ * 4. save_snapshots writes the decoding snapshots. A copy ends here.
+ * 5. begin_seed has PostgreSQL synchronize them (slot_seed.c). If a slot of this standby's own
+ *    blocks that, on_seeded returns to 1, up to REPLACEMENTS_MAX times for each.
+ * 6. end_round returns to 1 for the slots that no result has covered. poll_until_synced then waits
+ *    for the probe to show them all. */
 #include "sidecar/postgres/slots/slot_fetch.h"
 
 #include <inttypes.h>

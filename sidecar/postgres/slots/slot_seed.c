@@ -1,3 +1,11 @@
+/* The phases of a seed:
+ *
+ * 1. slot_seed_start creates the anchor, and on_anchor_created moves it back.
+ * 2. run_slot_sync synchronizes. Where PostgreSQL would go on trying, end_sync_after_first_pass
+ *    cancels it.
+ * 3. on_slot_sync_done finds the blocking slot, and settles the spare of a replaced one.
+ * 4. continue_after_sync ends the seed or returns to 2: after replace_slot has replaced the
+ *    blocking slot by its spare, or up to RETRIES times after a transient error. */
 #include "sidecar/postgres/slots/slot_seed.h"
 
 #include <stdio.h>

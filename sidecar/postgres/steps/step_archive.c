@@ -1,6 +1,11 @@
 /* STEP_ARCHIVE_WAL: before a rewind or clone replaces pg_wal, archives the files that are still
  * marked .ready. What cannot be archived quickly goes to the spool, so a broken archive does not
- * keep the member from rejoining. */
+ * keep the member from rejoining.
+ *
+ * 1. archive_own_files waits for a scan, and checks that the files are this cluster's.
+ * 2. archive_next_file marks the previous file as done, and finds the next.
+ * 3. run_archive_command archives it, and a success returns to 2.
+ * 4. spool_remaining_files follows the last file, a failure, the fork or START_WITHIN_MS. */
 #include <stdlib.h>
 
 #include "base/clean.h"

@@ -1,4 +1,17 @@
-/* Clones the data directory by trying the replica methods in order. */
+/* Clones the data directory by trying the replica methods in order (pg_base_backup).
+ *
+ * 1. begin_method (prepare_clone) prepares the directory and the password file.
+ * 2. query_source_version selects programs of the source's version, if there is a source. It is
+ *    repeated once for a source that is too old for the session options.
+ * 3. run_method calls run_command for a user's method. For pg_basebackup,
+ *    query_tablespaces_and_slot comes first, and is repeated once in the spare database.
+ *    after_source_query records the tablespaces for a cleanup, and run_base_backup follows.
+ * 4. after_method starts install_clone, which makes the result this member's data directory.
+ *
+ * If the method fails or leaves no data, try_next_method returns to 1. After the last method it
+ * removes the leftovers. Any other error fails the step.
+ *
+ * STEP_REMOVE_DATA is a single job (pg_remove_data), and cannot be undone. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,15 @@
-/* Steps that write PostgreSQL's configuration files and reload the server. */
+/* Steps that write PostgreSQL's configuration files and reload the server.
+ *
+ * 1. The step's pg_* function sets the role. A failed write restores the previous one.
+ * 2. start_write (write_files) writes the files.
+ * 3. With pg_write_and_validate_conf, validate_files runs "postgres -C". after_validation returns
+ *    to 2 without the settings that it rejects, for up to CHECKS_MAX attempts.
+ * 4. after_write sends SIGHUP, except in STEP_WRITE_CONF. pg_reload only sends it.
+ * 5. pg_verify_reload repeats poll_settings until the reload is in effect. If an error in the
+ *    files blocks it, after_errors_read returns to 2, up to REWRITES_MAX times.
+ * 6. Before a promotion whose commits must wait, after_settings_polled confirms that the
+ *    checkpointer has the setting too.
+ * 7. after_reload_verified ends the step, or first calls terminate_blocking_sessions. */
 #include "sidecar/postgres/steps/step_conf.h"
 
 #include <signal.h>

@@ -1,5 +1,11 @@
 /* STEP_CHECK_WAL_PAST_FORK searches a stopped server's WAL for a record that another history lacks
- * (W3). If a held server has none, step_leftovers.c goes on with its files. */
+ * (W3). It begins in pg_check_wal_past_fork.
+ *
+ * 1. search_timeline (find_fork_segment) checks that the fork's segment exists.
+ * 2. run_waldump looks for one record there.
+ * 3. With a record, end_with_record ends the step, after reading a standby's replay delay.
+ * 4. Without one, go_on returns to 1 for a standby's next timeline. After the last,
+ *    step_leftovers.c goes on with the files of a held server. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,14 @@
-/* Creates the first data directory of a cluster, with initdb, a restore or a user's command. */
+/* Creates the first data directory of a cluster (pg_initdb).
+ *
+ * 1. begin_bootstrap (prepare_bootstrap) prepares the directory and the password files. It ends
+ *    the step if a cluster from before a crash is already there.
+ * 2. after_prepare chooses one of:
+ *    - run_initdb, which an import may follow (step_import.c);
+ *    - restore_run (step_restore.c);
+ *    - run_command, a user's command, whose leftovers are removed if it fails.
+ * 3. finish_bootstrap (complete_data_dir) adds pg_hba.conf lines, recovery settings and markers.
+ *
+ * Nothing is retried within the step. pg_install_new_cluster is a later one. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

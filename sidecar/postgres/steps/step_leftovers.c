@@ -1,5 +1,12 @@
 /* The end of STEP_CHECK_WAL_PAST_FORK, for a crashed primary whose WAL does not pass the fork: have
- * its files changed ahead of that WAL (W3)? */
+ * its files changed ahead of that WAL (W3)? It begins in pg_check_leftovers.
+ *
+ * 1. start_reading (read_files) lists the files, and builds the queries for the leader.
+ * 2. ask_source sends one query at a time, and after_comparison judges each. If the remote refuses
+ *    a login, handle_remote_refusal returns to 1 with the next.
+ * 3. On a finding, doubt reads the WAL once. If that reserves more OIDs, after_wal_read returns
+ *    to 1.
+ * 4. conclude records the result. */
 #include <stdlib.h>
 #include <string.h>
 

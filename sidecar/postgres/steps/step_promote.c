@@ -1,4 +1,10 @@
-/* STEP_PROMOTE. */
+/* STEP_PROMOTE (pg_promote).
+ *
+ * 1. reserve_timelines skips the timelines that other servers may have used, if there are any.
+ * 2. request_promotion calls pg_promote() or, without a session, signals the server and ends the
+ *    step. The request cannot be taken back.
+ * 3. poll_recovery_state is repeated until recovery has ended, up to PROMOTE_POLLS times.
+ *    after_recovery_polled wakes a sleeping startup process once. */
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,17 @@
-/* Runs pg_rewind, so that a diverged data directory can follow the leader again. */
+/* Runs pg_rewind, so that a diverged data directory can follow the leader again.
+ *
+ * 1. pg_rewind waits for a scan of the data directory, and checks the preconditions.
+ * 2. survey collects evidence about the WAL that will be discarded (step_rewind_check.c).
+ * 3. write_files (prepare_rewind) writes the configuration, sets obstacles aside, pins the WAL
+ *    and writes the marker. While that exists, the directory counts as interrupted.
+ * 4. run_rewind runs the program.
+ * 5. after_rewind judges its result. After a failure past point_of_no_return the marker stays,
+ *    and only a clone repairs the directory. Otherwise clean_up_after_rewind puts the files back.
+ *    retry_rewind then returns to 3 if another login or a fallback configuration may help.
+ * 6. after_cleanup has the result checked (step_rewind_check.c); accept_result removes the marker.
+ *
+ * Crash recovery is an earlier step: pg_recover, prepare_recovery, run_recovery, after_recovery.
+ * The last returns to prepare_recovery if there is a fallback configuration. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,3 +1,14 @@
+/* Before pg_rewind (pg_survey_before_rewind):
+ * 1. survey_target notes the databases, and whether the server last ran as a standby.
+ * 2. read_discarded_wal reads the transaction records past the fork, if they matter.
+ *
+ * After it (pg_check_rewind):
+ * 3. survey_result compares the databases, checks SP-GiST indexes and reads the source's history.
+ * 4. read_checkpoint and read_running read the last common checkpoint and the transactions that
+ *    ran then, if the evidence needs them. after_running retries from the checkpoint's record if
+ *    the WAL before it is gone.
+ * 5. read_source_wal reads the source's database records past the fork.
+ * 6. conclude accepts the result or rejects it. By then only a clone can replace it. */
 #include "sidecar/postgres/steps/step_rewind_check.h"
 
 #include <stdlib.h>

@@ -1,4 +1,12 @@
-/* Creates the roles of a new cluster, as Patroni does, and runs the post_bootstrap command. */
+/* Creates the roles of a new cluster, as Patroni does (pg_create_roles):
+ * 1. read_markers finds what the bootstrap has left to do.
+ * 2. connect_for_roles hides the session's statements, and create_roles sends them.
+ * 3. If there were markers, end_bootstrap_markers removes them and reload_hba reloads the server.
+ *
+ * Runs the post_bootstrap command (pg_post_bootstrap):
+ * 1. check_marker finds whether it is due.
+ * 2. run_command waits for the declared roles, and runs it.
+ * 3. remove_marker follows only a success. From then on the command is never run again. */
 #include <stdlib.h>
 
 #include "base/clean.h"

@@ -1,4 +1,12 @@
-/* Steps that start the postmaster through the guard, which is its parent. */
+/* Steps that start the postmaster through the guard, which is its parent.
+ *
+ * 1. pg_start_standby or pg_start_primary sets the role.
+ * 2. wait_for_scan polls for a current scan, and refuses an unusable directory.
+ * 3. check_version_and_write refuses a release that is unsafe in synchronous mode, and has a
+ *    backup's future two-phase files removed (step_twophase.c).
+ * 4. write_files chooses the signal file, and writes and validates the files (step_conf.c).
+ * 5. after_files_written tries the commit library (step_preload.c).
+ * 6. send_start asks the guard. after_start repeats that while the guard runs another program. */
 #include <string.h>
 
 #include "base/log.h"

@@ -1,4 +1,13 @@
-/* Steps that stop the postmaster through the guard. */
+/* Steps that stop the postmaster through the guard.
+ *
+ * 1. pg_stop_fast sends SIGINT, or pg_kill_tree has every process killed.
+ * 2. wait_until_stopped polls until the server is gone or, if that is enough, cannot commit.
+ *    Depending on the step, each poll can also start:
+ *    - expedite_stop, which terminates WAL senders, and then stop_archiver_if_due;
+ *    - watch_shutdown, which looks for the shutdown checkpoint with peek_control_state.
+ *      after_controldata confirms it and ends the step.
+ *
+ * pg_stop_unmanaged runs a single program. */
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>

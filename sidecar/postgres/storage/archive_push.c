@@ -1,3 +1,12 @@
+/* The phases of a push. None is repeated, and each can end it with finish_push.
+ *
+ * 1. archive_push reads the server's commands, and on_settings_queried chooses where to begin.
+ * 2. For a skipped timeline, begin_reservation fetches the current history file to see that the
+ *    archive responds, and on_current_history then the one that is to be reserved.
+ * 3. Unless the file is in the spool, locate_file looks for it in pg_wal, or writes the
+ *    reservation. A file that is marked .ready is left to PostgreSQL's archiver.
+ * 4. run_archive_command archives it.
+ * 5. If that fails, look_for_archived_copy checks whether the archive has it already. */
 #include "sidecar/postgres/storage/archive_push.h"
 
 #include <string.h>

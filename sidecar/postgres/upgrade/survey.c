@@ -1,3 +1,13 @@
+/* The phases of a survey. The first finding ends it in answer(), and nothing is retried.
+ *
+ * 1. start_survey checks the settings and the archiver. A restore continues at 5.
+ * 2. on_programs_listed looks for the programs of the new version.
+ * 3. check_pgbackrest checks pgBackRest's version, if that matters.
+ * 4. check_files lists the files that the databases use, and on_files_listed has pgvigil-upgrade
+ *    check them and the configuration against the new version.
+ * 5. inspect_directories checks the layout, leftovers and free space.
+ * 6. On the member that would run a restore, begin_target_check commits and switches the WAL, and
+ *    check_target has pgvigil-restore validate the target. */
 #include "sidecar/postgres/upgrade/survey.h"
 
 #include <stdio.h>
