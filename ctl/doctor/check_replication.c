@@ -25,8 +25,8 @@ static void check_commit_level(struct check *check, const json_t *member)
         (struct finding){
             LEVEL_WARNING, "commits-not-synchronous", name_of(member),
             json_true_at(check->survey, "kubernetes")
-                ? "Remove synchronous_commit from the Helm value postgresql.parameters, or run ALTER SYSTEM RESET synchronous_commit and SELECT pg_reload_conf(). Reset it for the database too. If you accept the loss, set synchronousMode=off."
-                : "Run \"pgvigilctl edit-config -p synchronous_commit=on\", and remove any other value from the member's own files, with ALTER SYSTEM RESET and with ALTER DATABASE. Then run SELECT pg_reload_conf(). If you accept the loss, turn synchronous_mode off." },
+                ? "Remove synchronous_commit from the Helm value postgresql.parameters, or delete its line in postgresql.auto.conf and run SELECT pg_reload_conf(). Reset it for the database too. If you accept the loss, set synchronousMode=off."
+                : "Run \"pgvigilctl edit-config -p synchronous_commit=on\", and remove any other value from the member's own files, including postgresql.auto.conf, and with ALTER DATABASE. Then run SELECT pg_reload_conf(). If you accept the loss, turn synchronous_mode off." },
         "synchronous_commit is %s on %s, so its commits %s not wait until a standby has flushed "
         "them, and a failover can lose them",
         level, name_of(member), member == check->primary ? "do" : "as primary would");

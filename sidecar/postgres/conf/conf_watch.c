@@ -45,9 +45,8 @@ static void add_auto_conf_overrides(struct text *to, const struct pg_conf *conf,
         for (size_t j = 0; j < parameters->n; j++)
             overridden |= parameters->item[j].command_line &&
                           strcmp(parameters->item[j].name, entry->name) == 0;
-        text_addf(to, "%s line %u: %s %s the cluster's value (run ALTER SYSTEM RESET %s)\n",
-                  entry->file, entry->line, entry->name,
-                  overridden ? "cannot override" : "overrides", entry->name);
+        text_addf(to, "%s line %u: %s %s the cluster's value\n", entry->file, entry->line,
+                  entry->name, overridden ? "cannot override" : "overrides");
     }
 }
 
