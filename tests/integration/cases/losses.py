@@ -117,9 +117,9 @@ def both_lost_standby(context):
     return volume_lost(context, ["pg", "etcd"], False)
 
 
-def two_lost(context, which):
+def two_lost(context, which, ttl=3):
     """which(primary, standby, witness) names the two nodes that are lost, and then come back."""
-    cluster = context.up(ttl=3)
+    cluster = context.up(ttl=ttl)
     writer = context.load()
     primary = cluster.leader()
     standby = next(n for n in cluster.data if n is not primary)
