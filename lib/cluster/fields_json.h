@@ -9,7 +9,7 @@
 
 enum {
     ALWAYS = 1 << 0,  /* written even if it is empty */
-    STRICT = 1 << 1,  /* a value of the wrong type, or one that does not fit, is an error */
+    STRICT = 1 << 1,  /* a wrong type, a negative number or a value too large is an error */
     CLIPPED = 1 << 2, /* with STRICT: a long text is truncated all the same */
     QUOTED = 1 << 3,  /* a uint64_t as decimal text, because JSON's integers are signed */
     CUSTOM = 1 << 4,  /* the caller converts it; the list only gives the key its place */

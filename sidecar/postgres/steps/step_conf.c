@@ -6,7 +6,8 @@
  *    to 2 without the settings that it rejects, for up to CHECKS_MAX attempts.
  * 4. after_write sends SIGHUP, except in STEP_WRITE_CONF. pg_reload only sends it.
  * 5. pg_verify_reload repeats poll_settings until the reload is in effect. If an error in the
- *    files blocks it, after_errors_read returns to 2, up to REWRITES_MAX times.
+ *    files blocks it, after_errors_read returns to 2, up to REWRITES_MAX times. STEP_RELOAD
+ *    writes nothing, so it ends instead, and another reload follows.
  * 6. Before a promotion whose commits must wait, after_settings_polled confirms that the
  *    checkpointer has the setting too.
  * 7. after_reload_verified ends the step, or first calls terminate_blocking_sessions. */
@@ -277,7 +278,8 @@ static void poll_settings(struct pg_op *op)
 }
 
 /* Calls when_reloaded() once the reload is in effect. If an error in the files blocks the reload,
- * retry_without_rejected() (may be NULL) writes them without the cause and reloads again. */
+ * retry_without_rejected() (may be NULL) writes them without the cause and reloads again. A step
+ * that does not write them ends without the reload in effect. */
 static void pg_verify_reload(struct pg_op *op, op_fn *retry_without_rejected, op_fn *when_reloaded)
 {
     struct verification *verification = reload_verification(op);

@@ -5,10 +5,11 @@
  * 3. write_files (prepare_rewind) writes the configuration, sets obstacles aside, pins the WAL
  *    and writes the marker. While that exists, the directory counts as interrupted.
  * 4. run_rewind runs the program.
- * 5. after_rewind judges its result. After a failure past point_of_no_return the marker stays,
- *    and only a clone repairs the directory. Otherwise clean_up_after_rewind puts the files back.
- *    retry_rewind then returns to 3 if another login or a fallback configuration may help.
- * 6. after_cleanup has the result checked (step_rewind_check.c); accept_result removes the marker.
+ * 5. after_rewind judges its result. A failure leaves the marker, so that only a clone repairs the
+ *    directory, unless rewound_nothing proves the data unchanged. In that case
+ *    clean_up_after_rewind puts the files back and removes the marker, and retry_rewind returns to
+ *    3 if another login or a fallback configuration may help.
+ * 6. after_cleanup has a rewind checked (step_rewind_check.c); accept_result removes the marker.
  *
  * Crash recovery is an earlier step: pg_recover, prepare_recovery, run_recovery, after_recovery.
  * The last returns to prepare_recovery if there is a fallback configuration. */
