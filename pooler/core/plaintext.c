@@ -21,7 +21,7 @@ void plaintext_count(struct plaintext_clients *clients, const char *user, const 
 void plaintext_describe(const struct plaintext_clients *clients,
                         char ret_text[POOLER_PLAINTEXT_MAX])
 {
-    char others[LIMIT_NAME] = "";
+    char others[sizeof(" and -9223372036854775808 more")] = "";
     ret_text[0] = '\0';
     if (clients->n > 1)
         (void)snprintf(others, sizeof(others), " and %" PRId64 " more", clients->n - 1);
