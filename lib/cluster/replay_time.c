@@ -26,10 +26,10 @@ static void note_arrival(struct replay_meter *meter, struct replay_sample sample
 /* Returns when this position was received. */
 static double arrival_ms(const struct replay_meter *meter, lsn_t lsn)
 {
-    const struct replay_sample *next = meter->arrivals;
-    while (next->received <= lsn && next + 1 < meter->arrivals + meter->n_arrivals)
+    const struct replay_sample *next = meter->arrivals, *last = next + meter->n_arrivals - 1;
+    while (next->received <= lsn && next < last) /* coverage: the last one is ahead of replay */
         next++;
-    if (next == meter->arrivals || next->received <= lsn)
+    if (next == meter->arrivals || next->received <= lsn) /* coverage: as above */
         return (double)next->at.ms;
     const struct replay_sample *before = next - 1;
     return (double)before->at.ms + (double)mono_diff(next->at, before->at) *

@@ -73,7 +73,7 @@ static const char *read_row(const char *at, struct wal_record *record)
 
 static const char *read_details(const char *at, struct wal_record *record)
 {
-    switch (record->kind) {
+    switch (record->kind) { /* coverage: there is no other kind */
     case WAL_COMMIT:
     case WAL_ABORT:
         return read_transaction_end(at, record);

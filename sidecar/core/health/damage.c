@@ -54,7 +54,9 @@ bool damage_remember_leader(const struct view *view, char lost[LIMIT_REASON])
     if (view_leader_is_primary(view) && (leader->member.damaged || !leader->member.checking ||
                                          leader->member.unsearched[0] != '\0'))
         now = leader->member.lost;
-    return !text_equal(now, lost) && text_copy(lost, LIMIT_REASON, now);
+    if (text_equal(now, lost))
+        return false;
+    return text_copy(lost, LIMIT_REASON, now);
 }
 
 bool damage_forbids_copy(const struct view *view, const char *source)

@@ -288,8 +288,8 @@ static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
     lsn_format(view->pg.standby.replayed, at);
     /* A standby leader's rewind waits for each host of the remote that is down, and needs no clone. */
     bool rewinds = memory->stall == REPLAY_STALL_NO_WAL && decision->action == ACT_REWIND;
-    switch (rewinds ? REPLAY_STALL_DIVERGED
-                    : memory->stall) { /* coverage: there is no other value */
+    enum replay_stall stall = rewinds ? REPLAY_STALL_DIVERGED : memory->stall;
+    switch (stall) { /* coverage: there is no other value */
     case REPLAY_STALL_NONE:
         break;
     case REPLAY_STALL_HELD:

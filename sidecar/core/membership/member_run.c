@@ -70,7 +70,7 @@ static void format_missing_names(const struct member_view *view, char *to, size_
         if (at == view->self || (peer->answered && peer->status.running))
             continue;
         int more = snprintf(to + len, size - len, "%s%s", len > 0 ? ", " : "", peer->name);
-        if (more < 0 || (size_t)more >= size - len)
+        if ((size_t)more >= size - len)
             return;
         len += (size_t)more;
     }
@@ -100,8 +100,9 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
 
 bool member_rule_wait_as_learner(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.learner &&
-           member_set_decision(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
+    if (!view->me.learner)
+        return false;
+    return member_set_decision(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
 }
 
 /* Promotes a running learner to voter. etcd refuses that until the learner has caught up. */
@@ -261,11 +262,12 @@ bool member_rule_replacement_blocked(const struct member_view *view,
     if (peer == NULL || old->id == view->me.id)
         return false;
     const char *blocker = find_removal_blocker(view, old, &why);
-    return blocker != NULL &&
-           member_set_decision(
-               decision, MEMBER_WAIT,
-               "%s restarted without etcd data; its old member is not removed yet: %s %s",
-               peer->name, blocker, why);
+    if (blocker == NULL)
+        return false;
+    return member_set_decision(
+        decision, MEMBER_WAIT,
+        "%s restarted without etcd data; its old member is not removed yet: %s %s", peer->name,
+        blocker, why);
 }
 
 /* Updates this member's peer URL in etcd's member list after it changed in the configuration. */
@@ -286,11 +288,12 @@ bool member_rule_update_peer_url(const struct member_view *view, struct member_d
 bool member_rule_two_quorums(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer *other_voter = member_in_other_quorum(view);
-    return other_voter != NULL &&
-           member_warn(
-               decision,
-               "two etcd clusters are running: %s votes in a different one than this node. Run \"pgvigilctl recover-quorum --member NAME\" for each member of the cluster to discard",
-               other_voter->name);
+    if (other_voter == NULL)
+        return false;
+    return member_warn(
+        decision,
+        "two etcd clusters are running: %s votes in a different one than this node. Run \"pgvigilctl recover-quorum --member NAME\" for each member of the cluster to discard",
+        other_voter->name);
 }
 
 bool member_rule_idle(const struct member_view *view, struct member_decision *decision)

@@ -8,8 +8,9 @@ enum { GUARD_UNREACHABLE_MS = 3000, CLEAN_EXITS_MAX = 2 };
 
 bool member_rule_stopping(const struct member_view *view, struct member_decision *decision)
 {
-    return view->stopping &&
-           member_set_decision(decision, MEMBER_WAIT, "the node is shutting down");
+    if (!view->stopping)
+        return false;
+    return member_set_decision(decision, MEMBER_WAIT, "the node is shutting down");
 }
 
 bool member_rule_guard_unreachable(const struct member_view *view, struct member_decision *decision)
@@ -26,8 +27,9 @@ bool member_rule_check_data_dir(const struct member_view *view, struct member_de
 {
     if (view->disk_error[0] != '\0')
         return member_warn(decision, "cannot use the etcd data directory: %s", view->disk_error);
-    return !view->disk_known &&
-           member_set_decision(decision, MEMBER_WAIT, "inspecting the etcd data directory");
+    if (view->disk_known)
+        return false;
+    return member_set_decision(decision, MEMBER_WAIT, "inspecting the etcd data directory");
 }
 
 /* Does the marker file record the requested quorum rebuild? It must before etcd starts: the new
@@ -64,14 +66,17 @@ bool member_rule_recover_quorum(const struct member_view *view, struct member_de
     if (joins && us->marker)
         return member_set_decision(decision, MEMBER_REMOVE_MARKER,
                                    "request to %s: a marker file exists", what);
-    return !joins && member_set_decision(decision, MEMBER_BOOTSTRAP,
-                                         "request to %s: no etcd data exists", what);
+    if (joins)
+        return false;
+    return member_set_decision(decision, MEMBER_BOOTSTRAP, "request to %s: no etcd data exists",
+                               what);
 }
 
 bool member_rule_etcd_exiting(const struct member_view *view, struct member_decision *decision)
 {
-    return view->guard.alive && !view->guard.running &&
-           member_set_decision(decision, MEMBER_WAIT, "etcd is stopping");
+    if (!view->guard.alive || view->guard.running)
+        return false;
+    return member_set_decision(decision, MEMBER_WAIT, "etcd is stopping");
 }
 
 bool member_rule_check_etcd_binary(const struct member_view *view, struct member_decision *decision)

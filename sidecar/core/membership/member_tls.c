@@ -119,8 +119,9 @@ bool member_rule_tls_restart(const struct member_view *view, struct member_decis
         !is_our_turn_to_restart(view))
         return false;
     decision->at_once = true;
-    return move_raft_leader_first(view, decision) ||
-           member_set_decision(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
+    if (move_raft_leader_first(view, decision))
+        return true;
+    return member_set_decision(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
 }
 
 bool member_rule_switch_peer_url_to_https(const struct member_view *view,
@@ -129,8 +130,9 @@ bool member_rule_switch_peer_url_to_https(const struct member_view *view,
     if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH ||
         !is_our_turn_to_restart(view))
         return false;
-    return move_raft_leader_first(view, decision) ||
-           member_set_decision(decision, MEMBER_SECURE, "all members are ready for TLS");
+    if (move_raft_leader_first(view, decision))
+        return true;
+    return member_set_decision(decision, MEMBER_SECURE, "all members are ready for TLS");
 }
 
 bool member_tls_is_switching(const struct member_view *view)

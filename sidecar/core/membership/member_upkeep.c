@@ -219,8 +219,9 @@ bool member_rule_defrag(const struct member_view *view, struct member_decision *
 /* NOSPACE is repaired by compacting, then defragmenting, then disarming the alarm. */
 bool member_rule_compact(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.no_space && member_is_raft_leader(view) && view->may_compact &&
-           member_set_decision(decision, MEMBER_COMPACT, "database space exceeded");
+    if (!view->me.no_space || !member_is_raft_leader(view) || !view->may_compact)
+        return false;
+    return member_set_decision(decision, MEMBER_COMPACT, "database space exceeded");
 }
 
 bool member_rule_nospace_defrag(const struct member_view *view, struct member_decision *decision)
@@ -242,9 +243,10 @@ bool member_rule_disarm_nospace_alarm(const struct member_view *view,
 
 bool member_rule_no_space(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.no_space &&
-           member_warn(
-               decision,
-               "failover impossible: etcd's database space is exceeded (quota %lld MB), so the leader key cannot be written. Compaction is automatic; if this persists, delete unneeded keys",
-               (long long)(view->quota_bytes >> 20));
+    if (!view->me.no_space)
+        return false;
+    return member_warn(
+        decision,
+        "failover impossible: etcd's database space is exceeded (quota %lld MB), so the leader key cannot be written. Compaction is automatic; if this persists, delete unneeded keys",
+        (long long)(view->quota_bytes >> 20));
 }

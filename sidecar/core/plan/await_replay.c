@@ -195,10 +195,11 @@ bool await_replay_refuse(const struct view *view, struct decision *decision)
 {
     const char *name = decision->peer;
     enum replay_wait_stage stage = view->memory.replay_wait.stage;
-    return (stage == REPLAY_WAIT_RUNNING || stage == REPLAY_WAIT_GIVEN_UP) && may_refuse(view) &&
-           !request_has_changed(view) && published_replay_ms(view, name) > REPLAY_LONG_MS &&
-           !await_replay_is_due(view) &&
-           set_decision(decision, ACT_CLEAR_FAILOVER,
+    bool has_waited = stage == REPLAY_WAIT_RUNNING || stage == REPLAY_WAIT_GIVEN_UP;
+    if (!has_waited || !may_refuse(view) || request_has_changed(view) ||
+        published_replay_ms(view, name) <= REPLAY_LONG_MS || await_replay_is_due(view))
+        return false;
+    return set_decision(decision, ACT_CLEAR_FAILOVER,
                         "switchover is not possible: writes would stop for about %" PRId64
                         " s while %s replays its WAL. Repeat it under less load, or accept that "
                         "with \"switchover --accept-delay\" or \"failover\"",

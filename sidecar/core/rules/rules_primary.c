@@ -178,11 +178,14 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
             decision, ACT_CLEAR_FAILOVER,
             "switchover is not possible: nothing reads the log of %s; see its alarm log-blocked",
             decision->peer);
-    if (loses_slot(view, chosen))
-        /* A former primary needs a moment for its copy. */
-        return request->age_ms >= CONNECT_MS && refuse_loss_of_slot(view, chosen, decision);
-    return await_replay_refuse(view, decision) ||
-           set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
+    if (loses_slot(view, chosen)) {
+        if (request->age_ms < CONNECT_MS) /* a former primary needs a moment for its copy */
+            return false;
+        return refuse_loss_of_slot(view, chosen, decision);
+    }
+    if (await_replay_refuse(view, decision))
+        return true;
+    return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
 bool rule_switchover(const struct view *view, struct decision *decision)

@@ -40,8 +40,9 @@ static bool decide_automatic_repair(const struct view *view, struct decision *de
     const char *clone = cause == REPAIR_FOR_DIVERGENCE
                             ? " and cannot be rewound; the configuration allows a clone"
                             : ", and the configuration allows a clone";
-    return repair != REPAIR_NONE &&
-           set_decision(decision, repair_action(repair, decision), "%s%s", causes[cause],
+    if (repair == REPAIR_NONE)
+        return false;
+    return set_decision(decision, repair_action(repair, decision), "%s%s", causes[cause],
                         repair == REPAIR_REWIND ? "" : clone);
 }
 
@@ -134,11 +135,12 @@ bool rule_archive_histories(const struct view *view, struct decision *decision)
     if (archive_start_asks(view))
         return set_decision(decision, read_wal_to(WAL_FETCH_HISTORIES, decision),
                             "asking the archive for later timelines before the start");
-    return rejected != 0 &&
-           set_decision(
-               decision, read_wal_to(WAL_REJECT_HISTORY, decision),
-               "timeline %u is dismissed or may lack WAL of this member, so the start does not aim at it",
-               rejected);
+    if (rejected == 0)
+        return false;
+    return set_decision(
+        decision, read_wal_to(WAL_REJECT_HISTORY, decision),
+        "timeline %u is dismissed or may lack WAL of this member, so the start does not aim at it",
+        rejected);
 }
 
 /* --- the standby leader --- */

@@ -128,10 +128,12 @@ bool rule_stalled(const struct view *view, struct decision *decision)
         !cannot_stop_cleanly(view, stall))
         return false;
     /* With these two causes, the clean stop of rule_stop_member still works. */
-    if (view->policy.stopped && !view->guard.stop_requested)
-        return stall.blocks && stall.cause != STALL_SHUTDOWN && stall.cause != STALL_LOGIN &&
-               set_decision(decision, ACT_FENCE, "a stop was requested, and %s",
+    if (view->policy.stopped && !view->guard.stop_requested) {
+        if (!stall.blocks || stall.cause == STALL_SHUTDOWN || stall.cause == STALL_LOGIN)
+            return false;
+        return set_decision(decision, ACT_FENCE, "a stop was requested, and %s",
                             stall_cause_text(stall.cause));
+    }
     /* A smart shutdown cannot be canceled, and waits for every session, including the sidecar's. */
     if (stall.cause == STALL_SHUTDOWN && restart_in_place(view, stall, decision))
         return true;

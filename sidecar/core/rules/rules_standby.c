@@ -26,8 +26,9 @@ bool rule_promote(const struct view *view, struct decision *decision)
     if (!view_standby_is_running(view) || !view_needs_promotion(view) || !view_self_leads(view) ||
         !candidate_is_eligible(view, why))
         return false;
-    return restart_cause_decide(view, restart_cause_before_leading(view), decision) ||
-           set_decision(decision, ACT_PROMOTE,
+    if (restart_cause_decide(view, restart_cause_before_leading(view), decision))
+        return true;
+    return set_decision(decision, ACT_PROMOTE,
                         "this member holds the leader key and is still a standby");
 }
 
@@ -102,8 +103,9 @@ bool rule_leader_race(const struct view *view, struct decision *decision)
 /* The guard of a leader that is only cut off has halted its server by now (N2, N4). */
 bool rule_leader_lost(const struct view *view, struct decision *decision)
 {
-    return short_grant_may_release(view) &&
-           set_decision(decision, ACT_RELEASE_LOST,
+    if (!short_grant_may_release(view))
+        return false;
+    return set_decision(decision, ACT_RELEASE_LOST,
                         "the short lease of %s has ended, and its node does not respond",
                         view->dcs.leader);
 }
@@ -119,12 +121,14 @@ bool rule_stop_uncompared(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive ||
         !(admission == ADMISSION_UNCHECKED || (needs_repair && view_other_leads(view))))
         return false;
-    if (view->policy.pause && !view->requests.restart)
-        return view_other_leads(view) &&
-               set_decision(
-                   decision, ACT_WAIT,
-                   "this member crashed as the primary or has diverged, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
-                   view->dcs.leader, view->self);
+    if (view->policy.pause && !view->requests.restart) {
+        if (!view_other_leads(view))
+            return false;
+        return set_decision(
+            decision, ACT_WAIT,
+            "this member crashed as the primary or has diverged, and follows %s only after \"pgvigilctl restart %s\" or \"pgvigilctl resume\"",
+            view->dcs.leader, view->self);
+    }
     if (admission == ADMISSION_DIVERGED && view->memory.admission == ADMISSION_DELAYED &&
         !view->policy.pause)
         return repair_decide(view, decision, HISTORY_DIVERGED); /* at rest it would wait again */

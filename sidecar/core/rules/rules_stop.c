@@ -82,6 +82,7 @@ bool rule_stop_member(const struct view *view, struct decision *decision)
             decision, ACT_WAIT,
             "an administrator has stopped this member; \"pgvigilctl start %s\" starts it again",
             view->self);
-    return hand_over_and_stop(view, decision) ||
-           set_decision(decision, ACT_LEAVE, "a stop was requested");
+    if (hand_over_and_stop(view, decision))
+        return true;
+    return set_decision(decision, ACT_LEAVE, "a stop was requested");
 }

@@ -30,8 +30,9 @@ static bool decide_restored_files(const struct view *view, struct decision *deci
     /* The first of several restores still has to put the original data where an undo finds it. */
     if (id == view->dcs.upgrade.restored.id || id == view->dcs.upgrade.restored.kept)
         return decide_move(decision, STAGE_INSTALLING, "the restore is committed");
-    return decide_record(view, decision) ||
-           decide_move(decision, STAGE_LINKING,
+    if (decide_record(view, decision))
+        return true;
+    return decide_move(decision, STAGE_LINKING,
                        "the restore has failed, so the old data is used again");
 }
 
@@ -129,14 +130,19 @@ static bool decide_start(const struct view *view, struct decision *decision)
 static bool decide_restore(const struct view *view, struct decision *decision)
 {
     const struct upgrade *record = &view->dcs.upgrade;
-    if (upgrade_is_pending(record) && restore_runs_here_without_key(view))
-        return decide_record(view, decision) || decide_start(view, decision);
+    if (upgrade_is_pending(record) && restore_runs_here_without_key(view)) {
+        if (decide_record(view, decision))
+            return true;
+        return decide_start(view, decision);
+    }
     if (upgrade_is_pending(record) && record->restore.leaderless && view->dcs.initialize == 0)
         return set_decision(
             decision, ACT_WAIT,
             "%s is restoring the cluster; \"pgvigilctl restore --cancel\" ends that",
             record->leader);
-    return restore_has_abandoned_data(view) && decide_abandoned(view, decision);
+    if (!restore_has_abandoned_data(view))
+        return false;
+    return decide_abandoned(view, decision);
 }
 
 /* After a revert, the superseded data is the only copy of the commits that were given up. */
