@@ -12,6 +12,6 @@ void drift_add_sections(struct drift_sides sides[DRIFT_KINDS], const char *membe
     for (int kind = 0; kind < DRIFT_SECTIONS; kind++) {
         const json_t *has = json_object_get(sections, drift_section_name((enum drift_kind)kind));
         if (json_is_boolean(has))
-            drift_add(&sides[kind], member, has == json_true());
+            drift_add(&sides[kind], member, json_is_true(has)); /* coverage: it is not NULL */
     }
 }

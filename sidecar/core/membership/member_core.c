@@ -1,8 +1,6 @@
 /* The ordered list of rules for the etcd member. */
 #include "sidecar/core/membership/member_core.h"
 
-#include <assert.h>
-
 #include "sidecar/core/membership/member_rules.h"
 
 enum when { ALWAYS, DOWN, RUNNING };
@@ -64,8 +62,7 @@ enum { N_RULES = sizeof(rules) / sizeof(rules[0]) };
 struct member_decision member_decide(const struct member_view *view)
 {
     struct member_decision decision = { .action = MEMBER_WAIT, .rule = "none" };
-    for (size_t rule = 0;; rule++) {
-        assert(rule < N_RULES);
+    for (size_t rule = 0; rule < N_RULES; rule++) {
         bool fits =
             rules[rule].when == ALWAYS || (rules[rule].when == RUNNING) == view->guard.alive;
         if (!fits || !rules[rule].applies(view, &decision))
@@ -73,6 +70,7 @@ struct member_decision member_decide(const struct member_view *view)
         decision.rule = rules[rule].name;
         return decision;
     }
+    return decision;
 }
 
 const char *member_action_name(enum member_action action)
