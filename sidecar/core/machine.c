@@ -353,7 +353,7 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED;
     if (has_all_wal)
         machine->view->memory.rewinder[0] = '\0';
-    if (effects->ended.kind == STEP_FETCH_HISTORIES && effects->ended.step != OUTCOME_NONE)
+    if (effects->ended.kind == STEP_FETCH_HISTORIES)
         machine->view->memory.archive_asked = true;
     const struct step *step = &run->plan.steps[run->at];
     if (effects->start_step && step->kind == STEP_CATCH_UP)
