@@ -18,12 +18,29 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "guard/commands.h"
 #include "guard/guard.h"
+#include "guard/processes.h"
+#include "guard/programs.h"
 #include "http/http.h"
 #include "until.h"
 #include "json/json.h"
 
 static struct guard the_guard;
+
+/* The guard runs its commands through its own executable, which here is the test program. Without
+ * this, each command would run the whole suite again. glibc passes main's arguments. */
+[[gnu::constructor]] static void run_guard_command(int argc, char **argv)
+{
+    if (argc < 2)
+        return;
+    int status =
+        text_equal(argv[1], GUARD_FIND_PROGRAMS) ? programs_main() : processes_main(argv + 1);
+    if (status < 0)
+        return;
+    (void)fflush(stdout);
+    _exit(status);
+}
 
 const char *pg_node_bin_dir(void)
 {
