@@ -28,7 +28,8 @@ COUNTED_WITH = {"lib/postgres": "sidecar/postgres", "lib/pki": "controller/pki",
                 **{f"controller/{part}": "controller" for part in ("config", "members", "secrets", "status")},
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
-                   for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps", "upgrade")}}
+                   for part in ("access", "conf", "datadir", "declared", "installation", "passwords", "pooler", "probe",
+                                "remote", "slots", "steps", "unsent_wal", "upgrade", "warm", "watch")}}
 EXCUSE = "/* coverage:"
 
 build = pathlib.Path(sys.argv[1])
