@@ -3,6 +3,8 @@
 #include "sidecar/core/operations/unmanaged.h"
 
 #include "sidecar/core/election/basis.h"
+#include "sidecar/core/health/alarms.h"
+#include "sidecar/core/view/cluster_kind.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -150,6 +152,19 @@ void view_of_stopped(struct view *view)
     view->dcs.sync.standbys.n = 0;
 }
 
+void view_of_site_leader(struct view *view)
+{
+    view_of_leaderless(view);
+    view->policy.standby_cluster = view->policy.remote_streams = true;
+    view->dcs.sync = (struct sync_state){ .exists = false };
+    view->dcs.confirmed_exists = false;
+    view_acquire(view);
+    put(view->pg.standby.upstream, REMOTE_NAME);
+    view->pg.standby.streaming = true;
+    view->dcs.n_peers = 0;
+    view_add_peer(view, "b")->member.streaming = true;
+}
+
 void view_of_nothing(struct view *view)
 {
     common(view);
@@ -219,6 +234,13 @@ void view_ask_failover(struct view *view, const char *leader, const char *candid
     put(view->dcs.failover.candidate, candidate);
 }
 
+void view_fork_leader(struct view *view, lsn_t fork)
+{
+    struct peer *leader = view_edit_peer(view, "b");
+    leader->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, fork } } };
+    leader->member.timeline = 2;
+}
+
 struct names view_names(const char *a, const char *b)
 {
     struct names names = { .n = 0 };
@@ -248,6 +270,15 @@ void view_says(const char *file, int line, const struct decision *decision, cons
 {
     if (strstr(decision->reason, words) == NULL)
         ck_abort_msg("%s:%d: \"%s\" does not say \"%s\"", file, line, decision->reason, words);
+}
+
+const char *view_alarm(const struct view *view, const struct decision *decision,
+                       enum alarm_code code)
+{
+    static struct alarms alarms;
+    memset(&alarms, 0, sizeof(alarms));
+    alarms_from_view(&alarms, view, decision);
+    return alarms.message[code];
 }
 
 static const char *sync_names_word(enum sync_names_kind kind)

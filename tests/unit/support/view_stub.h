@@ -2,6 +2,7 @@
 /* Views for tests of the pure core: whole situations of member "a" with the others "b" (and "c"),
  * in which nothing is to be done but what the situation's name says. A test changes what it is
  * about. Also: what was decided and planned, in words. */
+#include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/plan/plan.h"
 #include "sidecar/core/view/view.h"
@@ -27,6 +28,8 @@ void view_of_leaderless(struct view *view);
 void view_of_lost_postmaster(struct view *view);
 /* b leads, a's Postgres was stopped in order as a standby; /sync names nobody. */
 void view_of_stopped(struct view *view);
+/* a leads a standby cluster and streams from the remote primary; b is its replica. */
+void view_of_site_leader(struct view *view);
 /* Nothing anywhere: empty store, empty directory. */
 void view_of_nothing(struct view *view);
 
@@ -38,6 +41,8 @@ struct walsender *view_add_walsender(struct view *view, const char *name);
 struct walsender *view_edit_walsender(struct view *view, const char *name);
 /* The key /failover, written just now. */
 void view_ask_failover(struct view *view, const char *leader, const char *candidate);
+/* The leader b is on timeline 2, which has left timeline 1 at this position. */
+void view_fork_leader(struct view *view, lsn_t fork);
 struct names view_names(const char *a, const char *b);
 
 /* Fails the test unless this rule decides this action. */
@@ -52,6 +57,9 @@ void view_update_pause(struct view *view);
 /* Fails the test unless the reason contains the words. */
 void view_says(const char *file, int line, const struct decision *decision, const char *words);
 #define SAYS(decision, words) view_says(__FILE__, __LINE__, &(decision), (words))
+/* The message of this alarm, or "". It lasts until the next call. */
+const char *view_alarm(const struct view *view, const struct decision *decision,
+                       enum alarm_code code);
 
 /* "guard deadline, end blocking sessions?, write /sync {}, pg_promote": '?' optional, ':name' its
  * name, '{…}' its set, '=kind' its synchronous_standby_names. */

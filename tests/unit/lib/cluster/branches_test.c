@@ -1,6 +1,7 @@
 #include "cluster/branches_json.h"
 
 #include "base/clean.h"
+#include "cluster/timeline_reuse.h"
 #include "tests/unit/support/suite.h"
 
 static const struct timeline first = { .tli = 1 };
@@ -71,6 +72,27 @@ START_TEST(json_keeps_the_valid_entries)
 }
 END_TEST
 
+START_TEST(a_timeline_whose_beginning_was_dropped_is_taken_as_shared)
+{
+    const struct timeline other = { 4, 2, { { 1, 100 }, { 2, 200 } } },
+                          shortened = { 3, 1, { { 2, 200 } } };
+    ck_assert_uint_eq(branch_beyond(&other, &shortened).tli, 4);
+}
+END_TEST
+
+START_TEST(an_ancestors_number_is_reused_only_with_wal_and_a_known_beginning)
+{
+    const struct timeline mine = { 5, 2, { { 1, 100 }, { 2, 200 } } },
+                          without_wal = { 5, 2, { { 1, 100 }, { 2, 100 } } };
+    const struct timeline other_two = { 2, 1, { { 1, 150 } } }, no_two = { 3, 1, { { 1, 150 } } },
+                          number_only = { .tli = 2 };
+    ck_assert(history_reuses_number(&other_two, &mine));
+    ck_assert(!history_reuses_number(&other_two, &without_wal));
+    ck_assert(!history_reuses_number(&no_two, &mine));
+    ck_assert(!history_reuses_number(&number_only, &mine));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("branches");
@@ -79,6 +101,8 @@ int main(void)
     tcase_add_test(tests, a_timeline_that_was_left_is_dismissed_from_the_fork_on);
     tcase_add_test(tests, the_oldest_mark_makes_room);
     tcase_add_test(tests, json_keeps_the_valid_entries);
+    tcase_add_test(tests, a_timeline_whose_beginning_was_dropped_is_taken_as_shared);
+    tcase_add_test(tests, an_ancestors_number_is_reused_only_with_wal_and_a_known_beginning);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

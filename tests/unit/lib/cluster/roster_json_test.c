@@ -114,6 +114,15 @@ START_TEST(the_reply_identifies_a_witness)
 }
 END_TEST
 
+START_TEST(only_a_registered_entry_has_a_registered_name)
+{
+    auto_json json_t *entry = json_pack("{s:s}", "name", "a");
+    ck_assert_str_eq(roster_registered_name(entry), "");
+    json_object_set_new(entry, "registered", json_true());
+    ck_assert_str_eq(roster_registered_name(entry), "a");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roster_json");
@@ -126,6 +135,7 @@ int main(void)
     tcase_add_test(tcase, an_unregistered_alias_keeps_the_registered_name);
     tcase_add_test(tcase, an_entry_without_a_name_is_ignored);
     tcase_add_test(tcase, the_reply_identifies_a_witness);
+    tcase_add_test(tcase, only_a_registered_entry_has_a_registered_name);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

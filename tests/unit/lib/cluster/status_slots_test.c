@@ -24,11 +24,25 @@ START_TEST(every_known_position_is_kept)
 }
 END_TEST
 
+START_TEST(only_the_named_slot_is_removed)
+{
+    auto_status struct status some = { 0 };
+    status_add_slot(&some, "a", 10);
+    status_add_slot(&some, "b", 20);
+    status_remove_slot(&some, "c");
+    ck_assert_uint_eq(some.n_slots, 2);
+    status_remove_slot(&some, "a");
+    ck_assert_uint_eq(some.n_slots, 1);
+    ck_assert_uint_eq(status_slot_position(&some, "b"), 20);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("status slots");
     TCase *tcase = tcase_create("positions");
     tcase_add_test(tcase, every_known_position_is_kept);
+    tcase_add_test(tcase, only_the_named_slot_is_removed);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -135,6 +135,47 @@ START_TEST(a_name_ends_with_its_limit)
 }
 END_TEST
 
+#define HEADER                                                                                     \
+    "rmgr: Transaction len (rec/tot):     34/    34, tx:        7, lsn: 0/01000028, prev 0/01000000, desc: "
+
+START_TEST(a_malformed_position_or_time_is_not_understood)
+{
+    struct waldump_lines lines = { 0 };
+    struct wal_record record;
+    ck_assert_uint_eq(waldump_statistics_end("WAL statistics between 0/1 and 0/2:"), 2);
+    ck_assert_uint_eq(waldump_statistics_end("WAL statistics between 0/1 and 0//2:"), LSN_NONE);
+    ck_assert_uint_eq(
+        waldump_statistics_end("WAL statistics between 0/1 and 0/00000000000000000002:"), LSN_NONE);
+    ck_assert(wal_record_parse(&lines, HEADER "COMMIT 2027-01-02 03:04:05.000000 UTC", &record));
+    ck_assert(!wal_record_parse(&lines, HEADER "COMMIT 2027-01-02", &record));
+}
+END_TEST
+
+START_TEST(a_name_that_outgrows_its_limit_without_an_end_is_not_understood)
+{
+    struct waldump_lines lines = { 6, true };
+    struct wal_record record;
+    ck_assert(!wal_record_parse(&lines, "a: bc", &record));
+    lines = (struct waldump_lines){ 2, true };
+    ck_assert(wal_record_parse(&lines, "a: 2027-01-02 03:04:05.000000 UTC", &record));
+}
+END_TEST
+
+START_TEST(the_last_message_needs_no_newline)
+{
+    ck_assert(waldump_has_only_messages("pg_waldump: error: one\npg_waldump: two"));
+}
+END_TEST
+
+START_TEST(only_a_whole_time_ends_a_name)
+{
+    struct waldump_lines lines = { 100, true };
+    struct wal_record record;
+    ck_assert(wal_record_parse(&lines, "a: 2027-01-02 03:04:0 : 2027/01", &record));
+    ck_assert(lines.name_open);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster/wal_record");
@@ -146,6 +187,10 @@ int main(void)
     tcase_add_loop_test(tests, a_name_can_have_line_breaks, 0,
                         sizeof(broken_names) / sizeof(broken_names[0]));
     tcase_add_test(tests, a_name_ends_with_its_limit);
+    tcase_add_test(tests, a_malformed_position_or_time_is_not_understood);
+    tcase_add_test(tests, a_name_that_outgrows_its_limit_without_an_end_is_not_understood);
+    tcase_add_test(tests, the_last_message_needs_no_newline);
+    tcase_add_test(tests, only_a_whole_time_ends_a_name);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

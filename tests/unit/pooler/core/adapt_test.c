@@ -90,6 +90,48 @@ START_TEST(recycling_ends_when_the_pools_fit)
 }
 END_TEST
 
+START_TEST(a_pool_wants_no_more_than_the_largest_size)
+{
+    struct pool_demand wanted = { 0 };
+    adapt_count_pool(&wanted, 5, 0, 100);
+    ck_assert_int_eq(wanted.wanting[ADAPT_POOL_SIZE_MAX - 1], 1);
+    ck_assert_int_eq(wanted.most_active, 5);
+}
+END_TEST
+
+START_TEST(the_share_is_divided_only_among_databases_whose_demand_fits)
+{
+    struct adapted limits = { 0 };
+    struct pool_demand wanted = { .pools = 20, .databases = 1 };
+    ck_assert(adapt_idle_limits(&limits, &wanted, 30));
+    ck_assert_int_eq(limits.per_database, 30 + ADAPT_LOOKUP_POOL_SIZE);
+    wanted.databases = 2;
+    wanted.wanting[0] = 40;
+    ck_assert(!adapt_idle_limits(&limits, &wanted, 30));
+    wanted.connections = 21;
+    ck_assert(adapt_idle_limits(&limits, &wanted, 30));
+    ck_assert(limits.crowded);
+}
+END_TEST
+
+START_TEST(sessions_follow_the_share_and_a_planned_stop)
+{
+    struct adapted limits = { 0 };
+    ck_assert(adapt_sessions(&limits, 30, false));
+    ck_assert(!adapt_sessions(&limits, 30, false));
+    ck_assert(adapt_sessions(&limits, 30, true));
+    ck_assert(limits.sessions == 30 && limits.end_sessions);
+}
+END_TEST
+
+START_TEST(a_small_pool_wants_as_many_as_it_has_clients)
+{
+    struct pool_demand wanted = { 0 };
+    adapt_count_pool(&wanted, 2, 0, 1);
+    ck_assert(wanted.wanting[2] == 1 && wanted.wanting[3] == 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pooler/core/adapt");
@@ -100,6 +142,10 @@ int main(void)
     tcase_add_test(tests, recycling_ends_when_the_pools_fit);
     tcase_add_test(tests, idle_connections_stay_while_there_is_room);
     tcase_add_test(tests, idle_connections_give_way);
+    tcase_add_test(tests, a_pool_wants_no_more_than_the_largest_size);
+    tcase_add_test(tests, the_share_is_divided_only_among_databases_whose_demand_fits);
+    tcase_add_test(tests, sessions_follow_the_share_and_a_planned_stop);
+    tcase_add_test(tests, a_small_pool_wants_as_many_as_it_has_clients);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -22,11 +22,20 @@ START_TEST(only_remote_clients_without_tls_are_named)
 }
 END_TEST
 
+START_TEST(the_ipv6_loopback_is_local)
+{
+    struct plaintext_clients clients = { 0 };
+    plaintext_count(&clients, "near", "::1", "");
+    ck_assert_int_eq(clients.n, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pooler/core/plaintext");
     TCase *tests = tcase_create("plaintext");
     tcase_add_test(tests, only_remote_clients_without_tls_are_named);
+    tcase_add_test(tests, the_ipv6_loopback_is_local);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -9,6 +9,7 @@
 #include "../../support/view_stub.h"
 #include "base/text.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* A2: changing the order of the rules is a visible diff: `pgvigil-sidecar --print-rules`. */
 START_TEST(order_of_rules)
@@ -79,6 +80,29 @@ START_TEST(is_a_function)
 }
 END_TEST
 
+START_TEST(a_pause_does_not_hide_broken_data)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.policy.pause = true;
+    view.pg.dir = DATA_DIR_BROKEN;
+    ck_assert(DECIDES(&view, "pause", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
+START_TEST(a_primary_that_exits_in_a_pause_is_not_compared_yet)
+{
+    struct view view;
+    view_of_standby(&view);
+    view_fork_leader(&view, VIEW_LSN - 100);
+    view.policy.pause = view.guard.exiting = true;
+    view.pg.state = PG_STOPPING;
+    view.pg.state_since = view.now;
+    view.pg.in_recovery = view.policy.use_rewind = false;
+    ck_assert(!DECIDES(&view, "stopping", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/decide");
@@ -88,6 +112,8 @@ int main(void)
     tcase_add_test(tests, names_are_unique);
     tcase_add_test(tests, always_decides);
     tcase_add_test(tests, is_a_function);
+    tcase_add_test(tests, a_pause_does_not_hide_broken_data);
+    tcase_add_test(tests, a_primary_that_exits_in_a_pause_is_not_compared_yet);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

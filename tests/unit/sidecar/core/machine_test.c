@@ -424,6 +424,52 @@ START_TEST(a_halt_is_remembered_until_the_term_ends)
     ck_assert_int_eq(view.memory.halted_at.ms, 0);
 }
 
+START_TEST(a_dispute_is_published_until_the_remote_confirms_the_leader)
+{
+    struct member member = { .disputes = false };
+    machine_init(&machine, &view, (struct mono){ VIEW_NOW_MS }, 0);
+    view_of_standby(&view);
+    machine.decision.disputes = true;
+    machine_fill_member(&machine, &member);
+    ck_assert(member.disputes);
+    view.policy.remote_streams = true;
+    view.remote = (struct remote_view){ .system_id = 42, .timeline = { .tli = 1 } };
+    machine_fill_member(&machine, &member);
+    ck_assert(!member.disputes);
+}
+END_TEST
+
+START_TEST(an_empty_member_claims_only_a_cluster_without_other_data)
+{
+    const struct machine_event accept = { .kind = MACHINE_ACCEPT };
+    machine_init(&machine, &view, (struct mono){ VIEW_NOW_MS }, 0);
+    view_of_nothing(&view);
+    (void)machine_step(&machine, &accept);
+    ck_assert(view.requests.claim);
+    view_add_peer(&view, "b");
+    (void)machine_step(&machine, &accept);
+    ck_assert(!view.requests.claim);
+}
+END_TEST
+
+START_TEST(the_archive_counts_as_asked_only_when_the_step_has_ended)
+{
+    const struct machine_event act = { .kind = MACHINE_ACT };
+    machine_init(&machine, &view, (struct mono){ VIEW_NOW_MS }, 0);
+    view_of_stopped(&view);
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    machine.run = (struct run){ .running = true,
+                                .phase = RUN_AWAITING,
+                                .deadline = MONO_NEVER,
+                                .plan = { ACT_READ_WAL, 1, { { .kind = STEP_FETCH_HISTORIES } } } };
+    (void)machine_step(&machine, &act);
+    ck_assert(!view.memory.archive_asked);
+    view.pg.dir = DATA_DIR_VALID;
+    (void)machine_step(&machine, &act);
+    ck_assert(view.memory.archive_asked);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/machine");
@@ -455,6 +501,9 @@ int main(void)
     tcase_add_test(tests, the_cycle_runs_when_a_demotion_is_due);
     tcase_add_test(tests, a_witness_plans_nothing);
     tcase_add_test(tests, a_halt_is_remembered_until_the_term_ends);
+    tcase_add_test(tests, a_dispute_is_published_until_the_remote_confirms_the_leader);
+    tcase_add_test(tests, an_empty_member_claims_only_a_cluster_without_other_data);
+    tcase_add_test(tests, the_archive_counts_as_asked_only_when_the_step_has_ended);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -3,6 +3,8 @@
 
 #include <check.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "sidecar/core/election/archive_need.h"
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/machine.h"
@@ -527,6 +529,102 @@ START_TEST(a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_recor
 }
 END_TEST
 
+START_TEST(only_a_candidate_looks_for_a_later_timeline)
+{
+    view_of_standby(&view);
+    view.dcs.optime = VIEW_LSN + 100;
+    view.dcs.timeline = 2;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    ck_assert(!archive_need_has_later_timeline(&view));
+    view.dcs.leader_exists = false;
+    ck_assert(archive_need_has_later_timeline(&view));
+}
+END_TEST
+
+START_TEST(a_primary_with_less_wal_than_it_published_is_not_intact)
+{
+    view_of_leader(&view);
+    view.dcs.own_status = FACT_TRUE;
+    ck_assert(basis_is_intact_primary(&view));
+    view.dcs.optime++;
+    ck_assert(!basis_is_intact_primary(&view));
+}
+END_TEST
+
+START_TEST(a_reserved_handover_outlasts_its_request)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    ck_assert_int_eq(basis_of_promotion(&view), BASIS_ARCHIVE);
+    text_copy(view.dcs.reserved_by, sizeof(view.dcs.reserved_by), "a");
+    view.dcs.reserved_timeline = 2;
+    view.dcs.reserved_basis = BASIS_HANDOVER;
+    ck_assert_int_eq(basis_of_promotion(&view), BASIS_HANDOVER);
+}
+END_TEST
+
+START_TEST(hung_replay_makes_a_synchronous_standby_depend_on_the_request)
+{
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "a");
+    view_acquire(&view);
+    ck_assert(!basis_rests_on_request(&view));
+    view.memory.replay.stall = REPLAY_STALL_HUNG;
+    ck_assert(basis_rests_on_request(&view));
+}
+END_TEST
+
+START_TEST(a_request_cannot_overrule_a_reserved_promotion)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_acquire(&view);
+    view_ask_failover(&view, "", "b");
+    ck_assert(!basis_is_overruled(&view));
+    view.dcs.failover.mod_revision = VIEW_RACE_REVISION + 1;
+    ck_assert(basis_is_overruled(&view));
+    view_reserve(&view);
+    ck_assert(!basis_is_overruled(&view));
+}
+END_TEST
+
+START_TEST(a_member_on_an_unrecorded_later_timeline_does_not_yield)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.peers[0].member.complete = true;
+    ck_assert_ptr_nonnull(basis_yields_to(&view));
+    view.pg.timeline.tli = 2;
+    ck_assert_ptr_null(basis_yields_to(&view));
+}
+END_TEST
+
+START_TEST(an_offer_needs_a_running_standby_and_etcd)
+{
+    view_of_leaderless(&view);
+    text_copy(view.dcs.holder.name, sizeof(view.dcs.holder.name), "b");
+    view.dcs.holder.race.basis = BASIS_ARCHIVE;
+    view.memory.no_primary_since = view.now;
+    ck_assert(candidate_offers_all_commits(&view));
+    view.dcs.reachable = false;
+    ck_assert(!candidate_offers_all_commits(&view));
+    view.dcs.reachable = true;
+    view.pg.state = PG_STOPPING;
+    ck_assert(!candidate_offers_all_commits(&view));
+}
+END_TEST
+
+START_TEST(a_member_that_is_to_stop_makes_no_offer)
+{
+    view_of_leaderless(&view);
+    text_copy(view.dcs.holder.name, sizeof(view.dcs.holder.name), "b");
+    view.dcs.holder.race.basis = BASIS_ARCHIVE;
+    view.memory.no_primary_since = view.now;
+    view.policy.stopped = true;
+    ck_assert(!candidate_offers_all_commits(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/basis");
@@ -559,6 +657,14 @@ int main(void)
     tcase_add_test(tests, a_reservation_below_the_own_timeline_is_spent);
     tcase_add_loop_test(
         tests, a_stopped_leader_vouches_only_for_a_successor_with_its_shutdown_record, 0, 2);
+    tcase_add_test(tests, only_a_candidate_looks_for_a_later_timeline);
+    tcase_add_test(tests, a_primary_with_less_wal_than_it_published_is_not_intact);
+    tcase_add_test(tests, a_reserved_handover_outlasts_its_request);
+    tcase_add_test(tests, hung_replay_makes_a_synchronous_standby_depend_on_the_request);
+    tcase_add_test(tests, a_request_cannot_overrule_a_reserved_promotion);
+    tcase_add_test(tests, a_member_on_an_unrecorded_later_timeline_does_not_yield);
+    tcase_add_test(tests, an_offer_needs_a_running_standby_and_etcd);
+    tcase_add_test(tests, a_member_that_is_to_stop_makes_no_offer);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -558,6 +558,64 @@ static TCase *fit(void)
     return tests;
 }
 
+START_TEST(a_lagging_rival_in_sync_still_counts_in_a_standby_cluster)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leaderless(&view);
+    view.policy.standby_cluster = true;
+    view.dcs.optime = 2 * VIEW_LSN;
+    view.dcs.sync.standbys = view_names("a", "c");
+    view_add_peer(&view, "c");
+    view.dcs.peers[1].asked = view.dcs.peers[1].answered = true;
+    view.dcs.peers[1].position = VIEW_LSN + 100;
+    ck_assert(candidate_decide_leader_race(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_WAIT);
+    SAYS(decision, "c is the better");
+}
+END_TEST
+
+START_TEST(a_held_synchronous_standby_does_not_need_the_archive)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.pg.held = view.pg.repository = true;
+    view.dcs.timeline = 2;
+    ck_assert(candidate_would_race(&view));
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    ck_assert(!candidate_would_race(&view));
+}
+END_TEST
+
+START_TEST(a_diverged_standby_races_only_on_request)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN - 100 };
+    view.pg.standby.replayed = VIEW_LSN;
+    ck_assert(!candidate_would_race(&view));
+    view_ask_failover(&view, "", "a");
+    ck_assert(candidate_would_race(&view));
+}
+END_TEST
+
+START_TEST(a_pause_warns_of_loss_unless_the_data_is_the_last_primarys)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.policy.pause = view.dcs.peers[0].asked = true;
+    ck_assert(candidate_decide_leader_race(&view, &decision));
+    SAYS(decision, "accept the loss");
+    view.dcs.own_status = FACT_TRUE;
+    ck_assert(candidate_decide_leader_race(&view, &decision));
+    ck_assert_ptr_null(strstr(decision.reason, "accept the loss"));
+}
+END_TEST
+
 static TCase *race(void)
 {
     TCase *tests = tcase_create("race");
@@ -575,6 +633,10 @@ static TCase *race(void)
     tcase_add_loop_test(tests, named_that_cannot, 0, 6);
     tcase_add_test(tests, named_without_sync);
     tcase_add_test(tests, named_self);
+    tcase_add_test(tests, a_lagging_rival_in_sync_still_counts_in_a_standby_cluster);
+    tcase_add_test(tests, a_held_synchronous_standby_does_not_need_the_archive);
+    tcase_add_test(tests, a_diverged_standby_races_only_on_request);
+    tcase_add_test(tests, a_pause_warns_of_loss_unless_the_data_is_the_last_primarys);
     return tests;
 }
 

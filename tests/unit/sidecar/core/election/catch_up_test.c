@@ -88,6 +88,31 @@ START_TEST(positions_are_polled_while_the_lease_runs_out)
 }
 END_TEST
 
+START_TEST(catching_up_ends_when_the_source_is_no_standby_any_more)
+{
+    view_of_leaderless(&view);
+    view_add_peer(&view, "c");
+    view.dcs.peers[1].position = VIEW_LSN + 100;
+    ck_assert(catch_up_is_done(&view, "c", VIEW_LSN));
+    ck_assert(catch_up_is_done(&view, "gone", VIEW_LSN));
+    view.dcs.peers[1].answered = true;
+    ck_assert(!catch_up_is_done(&view, "c", VIEW_LSN));
+    view.dcs.peers[1].in_recovery = false;
+    ck_assert(catch_up_is_done(&view, "c", VIEW_LSN));
+}
+END_TEST
+
+START_TEST(a_standby_that_still_streams_after_a_crash_may_have_more)
+{
+    view_of_leaderless(&view);
+    view_add_peer(&view, "c");
+    view.dcs.peers[1].asked = view.dcs.peers[1].answered = view.dcs.peers[1].streaming = true;
+    ck_assert_ptr_null(catch_up_source(&view));
+    view.dcs.holder.crashed = true;
+    ck_assert_str_eq(catch_up_source(&view)->member.name, "c");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("catch-up");
@@ -97,6 +122,8 @@ int main(void)
     tcase_add_test(tests, a_silent_standby_is_awaited_only_briefly);
     tcase_add_loop_test(tests, a_position_from_before_the_crash_is_asked_for_again, 0, 3);
     tcase_add_test(tests, positions_are_polled_while_the_lease_runs_out);
+    tcase_add_test(tests, catching_up_ends_when_the_source_is_no_standby_any_more);
+    tcase_add_test(tests, a_standby_that_still_streams_after_a_crash_may_have_more);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

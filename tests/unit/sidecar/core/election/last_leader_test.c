@@ -226,6 +226,30 @@ START_TEST(data_of_a_standby_gives_up_the_key)
 }
 END_TEST
 
+START_TEST(a_whole_record_counts_before_it_is_replayed)
+{
+    view_of_leaderless(&view);
+    view.dcs.own_status = FACT_TRUE;
+    view.dcs.peers[0].answered = true;
+    view.dcs.peers[0].replayed = VIEW_LSN;
+    view.dcs.peers[0].position = VIEW_LSN + 8192;
+    ck_assert(!last_leader_is_passed(&view));
+    view.dcs.peers[0].position += 40;
+    ck_assert(last_leader_is_passed(&view));
+}
+END_TEST
+
+START_TEST(a_demoted_clusters_leader_is_not_compared_with_its_standbys)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_lost_postmaster(&view);
+    view.memory.pause.exposed = true;
+    ck_assert(last_leader_decide_check(&view, &decision));
+    view.policy.standby_cluster = true;
+    ck_assert(!last_leader_decide_check(&view, &decision));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("last_leader");
@@ -242,6 +266,8 @@ int main(void)
     tcase_add_test(tests, a_restart_in_place_reads_its_wal_after_a_pause);
     tcase_add_test(tests, a_crash_outside_a_pause_delays_no_restart);
     tcase_add_loop_test(tests, data_of_a_standby_gives_up_the_key, 0, 2);
+    tcase_add_test(tests, a_whole_record_counts_before_it_is_replayed);
+    tcase_add_test(tests, a_demoted_clusters_leader_is_not_compared_with_its_standbys);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

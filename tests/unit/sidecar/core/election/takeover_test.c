@@ -6,6 +6,7 @@
 
 #include "base/clean.h"
 #include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "sidecar/core/view/cluster_kind.h"
 #include "tests/unit/support/golden.h"
 #include "tests/unit/support/suite.h"
@@ -231,6 +232,41 @@ START_TEST(a_restart_hides_no_wal_from_a_last_leader_that_runs)
 }
 END_TEST
 
+START_TEST(a_request_stands_until_it_is_replaced_by_a_switchover)
+{
+    view_of_leaderless(&view);
+    view_ask_failover(&view, "", "a");
+    ck_assert(!takeover_request_stands(&view));
+    view_acquire(&view);
+    ck_assert(takeover_request_stands(&view));
+    view.dcs.failover.mod_revision--;
+    ck_assert(!takeover_request_stands(&view));
+    view.dcs.failover.mod_revision += 2;
+    ck_assert(takeover_request_stands(&view));
+    text_copy(view.dcs.failover.leader, sizeof(view.dcs.failover.leader), "b");
+    ck_assert(!takeover_request_stands(&view));
+}
+END_TEST
+
+START_TEST(a_race_without_a_request_is_not_confirmed_by_a_later_one)
+{
+    view_of_leaderless(&view);
+    view_acquire(&view);
+    view_ask_failover(&view, "", "a");
+    ck_assert(!takeover_request_stands(&view));
+}
+END_TEST
+
+START_TEST(the_record_of_an_earlier_term_is_not_this_race)
+{
+    view_of_leaderless(&view);
+    view_acquire(&view);
+    ck_assert(takeover_race_is_stored(&view));
+    view.dcs.holder.mod_revision--;
+    ck_assert(!takeover_race_is_stored(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/takeover");
@@ -241,6 +277,9 @@ int main(void)
     tcase_add_test(tests, a_paused_standby_names_the_loss_that_its_failover_risks);
     tcase_add_test(tests, a_restart_hides_no_wal_from_a_last_leader_that_runs);
     tcase_add_test(tests, a_standby_cluster_does_not_wait_for_a_lagging_drill);
+    tcase_add_test(tests, a_request_stands_until_it_is_replaced_by_a_switchover);
+    tcase_add_test(tests, a_race_without_a_request_is_not_confirmed_by_a_later_one);
+    tcase_add_test(tests, the_record_of_an_earlier_term_is_not_this_race);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -219,6 +219,20 @@ START_TEST(handover_names_who_has_the_shutdown_record)
 }
 END_TEST
 
+START_TEST(only_the_latest_history_can_discard_a_voters_wal)
+{
+    view_of_leaderless(&view);
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN - 100 };
+    view.pg.timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { view.dcs.history_end } };
+    view.dcs.peers[0].member.replay_lsn = VIEW_LSN;
+    ck_assert(vote_has_discarded_wal(&view, &view.dcs.peers[0]));
+    view.dcs.timeline = 3;
+    ck_assert(!vote_has_discarded_wal(&view, &view.dcs.peers[0]));
+    view.dcs.timeline = view.dcs.peers[0].timeline.tli = 0;
+    ck_assert(!vote_has_discarded_wal(&view, &view.dcs.peers[0]));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/vote");
@@ -232,6 +246,7 @@ int main(void)
     tcase_add_loop_test(tests, keeps_streaming_while_the_leader_may_serve, 0, 2);
     tcase_add_loop_test(tests, has_no_vote, 0, 4);
     tcase_add_test(tests, handover_names_who_has_the_shutdown_record);
+    tcase_add_test(tests, only_the_latest_history_can_discard_a_voters_wal);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

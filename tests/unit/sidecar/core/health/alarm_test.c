@@ -1,4 +1,7 @@
+#include <string.h>
+
 /* When alarms are raised and announced. */
+#include "base/text.h"
 #include "sidecar/core/health/alarms.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -104,6 +107,103 @@ START_TEST(a_specific_cause_supersedes_general_advice)
 }
 END_TEST
 
+START_TEST(a_halt_of_the_primary_is_shown_for_a_minute)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view.memory.halted_at = mono_add(view.now, -59999);
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_POSTGRES_HALTED), "was briefly"));
+    view.guard.halted = true;
+    ck_assert_ptr_nonnull(strstr(view_alarm(&view, &decision, ALARM_POSTGRES_HALTED), "is halted"));
+    view.pg.in_recovery = true;
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_POSTGRES_HALTED), "");
+    view.pg.in_recovery = false;
+    view.memory.halted_at = mono_add(view.now, -60000);
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_POSTGRES_HALTED), "");
+}
+END_TEST
+
+START_TEST(commits_without_a_standby_name_the_setting_that_holds_them)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.primary.sync_names = SYNC_NAMES_PLACEHOLDER;
+    view.pg.primary.waiters = 1;
+    view.dcs.peers[0].progress_at = mono_add(view.now, -VIEW_TTL_MS);
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_SYNC_STALLED), "synchronous_mode_strict=false"));
+    text_copy(view.site, sizeof(view.site), "east");
+    text_copy(view.dcs.peers[0].member.site, sizeof(view.dcs.peers[0].member.site), "east");
+    view.policy.cross_site = CROSS_SITE_LOCAL_ONLY;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_SYNC_STALLED), "=prefer_local"));
+    view.policy.sync_strict = false;
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_SYNC_STALLED), "");
+    view.policy.sync_strict = true;
+    view.dcs.peers[0].progress_at = view.now;
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_SYNC_STALLED), "");
+}
+END_TEST
+
+START_TEST(a_blocked_log_is_reported)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_LOG_BLOCKED), "");
+    view.guard.log_blocked = true;
+    view.guard.log_lines_dropped = 17;
+    ck_assert_ptr_nonnull(strstr(view_alarm(&view, &decision, ALARM_LOG_BLOCKED), "17"));
+}
+END_TEST
+
+START_TEST(a_standby_need_not_stream_during_an_upgrade)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    static struct alarms raised;
+    view_of_standby(&view);
+    text_copy(view.dcs.upgrade.leader, sizeof(view.dcs.upgrade.leader), "b");
+    view.dcs.upgrade.phase = UPGRADE_RUNNING;
+    alarm_raise(&raised, ALARM_OPERATION_FAILED, ALARM_NOT_STREAMING "b");
+    alarms_from_view(&raised, &view, &decision);
+    ck_assert(!alarm_active(&raised, ALARM_OPERATION_FAILED));
+    view.dcs.upgrade = (struct upgrade){ .predecessor = view.pg.system_id };
+    alarm_raise(&raised, ALARM_OPERATION_FAILED, ALARM_NOT_STREAMING "b");
+    alarms_from_view(&raised, &view, &decision);
+    ck_assert(!alarm_active(&raised, ALARM_OPERATION_FAILED));
+    alarm_raise(&raised, ALARM_OPERATION_FAILED, "the clone failed");
+    alarms_from_view(&raised, &view, &decision);
+    ck_assert(alarm_active(&raised, ALARM_OPERATION_FAILED));
+}
+END_TEST
+
+START_TEST(kept_data_that_was_moved_back_is_reported)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_stopped(&view);
+    view.dcs.upgrade.restored.id = view.upgrade.files.abandoned_by = 5;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_OPERATION_FAILED), "restore --undo"));
+}
+END_TEST
+
+START_TEST(a_silent_standby_in_the_required_site_names_that_setting)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view.pg.primary.waiters = 1;
+    view.dcs.peers[0].progress_at = mono_add(view.now, -VIEW_TTL_MS);
+    text_copy(view.site, sizeof(view.site), "east");
+    text_copy(view.dcs.peers[0].member.site, sizeof(view.dcs.peers[0].member.site), "west");
+    view.policy.cross_site = CROSS_SITE_REMOTE_ONLY;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_SYNC_STALLED), "=prefer_remote"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/alarm");
@@ -113,6 +213,12 @@ int main(void)
     tcase_add_test(tests, stalled_standby);
     tcase_add_test(tests, member_that_cannot_rejoin);
     tcase_add_loop_test(tests, a_specific_cause_supersedes_general_advice, 0, 2);
+    tcase_add_test(tests, a_halt_of_the_primary_is_shown_for_a_minute);
+    tcase_add_test(tests, commits_without_a_standby_name_the_setting_that_holds_them);
+    tcase_add_test(tests, a_blocked_log_is_reported);
+    tcase_add_test(tests, a_standby_need_not_stream_during_an_upgrade);
+    tcase_add_test(tests, kept_data_that_was_moved_back_is_reported);
+    tcase_add_test(tests, a_silent_standby_in_the_required_site_names_that_setting);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

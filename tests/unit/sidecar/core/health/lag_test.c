@@ -52,6 +52,31 @@ START_TEST(the_upstream_s_position_counts_without_etcd)
 }
 END_TEST
 
+START_TEST(no_lag_is_known_without_the_primarys_position)
+{
+    struct lag empty = { .n = 0 };
+    view_of_standby(&view);
+    view.dcs.optime = LSN_NONE;
+    lag_note_primary(&empty, &view, LSN_NONE);
+    ck_assert_uint_eq(empty.n, 0);
+    ck_assert_uint_eq(lag_primary_position(&empty, &view, 0), LSN_NONE);
+}
+END_TEST
+
+START_TEST(only_a_running_follower_lags)
+{
+    const struct lag far = { 1, { { { 1 }, VIEW_LSN } } };
+    view_of_standby(&view);
+    ck_assert(lag_is_sustained(&far, &view));
+    view_of_stopped(&view);
+    ck_assert(!lag_is_sustained(&far, &view));
+    view_of_leader(&view);
+    ck_assert(!lag_is_sustained(&far, &view));
+    view_of_site_leader(&view);
+    ck_assert(!lag_is_sustained(&far, &view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/lag");
@@ -61,6 +86,8 @@ int main(void)
                         3);
     tcase_add_test(tests, a_new_sidecar_takes_no_lagging_standby_for_current);
     tcase_add_test(tests, the_upstream_s_position_counts_without_etcd);
+    tcase_add_test(tests, no_lag_is_known_without_the_primarys_position);
+    tcase_add_test(tests, only_a_running_follower_lags);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

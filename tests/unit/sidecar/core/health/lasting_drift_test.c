@@ -4,7 +4,9 @@
 #include <check.h>
 #include <string.h>
 
+#include "cluster/drift.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static struct lasting_drift drift;
 static struct alarms alarms;
@@ -61,6 +63,31 @@ START_TEST(a_member_that_never_leads_publishes_nothing)
 }
 END_TEST
 
+START_TEST(a_nofailover_member_is_compared_only_while_it_leads)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.tags.nofailover = true;
+    ck_assert(!drift_publishes_sections(&view));
+    view_of_leader(&view);
+    view.tags.nofailover = true;
+    ck_assert(drift_publishes_sections(&view));
+}
+END_TEST
+
+START_TEST(two_differences_share_one_alarm)
+{
+    const struct drift_sides split = { view_names("a", NULL), view_names("b", NULL) };
+    const struct drift_sides both[DRIFT_KINDS] = { [DRIFT_BACKUP] = split, [DRIFT_POOLER] = split };
+    lasting_drift_note(&drift, both, (struct mono){ 1 });
+    lasting_drift_raise_alarm(&drift, (struct mono){ 1 + DRIFT_ALARM_MS }, &alarms);
+    ck_assert_ptr_nonnull(
+        strstr(alarms.message[ALARM_MEMBERS_DIFFER], drift_section_name(DRIFT_BACKUP)));
+    ck_assert_ptr_nonnull(
+        strstr(alarms.message[ALARM_MEMBERS_DIFFER], drift_section_name(DRIFT_POOLER)));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("lasting_drift");
@@ -70,6 +97,8 @@ int main(void)
     tcase_add_test(tcase, rolling_changes_raise_none);
     tcase_add_test(tcase, a_member_that_publishes_nothing_does_not_count);
     tcase_add_test(tcase, a_member_that_never_leads_publishes_nothing);
+    tcase_add_test(tcase, a_nofailover_member_is_compared_only_while_it_leads);
+    tcase_add_test(tcase, two_differences_share_one_alarm);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

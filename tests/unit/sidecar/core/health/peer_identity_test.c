@@ -31,12 +31,23 @@ START_TEST(only_a_contradiction_is_a_mismatch)
 }
 END_TEST
 
+START_TEST(a_system_identifier_is_compared_only_if_known)
+{
+    struct peer_identity expected = { .system_id = 42, .role = MEMBER_ROLE_PRIMARY };
+    ck_assert_ptr_null(peer_identity_mismatch(&expected, "systemid|42\n"));
+    ck_assert_ptr_nonnull(peer_identity_mismatch(&expected, "systemid|43\n"));
+    expected.system_id = 0;
+    ck_assert_ptr_null(peer_identity_mismatch(&expected, "systemid|43\n"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sidecar/core/health/peer_identity");
     TCase *tests = tcase_create("rules");
     tcase_add_loop_test(tests, only_a_contradiction_is_a_mismatch, 0,
                         sizeof(rows) / sizeof(rows[0]));
+    tcase_add_test(tests, a_system_identifier_is_compared_only_if_known);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

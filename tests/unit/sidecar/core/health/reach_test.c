@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -103,6 +104,107 @@ START_TEST(the_alarm_has_the_evidence_and_a_way_out)
 }
 END_TEST
 
+static bool doubts_primary(void)
+{
+    (void)reach_test_is_due(&tests, &view, false);
+    return tests.doubts;
+}
+
+static const char *advice_for(const struct reach_reports *reports)
+{
+    static struct alarms raised;
+    alarm_clear(&raised, ALARM_PRIMARY_UNREACHABLE);
+    reach_raise_alarm(&raised, &view, reports);
+    return raised.message[ALARM_PRIMARY_UNREACHABLE];
+}
+
+START_TEST(only_a_direct_stream_of_a_live_member_removes_the_doubt)
+{
+    view_of_standby(&view);
+    ck_assert(!doubts_primary());
+    text_copy(view.pg.standby.upstream, sizeof(view.pg.standby.upstream), "c");
+    ck_assert(doubts_primary());
+    view_add_peer(&view, "c")->member.streaming = true;
+    ck_assert(!doubts_primary());
+    view.dcs.peers[1].has_key = false;
+    ck_assert(doubts_primary());
+    view.dcs.peers[1].has_key = true;
+    text_copy(view.dcs.peers[1].member.tags.replicatefrom,
+              sizeof(view.dcs.peers[1].member.tags.replicatefrom), "a");
+    ck_assert(doubts_primary());
+}
+END_TEST
+
+START_TEST(only_a_live_primary_is_tested)
+{
+    view_of_stopped(&view);
+    ck_assert(doubts_primary());
+    view.dcs.peers[0].member.role = MEMBER_ROLE_STANDBY_LEADER;
+    ck_assert(!doubts_primary());
+    view_of_stopped(&view);
+    view.dcs.peers[0].has_key = false;
+    ck_assert(!doubts_primary());
+    view_of_stopped(&view);
+    view.dcs.leader_exists = false;
+    ck_assert(!doubts_primary());
+}
+END_TEST
+
+START_TEST(a_result_for_another_address_is_dropped)
+{
+    tests = (struct reach_tests){ .conn_url = "postgres://b" };
+    reach_note_result(&tests, "postgres://c", REACH_FAILS);
+    ck_assert_int_eq(tests.last, REACH_UNKNOWN);
+}
+END_TEST
+
+START_TEST(only_the_running_leader_reports_that_it_is_unreachable)
+{
+    const struct reach_reports reports = { .standbys = view_names("b", "c") };
+    view_of_leader(&view);
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "b and other standbys"));
+    view.pg.state = PG_STARTING;
+    ck_assert_str_eq(advice_for(&reports), "");
+    view_of_leader(&view);
+    view.dcs.leader_exists = false;
+    ck_assert_str_eq(advice_for(&reports), "");
+    view_of_standby(&view);
+    ck_assert_str_eq(advice_for(&reports), "");
+}
+END_TEST
+
+START_TEST(no_successor_is_named_that_could_not_take_over)
+{
+    const struct reach_reports reports = { .standbys = view_names("b", NULL) };
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "b has every"));
+    view.dcs.sync.quorum = 1;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "accept a loss"));
+    view.dcs.sync.quorum = 0;
+    view.dcs.peers[0].member.tags.nofailover = true;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "No standby"));
+    view.dcs.peers[0].member.tags.nofailover = false;
+    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "No standby"));
+    view.dcs.peers[0].has_key = false;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "No standby"));
+    view.dcs.n_peers = 0;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "No standby"));
+}
+END_TEST
+
+START_TEST(the_standby_with_most_wal_is_named)
+{
+    const struct reach_reports reports = { .standbys = view_names("b", NULL) };
+    view_of_leader(&view);
+    view_add_peer(&view, "c")->member.xlog_location = VIEW_LSN;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "--candidate c"));
+    view.dcs.peers[0].member.xlog_location = VIEW_LSN + 1;
+    ck_assert_ptr_nonnull(strstr(advice_for(&reports), "--candidate b"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/reach");
@@ -110,6 +212,12 @@ int main(void)
     tcase_add_loop_test(all, a_standby_tests_only_while_none_streams, 0, 2);
     tcase_add_loop_test(all, a_witness_counts_only_if_it_once_had_access, 0, 2);
     tcase_add_test(all, the_alarm_has_the_evidence_and_a_way_out);
+    tcase_add_test(all, only_a_direct_stream_of_a_live_member_removes_the_doubt);
+    tcase_add_test(all, only_a_live_primary_is_tested);
+    tcase_add_test(all, a_result_for_another_address_is_dropped);
+    tcase_add_test(all, only_the_running_leader_reports_that_it_is_unreachable);
+    tcase_add_test(all, no_successor_is_named_that_could_not_take_over);
+    tcase_add_test(all, the_standby_with_most_wal_is_named);
     suite_add_tcase(suite, all);
     return suite_run(suite);
 }

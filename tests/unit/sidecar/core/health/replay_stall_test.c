@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "sidecar/core/election/candidate.h"
 #include "sidecar/core/remote/remote.h"
 #include "tests/unit/support/suite.h"
@@ -536,6 +537,63 @@ START_TEST(a_member_of_sync_stays_eligible_unless_its_replay_hangs)
 }
 END_TEST
 
+START_TEST(a_promotion_ends_a_standby_leaders_divergence)
+{
+    view_of_site_leader(&view);
+    view.pg.standby.streaming = false;
+    view.pg.standby.replayed = VIEW_LSN;
+    view.memory.replay =
+        (struct replay_memory){ .stall = REPLAY_STALL_DIVERGED, .stalled_at = VIEW_LSN };
+    replay_update_stall(&view);
+    ck_assert_int_eq(view.memory.replay.stall, REPLAY_STALL_DIVERGED);
+    view.policy.promoting = true;
+    replay_update_stall(&view);
+    ck_assert_int_eq(view.memory.replay.stall, REPLAY_STALL_NONE);
+}
+END_TEST
+
+START_TEST(wal_that_a_standby_has_sent_is_fetched_again_first)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    view.memory.replay =
+        (struct replay_memory){ .stall = REPLAY_STALL_NO_WAL, .left_behind = true };
+    ck_assert_ptr_null(strstr(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "restart a"));
+    view.policy.standby_cluster = true;
+    ck_assert_ptr_nonnull(strstr(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "restart a"));
+    view.policy.standby_cluster = false;
+    text_copy(view.pg.standby.upstream, sizeof(view.pg.standby.upstream), "c");
+    ck_assert_ptr_nonnull(strstr(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "restart a"));
+}
+END_TEST
+
+START_TEST(a_held_standby_in_a_pause_is_advised_no_clone)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view.policy.pause = true;
+    view.memory.replay.stall = REPLAY_STALL_NO_WAL;
+    text_copy(decision.reason, sizeof(decision.reason), "the rule's reason");
+    ck_assert_ptr_nonnull(strstr(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "reinit a"));
+    view.pg.held = true;
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "the rule's reason");
+}
+END_TEST
+
+START_TEST(a_diverged_delayed_standby_is_reported)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view_fork_leader(&view, VIEW_LSN + 100);
+    view.pg.held = true;
+    view.memory.admission = ADMISSION_DELAYED;
+    view.memory.admission_fork = VIEW_LSN + 100;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_REPLAY_STALLED), "recovery_min_apply_delay"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -576,6 +634,10 @@ int main(void)
     tcase_add_loop_test(tests, only_a_start_that_a_running_primary_refuses_is_reported, 0, 3);
     tcase_add_test(tests, io_of_the_startup_process_is_progress);
     tcase_add_loop_test(tests, a_member_of_sync_stays_eligible_unless_its_replay_hangs, 0, 2);
+    tcase_add_test(tests, a_promotion_ends_a_standby_leaders_divergence);
+    tcase_add_test(tests, wal_that_a_standby_has_sent_is_fetched_again_first);
+    tcase_add_test(tests, a_held_standby_in_a_pause_is_advised_no_clone);
+    tcase_add_test(tests, a_diverged_delayed_standby_is_reported);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -646,6 +646,46 @@ START_TEST(a_standby_with_failing_logins_is_only_the_last_resort)
 }
 END_TEST
 
+START_TEST(a_self_test_counts_only_while_the_member_key_exists)
+{
+    view_of_leader(&view);
+    view.policy.stall_timeout_ms = 60000;
+    view.dcs.peers[0].member.verified = view.dcs.peers[0].answered = true;
+    ck_assert_ptr_nonnull(stall_find_successor(&view));
+    view.dcs.peers[0].has_key = false;
+    ck_assert_ptr_null(stall_find_successor(&view));
+}
+END_TEST
+
+START_TEST(a_requested_stop_kills_only_a_server_that_cannot_stop)
+{
+    view_of_standby(&view);
+    view.policy.stopped = true;
+    view.pg.stall.connect_since = mono_add(view.now, -60000);
+    DECIDES(&view, "stalled", ACT_FENCE);
+    view.guard.stop_requested = true;
+    DECIDES(&view, "stop-standby", ACT_LEAVE);
+    view.guard.stop_requested = false;
+    view.pg.stall = (struct stall_facts){ .shutdown_since = mono_add(view.now, -60000) };
+    DECIDES(&view, "stop-member", ACT_LEAVE);
+    view.pg.stall = (struct stall_facts){ .login_since = mono_add(view.now, -60000) };
+    DECIDES(&view, "stop-member", ACT_LEAVE);
+    view.pg.stall = (struct stall_facts){ .checkpoint_ignored_since = mono_add(view.now, -60000) };
+    DECIDES(&view, "stop-member", ACT_LEAVE);
+}
+END_TEST
+
+START_TEST(a_stalled_leader_without_a_successor_is_not_killed_on_shutdown)
+{
+    view_of_leader(&view);
+    view.guard.stop_requested = true;
+    view.pg.stall.wal_since = mono_add(view.now, -60000);
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.dcs.n_peers = 0;
+    DECIDES(&view, "stop-primary", ACT_HANDOVER);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/stall");
@@ -691,6 +731,9 @@ int main(void)
     tcase_add_test(tests, a_failover_kills_an_asynchronous_leader_that_gives_no_session);
     tcase_add_test(tests, without_a_stall_timeout_failing_logins_restart_only_on_request);
     tcase_add_test(tests, a_standby_with_failing_logins_is_only_the_last_resort);
+    tcase_add_test(tests, a_self_test_counts_only_while_the_member_key_exists);
+    tcase_add_test(tests, a_requested_stop_kills_only_a_server_that_cannot_stop);
+    tcase_add_test(tests, a_stalled_leader_without_a_successor_is_not_killed_on_shutdown);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

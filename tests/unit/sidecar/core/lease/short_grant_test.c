@@ -1,6 +1,7 @@
 /* The standby's side of the short lease: N1 and N4. */
 #include <check.h>
 
+#include "base/instant.h"
 #include "sidecar/core/lease/short_grant.h"
 #include "sidecar/core/plan/dcs_step.h"
 #include "tests/unit/support/suite.h"
@@ -207,6 +208,60 @@ START_TEST(so_does_a_restore_that_only_its_revisions_show)
     ck_assert(request(SHORT_GRANT, short_grant_process(&view, SEED), RECORD - 1, 2000));
 }
 
+START_TEST(probes_of_a_very_short_lease_begin_after_a_quarter)
+{
+    view_of_standby(&view);
+    view.memory.grant =
+        (struct short_grant){ .revision = 5, .length_ms = 1000, .heard_at = view.now };
+    ck_assert_int_eq(mono_diff(short_grant_next_due(&view), view.now), 250);
+}
+END_TEST
+
+START_TEST(a_grant_releases_only_its_own_lease_and_for_a_member_that_stays)
+{
+    view_of_standby(&view);
+    view.dcs.holder.mod_revision = 5;
+    view.dcs.peers[0].unanswered_probes = 20;
+    view.memory.grant = (struct short_grant){ .revision = 5,
+                                              .lease_id = VIEW_OTHER_LEASE,
+                                              .length_ms = 1000,
+                                              .heard_at = mono_add(view.now, -5000),
+                                              .closed = true,
+                                              .probes_at_reload = 1 };
+    ck_assert(short_grant_may_release(&view));
+    view.policy.stopped = true;
+    ck_assert(!short_grant_may_release(&view));
+    view.policy.stopped = false;
+    view.dcs.holder.lease_id++;
+    ck_assert(!short_grant_may_release(&view));
+    view.dcs.holder.lease_id--;
+    view.dcs.holder.mod_revision--;
+    ck_assert(!short_grant_may_release(&view));
+}
+END_TEST
+
+START_TEST(only_a_running_standby_that_stays_releases_a_lost_leader)
+{
+    view_of_standby(&view);
+    view.dcs.holder.mod_revision = 5;
+    view.dcs.peers[0].unanswered_probes = 20;
+    view.memory.grant = (struct short_grant){ .revision = 5,
+                                              .lease_id = VIEW_OTHER_LEASE,
+                                              .length_ms = 1000,
+                                              .heard_at = mono_add(view.now, -5000),
+                                              .closed = true,
+                                              .probes_at_reload = 1 };
+    view.guard.stop_requested = true;
+    ck_assert(!short_grant_may_release(&view));
+    view.guard.stop_requested = false;
+    view.pg.standby.needs_higher_limits = true;
+    ck_assert(!short_grant_may_release(&view));
+    view.pg.standby.needs_higher_limits = false;
+    view.pg.state = PG_STARTING;
+    ck_assert(!short_grant_may_release(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("short_grant");
@@ -220,6 +275,9 @@ int main(void)
     tcase_add_test(tcase, nor_is_one_that_a_restore_brings_back);
     tcase_add_test(tcase, a_replaced_etcd_makes_it_another_grantor);
     tcase_add_test(tcase, so_does_a_restore_that_only_its_revisions_show);
+    tcase_add_test(tcase, probes_of_a_very_short_lease_begin_after_a_quarter);
+    tcase_add_test(tcase, a_grant_releases_only_its_own_lease_and_for_a_member_that_stays);
+    tcase_add_test(tcase, only_a_running_standby_that_stays_releases_a_lost_leader);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -318,6 +318,27 @@ START_TEST(a_halted_server_is_killed_and_not_shut_down)
     ck_assert_int_eq(step_check_condition(&view, plan.steps, &memory), AWAIT_FAILED);
 }
 
+START_TEST(a_late_grant_does_not_end_the_backoff_of_an_abandoned_lease)
+{
+    struct short_lease late = {
+        .asking = true, .request.ask = SHORT_GRANT, .abandoned = true, .quiet_ms = 4000
+    };
+    short_lease_on_reply(&late, SHORT_AGREED, 1, (struct mono){ SHORT_QUIET_MAX_MS });
+    ck_assert_int_eq(late.quiet_ms, 4000);
+}
+END_TEST
+
+START_TEST(a_lease_is_not_in_force_before_its_first_grant)
+{
+    struct short_lease asked = { .terms.length_ms = 2000,
+                                 .wanted.length_ms = 2000,
+                                 .halt.revision = 5 };
+    ck_assert_int_eq(short_lease_in_force_ms(&asked), 0);
+    asked.granted = true;
+    ck_assert_int_eq(short_lease_in_force_ms(&asked), 2000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("short_lease");
@@ -338,6 +359,8 @@ int main(void)
     tcase_add_test(tcase, a_deleted_record_is_written_again);
     tcase_add_test(tcase, a_new_term_begins_without_the_wait);
     tcase_add_test(tcase, a_halted_server_is_killed_and_not_shut_down);
+    tcase_add_test(tcase, a_late_grant_does_not_end_the_backoff_of_an_abandoned_lease);
+    tcase_add_test(tcase, a_lease_is_not_in_force_before_its_first_grant);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -4,6 +4,7 @@
 #include <check.h>
 
 #include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "tests/unit/support/suite.h"
 
 static const struct addresses original = {
@@ -119,6 +120,63 @@ START_TEST(two_spellings_of_an_address_do_not_clearly_differ)
 }
 END_TEST
 
+START_TEST(an_address_without_a_port_is_a_host)
+{
+    ck_assert(relocation_addresses_clearly_differ("10.0.0.1", "10.0.0.2"));
+}
+END_TEST
+
+START_TEST(in_a_pod_only_a_change_between_two_ip_addresses_is_ignored)
+{
+    static struct addresses former = { .rest = "10.0.0.1:8008" }, now = { .rest = "10.0.0.2:8008" };
+    ck_assert(!relocation_address_has_changed(&former, &now, true));
+    text_copy(now.rest, sizeof(now.rest), "db-0:8008");
+    ck_assert(relocation_address_has_changed(&former, &now, true));
+}
+END_TEST
+
+START_TEST(a_loopback_address_is_shared_on_the_same_machine_only)
+{
+    static const char *const peers[] = { "localhost:2380", "[::1]:2380", "127.0.0.1:2380",
+                                         "10.0.0.9:2380" };
+    static struct addresses former = { .rest = "one:8008", .n = 1 }, now = { .n = 1 };
+    for (size_t i = 0; i < 4; i++) {
+        text_copy(former.etcd[0], sizeof(former.etcd[0]), peers[i]);
+        text_copy(now.etcd[0], sizeof(now.etcd[0]), peers[i]);
+        text_copy(now.rest, sizeof(now.rest), "one:8008");
+        ck_assert_ptr_nonnull(relocation_shared_etcd_address(&former, &now));
+        text_copy(now.rest, sizeof(now.rest), "two:8008");
+        ck_assert_int_eq(relocation_shared_etcd_address(&former, &now) != NULL, i == 3);
+    }
+}
+END_TEST
+
+START_TEST(only_two_managed_members_can_have_exchanged_addresses)
+{
+    static struct addresses former = { .peer = "one:2380",
+                                       .n = 2,
+                                       .etcd = { "one:2380", "two:2380" } },
+                            now;
+    now = former;
+    text_copy(now.peer, sizeof(now.peer), "two:2380");
+    ck_assert_int_eq(relocation_move_obstacle(&former, &now, false), MOVE_EXCHANGED);
+    former.external = true;
+    ck_assert_int_eq(relocation_move_obstacle(&former, &now, false), MOVE_IS_POSSIBLE);
+}
+END_TEST
+
+START_TEST(a_new_address_that_no_member_had_is_a_move)
+{
+    static const struct addresses former = { .peer = "one:2380",
+                                             .n = 2,
+                                             .etcd = { "one:2380", "two:2380" } },
+                                  now = { .peer = "three:2380",
+                                          .n = 2,
+                                          .etcd = { "three:2380", "two:2380" } };
+    ck_assert_int_eq(relocation_move_obstacle(&former, &now, false), MOVE_IS_POSSIBLE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("relocation");
@@ -131,6 +189,11 @@ int main(void)
     tcase_add_test(tcase, an_external_etcd_is_shared_under_the_same_prefix);
     tcase_add_test(tcase, two_spellings_of_an_address_do_not_clearly_differ);
     tcase_add_test(tcase, a_member_may_leave_its_address_to_another_but_not_exchange_it);
+    tcase_add_test(tcase, an_address_without_a_port_is_a_host);
+    tcase_add_test(tcase, in_a_pod_only_a_change_between_two_ip_addresses_is_ignored);
+    tcase_add_test(tcase, a_loopback_address_is_shared_on_the_same_machine_only);
+    tcase_add_test(tcase, only_two_managed_members_can_have_exchanged_addresses);
+    tcase_add_test(tcase, a_new_address_that_no_member_had_is_a_move);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -165,6 +165,18 @@ START_TEST(an_empty_member_starts_only_a_new_cluster)
 }
 END_TEST
 
+START_TEST(the_remedy_for_lost_data_begins_with_what_blocks_a_restore)
+{
+    view_of_stopped(&view);
+    view.pg.repository = view.policy.pause = true;
+    ck_assert_ptr_nonnull(strstr(lost_data_remedy(&view), "pgvigilctl resume"));
+    view.dcs.same_cluster = false;
+    ck_assert_ptr_nonnull(strstr(lost_data_remedy(&view), "pgvigilctl accept"));
+    view.policy.standby_cluster = true;
+    ck_assert_ptr_null(strstr(lost_data_remedy(&view), "pgvigilctl restore"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("accept");
@@ -176,6 +188,7 @@ int main(void)
     tcase_add_test(tcase, silence_refuses_until_a_person_knows);
     tcase_add_test(tcase, each_member_once);
     tcase_add_test(tcase, an_empty_member_starts_only_a_new_cluster);
+    tcase_add_test(tcase, the_remedy_for_lost_data_begins_with_what_blocks_a_restore);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

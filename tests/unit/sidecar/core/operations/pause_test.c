@@ -583,6 +583,33 @@ START_TEST(a_synchronous_switchover_needs_no_clean_shutdown)
 }
 END_TEST
 
+START_TEST(only_a_live_leaders_report_shows_that_it_stays_down)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.policy.pause = true;
+    ck_assert(!pause_keeps_leader_down(&view));
+    view.dcs.peers[0].member.state = MEMBER_START_FAILED;
+    ck_assert(pause_keeps_leader_down(&view));
+    view.dcs.peers[0].has_key = false;
+    ck_assert(!pause_keeps_leader_down(&view));
+    view.dcs.n_peers = 0;
+    ck_assert(!pause_keeps_leader_down(&view));
+}
+END_TEST
+
+START_TEST(a_standby_cluster_needs_no_leader_after_an_interrupted_rewind)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.dcs.leader_exists = false;
+    view.policy.pause = view.pg.down.rewinding = true;
+    ck_assert(decide(&view).refuses_restart);
+    view.policy.standby_cluster = true;
+    ck_assert(!decide(&view).refuses_restart);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/pause");
@@ -620,6 +647,8 @@ int main(void)
     tcase_add_test(tests, last_leader_does_not_mark_during_a_failover);
     tcase_add_test(tests, a_crashed_standby_leader_may_switch_over);
     tcase_add_test(tests, a_synchronous_switchover_needs_no_clean_shutdown);
+    tcase_add_test(tests, only_a_live_leaders_report_shows_that_it_stays_down);
+    tcase_add_test(tests, a_standby_cluster_needs_no_leader_after_an_interrupted_rewind);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

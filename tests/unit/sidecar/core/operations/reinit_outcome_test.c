@@ -3,6 +3,7 @@
 #include "sidecar/core/operations/reinit.h"
 #include "tests/unit/sidecar/core/operations/cycle_fixture.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static void setup(void)
 {
@@ -108,6 +109,93 @@ START_TEST(a_new_sidecar_only_fills_an_empty_directory_outside_a_pause)
 }
 END_TEST
 
+static bool is_canceled(void)
+{
+    struct effects effects = { .reinit_canceled = false };
+    view.requests.reinit = true;
+    reinit_update(&view, ACT_WAIT, &effects);
+    return effects.reinit_canceled;
+}
+
+START_TEST(a_stopped_member_or_kept_data_is_not_reinitialized)
+{
+    view_of_stopped(&view);
+    ck_assert(!is_canceled());
+    view.policy.stopped = true;
+    ck_assert_ptr_nonnull(reinit_objection(&view, false, false));
+    ck_assert(is_canceled());
+    view_of_stopped(&view);
+    view.dcs.upgrade.restored.id = view.upgrade.files.abandoned_by = 5;
+    ck_assert(is_canceled());
+}
+END_TEST
+
+START_TEST(a_repeated_request_still_keeps_the_data)
+{
+    view_of_stopped(&view);
+    view.requests.reinit = true;
+    reinit_request(&view, false);
+    ck_assert(!reinit_moves_data_aside(&view));
+    view.requests.reinit_keeps_data = true;
+    reinit_request(&view, false);
+    ck_assert(reinit_moves_data_aside(&view));
+    view.requests.reinit_emptied = true;
+    ck_assert(!reinit_moves_data_aside(&view));
+}
+END_TEST
+
+START_TEST(without_space_needed_data_goes_only_if_a_sound_member_has_it)
+{
+    view_of_site_leader(&view);
+    view.requests.from_remote = view.requests.reinit_keeps_data = true;
+    ck_assert(!is_canceled());
+    view.pg.no_space = true;
+    ck_assert(!is_canceled());
+    const struct peer sound = view.dcs.peers[0];
+    view.dcs.peers[0].has_key = false;
+    ck_assert(is_canceled());
+    view.dcs.peers[0] = sound;
+    view.dcs.peers[0].member.streaming = false;
+    ck_assert(is_canceled());
+    view.dcs.peers[0] = sound;
+    view.dcs.peers[0].member.damaged = true;
+    ck_assert(is_canceled());
+    view.dcs.peers[0] = sound;
+    view.dcs.peers[0].member.timeline = 2;
+    ck_assert(is_canceled());
+    view.dcs.peers[0] = sound;
+    view.pg.state = PG_STARTING;
+    ck_assert(is_canceled());
+}
+END_TEST
+
+START_TEST(a_completed_clone_into_an_empty_directory_is_the_copy)
+{
+    reset_cycle();
+    reinit_request(&view, false);
+    operations_consent(&journal, &view, OPERATION_REINIT);
+    reinit_record_step(&journal, entry,
+                       &(struct ended){ .action = ACT_CLONE, .plan = OUTCOME_COMPLETED });
+    ck_assert_int_eq(entry->stage, ENTRY_COPIED);
+}
+END_TEST
+
+START_TEST(a_reinit_shows_that_it_waits_for_the_leaders_search)
+{
+    reset_cycle();
+    reinit_request(&view, false);
+    operations_consent(&journal, &view, OPERATION_REINIT);
+    runs(ACT_RECLONE, STEP_WRITE_DATA_ID);
+    view.memory.awaits_search = true;
+    ck_assert_int_eq(after(1), OPERATION_PENDING);
+    ck_assert_str_eq(entry->record.phase, "waiting");
+    view.memory.search_stuck = true;
+    ck_assert_int_eq(after(1), OPERATION_PENDING);
+    ck_assert(reason_has("transfer-stalled"));
+    ck_assert_int_eq(after(CONSENT_MS), OPERATION_EXPIRED);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("reinit_outcome");
@@ -121,6 +209,11 @@ int main(void)
     tcase_add_test(tests, a_copy_fails_only_when_nothing_else_explains_the_wait);
     tcase_add_test(tests, a_standby_without_sessions_counts_as_running);
     tcase_add_loop_test(tests, a_new_sidecar_only_fills_an_empty_directory_outside_a_pause, 0, 4);
+    tcase_add_test(tests, a_stopped_member_or_kept_data_is_not_reinitialized);
+    tcase_add_test(tests, a_repeated_request_still_keeps_the_data);
+    tcase_add_test(tests, without_space_needed_data_goes_only_if_a_sound_member_has_it);
+    tcase_add_test(tests, a_completed_clone_into_an_empty_directory_is_the_copy);
+    tcase_add_test(tests, a_reinit_shows_that_it_waits_for_the_leaders_search);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -3,6 +3,7 @@
 #include "sidecar/core/operations/restart.h"
 #include "tests/unit/sidecar/core/operations/cycle_fixture.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static const struct restart_options at_once = { .postmaster_start_us = 7 };
 static const struct restart_options in_100_s = { .schedule = "1970-01-01T00:18:20+00:00",
@@ -128,6 +129,28 @@ START_TEST(an_expired_request_still_starts_the_server_that_it_stopped)
 }
 END_TEST
 
+START_TEST(a_restart_of_a_stopped_member_fails)
+{
+    reset_cycle();
+    view.policy.stopped = true;
+    restart_request(&journal, &view, &at_once);
+    ck_assert_int_eq(after(5000), OPERATION_FAILED);
+}
+END_TEST
+
+START_TEST(a_restart_in_a_pause_outlasts_an_outage_of_etcd)
+{
+    reset_cycle();
+    view_of_stopped(&view);
+    view.policy.pause = true;
+    view.dcs.reachable = false;
+    restart_request(&journal, &view, &(struct restart_options){ .timeout_ms = 0 });
+    ck_assert_int_eq(after(60000), OPERATION_PENDING);
+    view.dcs.reachable = true;
+    ck_assert_int_eq(after(60000), OPERATION_FAILED);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("restart_outcome");
@@ -144,6 +167,8 @@ int main(void)
                    an_inherited_restart_is_lost_in_a_pause_once_the_server_is_known_to_be_down);
     tcase_add_loop_test(tests, an_expired_request_still_starts_the_server_that_it_stopped, 0, 2);
     tcase_add_test(tests, in_a_pause_any_wait_before_a_start_ends);
+    tcase_add_test(tests, a_restart_of_a_stopped_member_fails);
+    tcase_add_test(tests, a_restart_in_a_pause_outlasts_an_outage_of_etcd);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

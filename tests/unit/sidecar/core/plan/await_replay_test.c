@@ -3,6 +3,7 @@
 
 #include <check.h>
 
+#include "base/instant.h"
 #include "base/text.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
@@ -296,6 +297,59 @@ START_TEST(a_stop_does_not_wait_for_a_silent_standby)
 }
 END_TEST
 
+/* Ends a round that took `took_ms` after one of `previous_ms`, and returns the stage. */
+static enum replay_wait_stage stage_after_round(int64_t took_ms, int64_t previous_ms)
+{
+    run = (struct run){ .running = true,
+                        .plan = { ACT_HANDOVER, 1, { { .kind = STEP_AWAIT_REPLAY, .name = "b" } } },
+                        .memory.replay_round = { VIEW_LSN, mono_add(view.now, -took_ms),
+                                                 previous_ms } };
+    await_replay_update_memory(&view, &run);
+    return view.memory.replay_wait.stage;
+}
+
+START_TEST(short_rounds_that_no_longer_shrink_end_the_wait)
+{
+    view_of_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    view.dcs.peers[0].member.replay_lsn = VIEW_LSN;
+    ck_assert_int_eq(stage_after_round(1000, 900), REPLAY_WAIT_PASSED);
+    ck_assert_int_eq(stage_after_round(2 * REPLAY_LONG_MS, 900), REPLAY_WAIT_PASSED);
+}
+END_TEST
+
+START_TEST(a_successor_without_a_key_is_not_awaited)
+{
+    view_of_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    view.dcs.peers[0].has_key = false;
+    ck_assert_int_eq(stage_after_round(1, 900), REPLAY_WAIT_PASSED);
+}
+END_TEST
+
+START_TEST(only_a_long_replay_of_a_live_member_refuses_the_same_switchover)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    text_copy(decision.peer, sizeof(decision.peer), "b");
+    view.dcs.peers[0].member.replay_ms = REPLAY_LONG_MS + 1;
+    view.memory.replay_wait = (struct replay_wait_memory){ REPLAY_WAIT_GIVEN_UP, view.now,
+                                                           view.dcs.failover.mod_revision };
+    ck_assert(await_replay_refuse(&view, &decision));
+    view.dcs.failover.mod_revision++;
+    ck_assert(!await_replay_refuse(&view, &decision));
+    view.dcs.failover.mod_revision--;
+    text_copy(view.pg.damage, sizeof(view.pg.damage), "a file is lost");
+    ck_assert(!await_replay_refuse(&view, &decision));
+    view.pg.damage[0] = '\0';
+    view.dcs.peers[0].has_key = false;
+    ck_assert(!await_replay_refuse(&view, &decision));
+    view.dcs.n_peers = 0;
+    ck_assert(!await_replay_refuse(&view, &decision));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/await_replay");
@@ -320,6 +374,9 @@ int main(void)
     tcase_add_loop_test(
         tests, a_handover_that_cannot_be_refused_does_not_wait_for_a_growing_backlog, 0, 2);
     tcase_add_test(tests, a_stop_does_not_wait_for_a_silent_standby);
+    tcase_add_test(tests, short_rounds_that_no_longer_shrink_end_the_wait);
+    tcase_add_test(tests, a_successor_without_a_key_is_not_awaited);
+    tcase_add_test(tests, only_a_long_replay_of_a_live_member_refuses_the_same_switchover);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

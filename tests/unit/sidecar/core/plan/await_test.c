@@ -419,6 +419,48 @@ START_TEST(a_checkpoint_is_awaited_only_on_a_running_primary)
 }
 END_TEST
 
+START_TEST(a_stranger_fails_the_wait_for_a_synchronous_standby)
+{
+    struct view view;
+    const struct step wait = { .kind = STEP_AWAIT_SYNC, .names = view_names("b", NULL) };
+    const struct plan_memory flushed = { .flush = VIEW_LSN };
+    view_of_leader(&view);
+    ck_assert_int_eq(step_check_condition(&view, &wait, &flushed), AWAIT_YES);
+    view.pg.walsenders[0].stranger_confirms = true;
+    ck_assert_int_eq(step_check_condition(&view, &wait, &flushed), AWAIT_FAILED);
+}
+END_TEST
+
+START_TEST(a_halted_server_may_still_stop_while_its_term_lasts)
+{
+    struct view view;
+    const struct step stop = { .kind = STEP_STOP_FAST };
+    const struct plan_memory none = { 0 };
+    view_of_leader(&view);
+    view.guard.halted = true;
+    view.lease.owns_key = false;
+    ck_assert_int_eq(step_check_condition(&view, &stop, &none), AWAIT_FAILED);
+    view.lease.keyless = true;
+    ck_assert_int_eq(step_check_condition(&view, &stop, &none), AWAIT_NOT_YET);
+}
+END_TEST
+
+START_TEST(paused_replay_is_awaited_before_a_later_timeline)
+{
+    struct view view;
+    const struct step read = { .kind = STEP_READ_ARCHIVE, .more_wal = true };
+    const struct plan_memory none = { 0 };
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_acquire(&view);
+    view.pg.standby.replay_wait = REPLAY_PAUSED;
+    ck_assert_int_eq(step_check_condition(&view, &read, &none), AWAIT_FAILED);
+    view.dcs.optime = VIEW_LSN + 100;
+    view.dcs.timeline = 2;
+    ck_assert_int_eq(step_check_condition(&view, &read, &none), AWAIT_YES);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/await");
@@ -443,6 +485,9 @@ int main(void)
     tcase_add_test(tests, a_step_without_a_peer_reaches_no_leader);
     tcase_add_test(tests, a_primary_that_refuses_the_sidecar_ends_the_wait);
     tcase_add_loop_test(tests, a_checkpoint_is_awaited_only_on_a_running_primary, 0, 3);
+    tcase_add_test(tests, a_stranger_fails_the_wait_for_a_synchronous_standby);
+    tcase_add_test(tests, a_halted_server_may_still_stop_while_its_term_lasts);
+    tcase_add_test(tests, paused_replay_is_awaited_before_a_later_timeline);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -470,6 +470,91 @@ START_TEST(a_stuck_search_holds_no_step_that_destroys_nothing)
 }
 END_TEST
 
+START_TEST(a_wait_for_the_search_is_noted_and_explained)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    waiting = (struct run){ .running = true,
+                            .gated = true,
+                            .plan = { ACT_RECLONE,
+                                      2,
+                                      { { .kind = STEP_WRITE_DATA_ID },
+                                        { .kind = STEP_REMOVE_DATA, .name = "b" } } } };
+    view_of_stopped(&view);
+    waiting.memory.config_mod_revision = view.dcs.config_mod_revision;
+    gate_note_wait(&view, &waiting);
+    ck_assert(!view.memory.awaits_search);
+    view.dcs.peers[0].member.checking = true;
+    gate_note_wait(&view, &waiting);
+    ck_assert(view.memory.awaits_search && !view.memory.search_stuck);
+    gate_explain_wait(&view, &decision);
+    SAYS(decision, "leader b");
+    text_copy(view.dcs.peers[0].member.unsearched, sizeof(view.dcs.peers[0].member.unsearched),
+              "database shop");
+    gate_note_wait(&view, &waiting);
+    ck_assert(view.memory.search_stuck);
+}
+END_TEST
+
+START_TEST(a_restart_yields_to_an_unread_directory_or_a_dismissed_timeline)
+{
+    const struct plan restart = { ACT_RESTART, 1, { { .kind = STEP_START_STANDBY } } };
+    view_of_stopped(&view);
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    ck_assert_int_eq(gate_for_step(&view, &restart, 0, &nothing).verdict, GATE_YIELDS);
+    view_of_stopped(&view);
+    view.policy.remote_archive = true;
+    ck_assert_int_eq(gate_for_step(&view, &restart, 0, &nothing).verdict, GATE_OPEN);
+    view.pg.down.later_history = (struct timeline){ 2, 1, { { 1, VIEW_LSN } } };
+    view.dcs.branches =
+        (struct branch_marks){ 1, { { 2, VIEW_LSN, VIEW_LSN, .dismissed = true } } };
+    ck_assert_int_eq(gate_for_step(&view, &restart, 0, &nothing).verdict, GATE_YIELDS);
+}
+END_TEST
+
+START_TEST(a_stopped_member_starts_no_server)
+{
+    const struct plan start = { ACT_START_PRIMARY,
+                                3,
+                                { { .kind = STEP_GUARD_DEADLINE },
+                                  { .kind = STEP_START_PRIMARY },
+                                  { .kind = STEP_START_STANDBY } } };
+    view_of_lost_postmaster(&view);
+    view.policy.stopped = true;
+    ck_assert_int_eq(gate_for_step(&view, &start, 0, &nothing).verdict, GATE_OPEN);
+    ck_assert_int_eq(gate_for_step(&view, &start, 1, &nothing).verdict, GATE_YIELDS);
+    ck_assert_int_eq(gate_for_step(&view, &start, 2, &nothing).verdict, GATE_YIELDS);
+}
+END_TEST
+
+START_TEST(a_member_without_a_key_is_no_survivor)
+{
+    view_of_leader(&view);
+    view.dcs.peers[0].has_key = false;
+    ck_assert_int_eq(gate_for_survivor(&view, "b").verdict, GATE_CLOSED);
+}
+END_TEST
+
+START_TEST(a_search_that_the_leader_does_not_announce_is_stuck_after_a_while)
+{
+    waiting = (struct run){ .running = true,
+                            .gated = true,
+                            .plan = { ACT_RECLONE,
+                                      2,
+                                      { { .kind = STEP_WRITE_DATA_ID },
+                                        { .kind = STEP_REMOVE_DATA, .name = "b" } } } };
+    view_of_stopped(&view);
+    view.dcs.peers[0].member.checked = 5;
+    waiting.memory = (struct plan_memory){ .config_mod_revision = view.dcs.config_mod_revision,
+                                           .data_id_revision = 5,
+                                           .data_id_at = view.now };
+    gate_note_wait(&view, &waiting);
+    ck_assert(view.memory.awaits_search && !view.memory.search_stuck);
+    view.now = mono_add(view.now, 60000);
+    gate_note_wait(&view, &waiting);
+    ck_assert(view.memory.search_stuck);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/gate");
@@ -495,6 +580,11 @@ int main(void)
     tcase_add_loop_test(tests, a_stuck_search_holds_no_step_that_destroys_nothing, 0, 2);
     tcase_add_loop_test(tests, a_waiting_rewind_yields_to_new_settings_and_to_a_reinit, 0, 2);
     tcase_add_test(tests, a_rewind_does_not_wait_for_the_search_of_a_later_data_id);
+    tcase_add_test(tests, a_wait_for_the_search_is_noted_and_explained);
+    tcase_add_test(tests, a_restart_yields_to_an_unread_directory_or_a_dismissed_timeline);
+    tcase_add_test(tests, a_stopped_member_starts_no_server);
+    tcase_add_test(tests, a_member_without_a_key_is_no_survivor);
+    tcase_add_test(tests, a_search_that_the_leader_does_not_announce_is_stuck_after_a_while);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

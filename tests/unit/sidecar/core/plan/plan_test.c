@@ -447,6 +447,74 @@ START_TEST(history_is_not_optional_as_the_only_step)
 }
 END_TEST
 
+static size_t count_steps(const struct view *of, enum action action, enum step_kind kind)
+{
+    const struct plan planned =
+        plan_for_decision(of, &(struct decision){ .action = action, .peer = "b" });
+    size_t n = 0;
+    for (size_t i = 0; i < planned.n; i++)
+        n += planned.steps[i].kind == kind;
+    return n;
+}
+
+START_TEST(a_bootstrap_by_command_starts_the_server_twice)
+{
+    struct view view;
+    view_of_nothing(&view);
+    view.policy.bootstrap_by_command = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_BOOTSTRAP, STEP_START_PRIMARY), 2);
+}
+END_TEST
+
+START_TEST(an_unfinished_bootstrap_reloads_first)
+{
+    struct view view;
+    view_of_leader(&view);
+    ck_assert_uint_eq(count_steps(&view, ACT_FINISH_BOOTSTRAP, STEP_RELOAD), 0);
+    view.requests.reload = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_FINISH_BOOTSTRAP, STEP_RELOAD), 1);
+    view_of_leader(&view);
+    view.pg.pending_reload = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_FINISH_BOOTSTRAP, STEP_RELOAD), 1);
+}
+END_TEST
+
+START_TEST(only_a_connected_guard_is_asked_to_stop_an_unmanaged_server)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.memory.pause.exposed = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_RELEASE, STEP_STOP_UNMANAGED), 1);
+    view.guard.connected = false;
+    ck_assert_uint_eq(count_steps(&view, ACT_RELEASE, STEP_STOP_UNMANAGED), 0);
+}
+END_TEST
+
+START_TEST(a_conflict_is_repaired_from_a_backup_without_reaching_the_remote)
+{
+    struct view view;
+    view_of_site_leader(&view);
+    view.requests.reinit = view.requests.reinit_keeps_data = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_RECLONE, STEP_REACH_LEADER), 2);
+    view.policy.remote_restores = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_RECLONE, STEP_REACH_LEADER), 0);
+    view.requests.from_leader = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_RECLONE, STEP_REACH_LEADER), 2);
+}
+END_TEST
+
+START_TEST(only_a_crashed_primary_is_recovered_before_its_rewind)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view_fork_leader(&view, VIEW_LSN - 100);
+    view.pg.down.was_primary = true;
+    ck_assert_uint_eq(count_steps(&view, ACT_REWIND, STEP_RECOVER), 0);
+    view.pg.down.clean_stop = false;
+    ck_assert_uint_eq(count_steps(&view, ACT_REWIND, STEP_RECOVER), 1);
+}
+END_TEST
+
 static TCase *words(void)
 {
     TCase *tests = tcase_create("words");
@@ -474,6 +542,11 @@ static TCase *words(void)
     tcase_add_test(tests, sync_off);
     tcase_add_test(tests, history_is_not_optional_as_the_only_step);
     tcase_add_test(tests, small_ones);
+    tcase_add_test(tests, a_bootstrap_by_command_starts_the_server_twice);
+    tcase_add_test(tests, an_unfinished_bootstrap_reloads_first);
+    tcase_add_test(tests, only_a_connected_guard_is_asked_to_stop_an_unmanaged_server);
+    tcase_add_test(tests, a_conflict_is_repaired_from_a_backup_without_reaching_the_remote);
+    tcase_add_test(tests, only_a_crashed_primary_is_recovered_before_its_rewind);
     return tests;
 }
 

@@ -465,6 +465,19 @@ START_TEST(a_promotion_reserves_a_timeline_that_no_other_member_has_reserved)
 }
 END_TEST
 
+START_TEST(an_upgrade_begins_only_under_the_leader_key)
+{
+    struct keeper keyless = { 0 };
+    struct err err;
+    view_of_standby(&view);
+    const struct dcs_step_input begin = { .step = &(struct step){ .kind = STEP_BEGIN_UPGRADE },
+                                          .view = &view,
+                                          .self = "a" };
+    ck_assert_int_eq(dcs_step_begin(&op, &keyless, &begin, &err), ERR_REFUSED);
+    ck_assert_ptr_nonnull(strstr(err.text, "leader key"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("txn");
@@ -489,6 +502,7 @@ int main(void)
     tcase_add_test(tcase, a_response_or_another_revision_ends_the_doubt);
     tcase_add_test(tcase, a_skipped_timeline_number_is_recorded_even_if_history_is_current);
     tcase_add_test(tcase, a_promotion_reserves_a_timeline_that_no_other_member_has_reserved);
+    tcase_add_test(tcase, an_upgrade_begins_only_under_the_leader_key);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

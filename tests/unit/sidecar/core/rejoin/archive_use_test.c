@@ -2,6 +2,7 @@
 
 #include <check.h>
 
+#include "base/instant.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -174,6 +175,56 @@ START_TEST(recovery_learns_only_of_timelines_that_this_cluster_archived)
 }
 END_TEST
 
+START_TEST(a_diverged_standby_reads_the_archive_once_it_is_to_be_promoted)
+{
+    const struct archive_facts none = { 0 };
+    struct archive_use fresh = archive_use_new();
+    view_of_standby(&view);
+    view.memory.replay.stall = REPLAY_STALL_DIVERGED;
+    (void)archive_use_update(&fresh, &none, &view);
+    ck_assert(fresh.access.diverged);
+    view.policy.promoting = true;
+    (void)archive_use_update(&fresh, &none, &view);
+    ck_assert(!fresh.access.diverged);
+}
+END_TEST
+
+START_TEST(a_failing_reload_comes_first_only_for_a_while)
+{
+    const struct archive_facts none = { 0 };
+    struct archive_use fresh = archive_use_new();
+    view_of_standby(&view);
+    view.pg.standby.archive_due = true;
+    view.pg.state_since = mono_add(view.now, -4999);
+    (void)archive_use_update(&fresh, &none, &view);
+    ck_assert(view.pg.standby.reload_first);
+    view.pg.state_since = mono_add(view.now, -5000);
+    (void)archive_use_update(&fresh, &none, &view);
+    ck_assert(!view.pg.standby.reload_first);
+}
+END_TEST
+
+START_TEST(exits_without_the_archive_are_not_blamed_on_it)
+{
+    struct archive_use fresh = archive_use_new();
+    view_of_stopped(&view);
+    for (unsigned exits = 1; exits < 4; exits++)
+        ck_assert(
+            !archive_use_update(&fresh, &(struct archive_facts){ .exits = exits }, &view).fatal);
+}
+END_TEST
+
+START_TEST(the_archive_counts_as_skipped_while_the_configuration_is_written)
+{
+    struct archive_use fresh = { .returning = true };
+    view_of_stopped(&view);
+    (void)archive_use_update(&fresh, &(struct archive_facts){ .writing_conf = true }, &view);
+    ck_assert(view.pg.standby.archive_skipped);
+    (void)archive_use_update(&fresh, &(struct archive_facts){ 0 }, &view);
+    ck_assert(!view.pg.standby.archive_skipped);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/archive_use");
@@ -190,6 +241,10 @@ int main(void)
     tcase_add_test(tests, the_first_cycle_with_a_request_enables_the_repository);
     tcase_add_test(tests, an_exit_without_the_command_clears_it);
     tcase_add_test(tests, recovery_learns_only_of_timelines_that_this_cluster_archived);
+    tcase_add_test(tests, a_diverged_standby_reads_the_archive_once_it_is_to_be_promoted);
+    tcase_add_test(tests, a_failing_reload_comes_first_only_for_a_while);
+    tcase_add_test(tests, exits_without_the_archive_are_not_blamed_on_it);
+    tcase_add_test(tests, the_archive_counts_as_skipped_while_the_configuration_is_written);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

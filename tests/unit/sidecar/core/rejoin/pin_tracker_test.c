@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 enum { TTL_MS = 10000, CYCLES = 7 };
 
@@ -173,11 +174,61 @@ START_TEST(test_actions)
 }
 END_TEST
 
+static enum pin_action first_action(const struct view *of, bool needs_space)
+{
+    struct pin_tracker fresh = { .streamed = false };
+    return pin_tracker_update(&fresh, of, of->now, needs_space, false);
+}
+
+START_TEST(a_pin_goes_when_the_member_follows_its_source)
+{
+    struct view view;
+    view_of_site_leader(&view);
+    ck_assert_int_eq(first_action(&view, false), PIN_REMOVE);
+    view.pg.standby.streaming = false;
+    ck_assert_int_eq(first_action(&view, false), PIN_KEEP);
+    view_of_standby(&view);
+    view.pg.standby.streaming = false;
+    ck_assert_int_eq(first_action(&view, false), PIN_KEEP);
+    view.tags.nostream = true;
+    ck_assert_int_eq(first_action(&view, false), PIN_REMOVE);
+}
+END_TEST
+
+START_TEST(a_held_server_keeps_its_pin_on_a_full_disk)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.pg.standby.streaming = false;
+    ck_assert_int_eq(first_action(&view, true), PIN_REMOVE);
+    view.pg.held = true;
+    ck_assert_int_eq(first_action(&view, true), PIN_KEEP);
+}
+END_TEST
+
+START_TEST(a_pin_stays_without_a_running_leader_or_server)
+{
+    struct view view;
+    view_of_standby(&view);
+    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    ck_assert_int_eq(first_action(&view, false), PIN_KEEP);
+    view_of_standby(&view);
+    view.pg.state = PG_STARTING;
+    ck_assert_int_eq(first_action(&view, false), PIN_KEEP);
+    view_of_leader(&view);
+    view.guard.exiting = true;
+    ck_assert_int_eq(first_action(&view, false), PIN_KEEP);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pin_tracker");
     TCase *tests = tcase_create("pin_tracker");
     tcase_add_loop_test(tests, test_actions, 0, sizeof(histories) / sizeof(histories[0]));
+    tcase_add_test(tests, a_pin_goes_when_the_member_follows_its_source);
+    tcase_add_test(tests, a_held_server_keeps_its_pin_on_a_full_disk);
+    tcase_add_test(tests, a_pin_stays_without_a_running_leader_or_server);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -76,6 +76,37 @@ START_TEST(a_shutdown_checkpoint_does_not_rule_out_prepared_transactions)
 }
 END_TEST
 
+START_TEST(the_oldest_discarded_commit_is_kept)
+{
+    struct rewind_evidence found = { .oldest_commit = 700 };
+    rewind_evidence_add_discarded(&found, &(struct wal_record){ .kind = WAL_COMMIT, .xid = 701 });
+    ck_assert_uint_eq(found.oldest_commit, 700);
+    rewind_evidence_add_discarded(&found, &(struct wal_record){ .kind = WAL_COMMIT, .xid = 699 });
+    ck_assert_uint_eq(found.oldest_commit, 699);
+}
+END_TEST
+
+START_TEST(prepared_transactions_matter_only_if_nothing_rules_them_out)
+{
+    struct rewind_evidence found = { .promoted_at_fork = true,
+                                     .may_prepare = true,
+                                     .next_xid = 700 };
+    ck_assert_ptr_nonnull(rewind_objection(&found));
+    found.oldest_running = 700;
+    ck_assert_ptr_null(rewind_objection(&found));
+    found.oldest_running = 0;
+    found.discarded_read = true;
+    ck_assert_ptr_null(rewind_objection(&found));
+}
+END_TEST
+
+START_TEST(unflushed_pages_and_dangling_hints_forbid_a_rewind)
+{
+    ck_assert_ptr_nonnull(rewind_objection(&(struct rewind_evidence){ .unflushed = true }));
+    ck_assert_ptr_nonnull(rewind_objection(&(struct rewind_evidence){ .dangling_hint = true }));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rewind_evidence");
@@ -87,6 +118,9 @@ int main(void)
     tcase_add_test(tests,
                    a_promoted_standby_is_rejected_while_an_old_transaction_is_logged_as_running);
     tcase_add_test(tests, a_shutdown_checkpoint_does_not_rule_out_prepared_transactions);
+    tcase_add_test(tests, the_oldest_discarded_commit_is_kept);
+    tcase_add_test(tests, prepared_transactions_matter_only_if_nothing_rules_them_out);
+    tcase_add_test(tests, unflushed_pages_and_dangling_hints_forbid_a_rewind);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -223,6 +223,39 @@ START_TEST(a_second_failover_in_the_segment_has_more)
 }
 END_TEST
 
+START_TEST(a_dismissed_history_is_passed_over)
+{
+    static struct archive_end end = { .timeline = { .tli = 1 },
+                                      .position = 100,
+                                      .segment_size = 1 << 24,
+                                      .stage = STAGE_HISTORY,
+                                      .marks = { 1, { { 2, 200, 200, .dismissed = true } } } };
+    const struct fetch later = { .outcome = FETCH_NEW, .history = { 2, 1, { { 1, 200 } } } };
+    ck_assert_int_eq(archive_end_handle_fetch(&end, &later), ARCHIVE_UNCHECKED);
+    end.marks.n = 0;
+    ck_assert_int_eq(archive_end_handle_fetch(&end, &later), ARCHIVE_HAS_MORE);
+}
+END_TEST
+
+START_TEST(the_surveys_promotion_times_are_taken_over)
+{
+    static const struct side_branches surveyed = {
+        .own = { 2, 1, { { 1, 100 } } },
+        .n = 1,
+        .all = { { .tli = 1, .successor_read = true, .promoted_ms = 77 } }
+    };
+    static struct archive_end end = { .position = 200,
+                                      .segment_size = 1 << 24,
+                                      .stage = STAGE_HISTORY,
+                                      .absent = 2,
+                                      .surveyed = &surveyed };
+    end.timeline = surveyed.own;
+    ck_assert_int_eq(archive_end_handle_fetch(&end, &(struct fetch){ .outcome = FETCH_NOTHING }),
+                     ARCHIVE_UNCHECKED);
+    ck_assert_int_eq(end.branches.all[0].promoted_ms, 77);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/archive_end");
@@ -235,6 +268,8 @@ int main(void)
     tcase_add_test(tests, another_exit_status_in_the_recheck_is_a_failure);
     tcase_add_test(tests, a_timeline_that_was_left_counts_if_it_has_a_later_commit);
     tcase_add_test(tests, a_second_failover_in_the_segment_has_more);
+    tcase_add_test(tests, a_dismissed_history_is_passed_over);
+    tcase_add_test(tests, the_surveys_promotion_times_are_taken_over);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

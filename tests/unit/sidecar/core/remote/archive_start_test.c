@@ -110,6 +110,33 @@ START_TEST(a_leader_on_that_timeline_still_holds_a_diverged_member)
 }
 END_TEST
 
+START_TEST(the_archive_is_asked_for_any_copy_that_starts_as_a_standby)
+{
+    view_of_stopped(&view);
+    view.policy.standby_cluster = view.policy.remote_archive = true;
+    view.dcs.leader_exists = false;
+    view.dcs.initialize = 0;
+    ck_assert(archive_start_asks(&view));
+    view.pg.down.was_primary = true;
+    ck_assert(!archive_start_asks(&view));
+    view.pg.in_backup = true;
+    ck_assert(archive_start_asks(&view));
+    view.pg.down.rewinding = true;
+    ck_assert(!archive_start_asks(&view));
+}
+END_TEST
+
+START_TEST(a_backup_bars_only_a_related_history_that_lacks_it)
+{
+    static const struct branch_marks none;
+    const struct timeline first = { .tli = 1 }, second = { 2, 1, { { 1, 100 } } },
+                          unrelated = { 9, 1, { { 8, 100 } } };
+    ck_assert(archive_start_bars(&none, &second, &first, 101));
+    ck_assert(!archive_start_bars(&none, &second, &first, 100));
+    ck_assert(!archive_start_bars(&none, &unrelated, &first, 101));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("archive_start");
@@ -121,6 +148,8 @@ int main(void)
     tcase_add_test(tests, rejects_one_that_may_not);
     tcase_add_test(tests, rejects_a_dismissed_one);
     tcase_add_test(tests, a_leader_on_that_timeline_still_holds_a_diverged_member);
+    tcase_add_test(tests, the_archive_is_asked_for_any_copy_that_starts_as_a_standby);
+    tcase_add_test(tests, a_backup_bars_only_a_related_history_that_lacks_it);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -273,6 +273,63 @@ START_TEST(a_full_volume_does_not_keep_data_that_is_useless_or_on_another_member
 }
 END_TEST
 
+static void has_passed_the_fork(void)
+{
+    view_of_site_leader(&view);
+    view.policy.remote_archive = true;
+    view.pg.standby.streaming = false;
+    view.archive.timeline = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 100 } } };
+}
+
+START_TEST(a_remote_of_another_cluster_settles_no_conflict)
+{
+    has_passed_the_fork();
+    view.remote.system_id = 42;
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+    view.remote.system_id = 43;
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_FORKED);
+}
+END_TEST
+
+START_TEST(a_slow_start_shows_a_fork_but_no_gap)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    has_passed_the_fork();
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_TIMELINE_CONFLICT), "");
+    view.pg.state = PG_STARTING;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_TIMELINE_CONFLICT), "timeline 2"));
+    view.archive.timeline = (struct timeline){ 3, 1, { { 1, VIEW_LSN + 100 } } };
+    view.archive.gap = 2;
+    ck_assert_int_eq(conflict_of(&view).kind, CONFLICT_NONE);
+}
+END_TEST
+
+START_TEST(a_gap_needs_no_reinit)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    has_passed_the_fork();
+    view.archive = (struct archive_view){ .timeline = { 3, 1, { { 1, VIEW_LSN + 100 } } },
+                                          .restored = true,
+                                          .gap = 2,
+                                          .stands_still = true };
+    ck_assert(conflict_decide_wait(&view, &decision));
+    ck_assert(!decision.needs_reinit);
+}
+END_TEST
+
+START_TEST(only_a_disputed_or_the_followed_timeline_can_be_dismissed)
+{
+    has_passed_the_fork();
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 1).tli, 0);
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 3).tli, 0);
+    view_of_site_leader(&view);
+    view.pg.timeline = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 100 } } };
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 2).tli, 2);
+    ck_assert_uint_eq(conflict_branch_to_dismiss(&view, 1).tli, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("conflict");
@@ -295,6 +352,10 @@ int main(void)
     tcase_add_test(tests, a_copy_without_a_host_keeps_the_last_data_even_if_no_conflict_is_known);
     tcase_add_test(tests, a_missing_ancestors_history_must_come_from_the_source);
     tcase_add_test(tests, a_full_volume_does_not_keep_data_that_is_useless_or_on_another_member);
+    tcase_add_test(tests, a_remote_of_another_cluster_settles_no_conflict);
+    tcase_add_test(tests, a_slow_start_shows_a_fork_but_no_gap);
+    tcase_add_test(tests, a_gap_needs_no_reinit);
+    tcase_add_test(tests, only_a_disputed_or_the_followed_timeline_can_be_dismissed);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

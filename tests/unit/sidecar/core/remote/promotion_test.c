@@ -6,6 +6,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "cluster/sync_state.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/remote/other_timelines.h"
@@ -544,6 +545,147 @@ START_TEST(no_promotion_until_restore_command_is_in_effect)
 }
 END_TEST
 
+static const char *why_promotion_waits(void)
+{
+    static struct decision waits;
+    ck_assert(promotion_decide_wait(&view, &waits));
+    return waits.reason;
+}
+
+static void drained(void)
+{
+    view_of_site_leader(&view);
+    view.policy.promoting = true;
+    view.pg.standby.streaming = false;
+    view.drain.remote = REMOTE_UNREACHABLE;
+}
+
+START_TEST(a_disputed_leader_is_remembered)
+{
+    view_of_standby(&view);
+    view.policy.standby_cluster = true;
+    view.memory.disputes_since = view.now;
+    other_timelines_remember(&view);
+    ck_assert(names_has(&view.memory.promotion.later_members, "b"));
+}
+END_TEST
+
+START_TEST(only_this_clusters_timelines_are_reserved)
+{
+    view_of_site_leader(&view);
+    view.pg.timeline.tli = 3;
+    ck_assert_uint_eq(other_timelines_to_reserve(&view), 3);
+    view.pg.system_id++;
+    ck_assert_uint_eq(other_timelines_highest(&view), 1);
+    view.pg.system_id = view.dcs.initialize = 0;
+    ck_assert_uint_eq(other_timelines_to_reserve(&view), 0);
+}
+END_TEST
+
+START_TEST(a_member_that_is_being_cloned_has_nothing_to_report)
+{
+    drained();
+    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    ck_assert_ptr_nonnull(other_timelines_unreported(&view));
+    view.dcs.peers[0].member.state = MEMBER_CREATING_REPLICA;
+    ck_assert_ptr_null(other_timelines_unreported(&view));
+}
+END_TEST
+
+START_TEST(a_remote_primary_leaves_nothing_to_dispute)
+{
+    drained();
+    view.dcs.peers[0].member.streaming = false;
+    ck_assert(other_timelines_are_uncompared(&view));
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(!other_timelines_are_uncompared(&view));
+}
+END_TEST
+
+START_TEST(a_later_timeline_of_the_remote_is_awaited)
+{
+    drained();
+    view.drain = (struct drain_view){ .remote = REMOTE_IS_PRIMARY,
+                                      .remote_end = VIEW_LSN,
+                                      .remote_timeline = 1 };
+    ck_assert(promotion_has_remote_wal(&view));
+    view.drain.remote_timeline = 2;
+    ck_assert(!promotion_has_remote_wal(&view));
+    view.drain.remote_timeline = 1;
+    view.drain.remote_end++;
+    ck_assert(!promotion_has_remote_wal(&view));
+}
+END_TEST
+
+START_TEST(a_later_timeline_counts_only_with_a_proven_position)
+{
+    drained();
+    view.dcs.peers[0].member.streaming = false;
+    view.dcs.peers[0].member.timeline = 2;
+    ck_assert(promotion_waits_for_member(&view, "b"));
+    view.dcs.peers[0].member.unproven = true;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    view.dcs.peers[0].member.unproven = false;
+    view.dcs.peers[0].member.receive_lsn = LSN_NONE;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+}
+END_TEST
+
+START_TEST(a_dismissed_member_is_not_awaited)
+{
+    drained();
+    view.dcs.peers[0].member.streaming = false;
+    view.dcs.peers[0].member.receive_lsn = VIEW_LSN + 1;
+    ck_assert_ptr_nonnull(strstr(why_promotion_waits(), "b has more"));
+    names_add(&view.dcs.dismissed, "b");
+    ck_assert_ptr_nonnull(strstr(why_promotion_waits(), "all WAL has arrived"));
+}
+END_TEST
+
+START_TEST(the_archive_is_checked_again_and_its_conflict_is_named)
+{
+    drained();
+    view.policy.remote_archive = view.drain.outdated = true;
+    view.drain.archive = ARCHIVE_ENDS;
+    ck_assert_ptr_nonnull(strstr(why_promotion_waits(), "once more"));
+    view.archive.timeline = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 100 } } };
+    ck_assert_ptr_nonnull(strstr(why_promotion_waits(), "timeline-conflict"));
+}
+END_TEST
+
+START_TEST(replay_that_stands_before_a_later_timeline_is_reported)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_acquire(&view);
+    view.memory.no_primary_since = mono_add(view.now, -20000);
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "");
+    view.pg.standby.replay_wait = REPLAY_PAUSED;
+    ck_assert_str_eq(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "");
+    view.dcs.optime = VIEW_LSN + 100;
+    view.dcs.timeline = 2;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "pg_wal_replay_resume"));
+    view.pg.standby.replay_wait = REPLAY_DELAYED;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "recovery_min_apply_delay"));
+}
+END_TEST
+
+START_TEST(a_held_leader_is_advised_to_switch_over)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    drained();
+    view.drain = (struct drain_view){ .remote = REMOTE_REFUSES, .stalled_ms = 20001 };
+    ck_assert_ptr_null(
+        strstr(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "switch over"));
+    view.pg.held = true;
+    ck_assert_ptr_nonnull(
+        strstr(view_alarm(&view, &decision, ALARM_PROMOTION_BLOCKED), "switch over"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/promotion");
@@ -579,6 +721,16 @@ int main(void)
     tcase_add_test(tests, all_wal_of_the_remote_makes_the_archive_unnecessary);
     tcase_add_test(tests, a_short_wait_for_restore_command_raises_no_alarm);
     tcase_add_test(tests, no_promotion_until_restore_command_is_in_effect);
+    tcase_add_test(tests, a_disputed_leader_is_remembered);
+    tcase_add_test(tests, only_this_clusters_timelines_are_reserved);
+    tcase_add_test(tests, a_member_that_is_being_cloned_has_nothing_to_report);
+    tcase_add_test(tests, a_remote_primary_leaves_nothing_to_dispute);
+    tcase_add_test(tests, a_later_timeline_of_the_remote_is_awaited);
+    tcase_add_test(tests, a_later_timeline_counts_only_with_a_proven_position);
+    tcase_add_test(tests, a_dismissed_member_is_not_awaited);
+    tcase_add_test(tests, the_archive_is_checked_again_and_its_conflict_is_named);
+    tcase_add_test(tests, replay_that_stands_before_a_later_timeline_is_reported);
+    tcase_add_test(tests, a_held_leader_is_advised_to_switch_over);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

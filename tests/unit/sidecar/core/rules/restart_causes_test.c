@@ -99,6 +99,19 @@ START_TEST(the_reason_and_the_alarm_give_the_same_remedy)
 }
 END_TEST
 
+START_TEST(a_restart_that_the_rules_will_make_is_not_asked_for)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view.pg.standby.needs_higher_limits = true;
+    restart_cause_explain_wait(&view, &decision);
+    ck_assert(!decision.needs_restart);
+    view.policy.pause = true;
+    restart_cause_explain_wait(&view, &decision);
+    ck_assert(decision.needs_restart);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/restart_causes");
@@ -108,6 +121,7 @@ int main(void)
     tcase_add_loop_test(tests, it_starts_and_repairs_nothing_else, 0, N_ENDS);
     tcase_add_test(tests, only_a_restart_that_has_stopped_the_server_counts);
     tcase_add_test(tests, the_reason_and_the_alarm_give_the_same_remedy);
+    tcase_add_test(tests, a_restart_that_the_rules_will_make_is_not_asked_for);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

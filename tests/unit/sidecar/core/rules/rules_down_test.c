@@ -528,6 +528,43 @@ static TCase *without_data(void)
     return tests;
 }
 
+START_TEST(a_leader_whose_wal_was_reset_gives_way)
+{
+    struct view view;
+    view_of_lost_postmaster(&view);
+    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    view.pg.down.wal_reset = true;
+    DECIDES(&view, "release-without-data", ACT_RELEASE);
+    ck_assert_ptr_nonnull(strstr(decide(&view).reason, "pg_resetwal"));
+}
+END_TEST
+
+START_TEST(a_lost_cluster_with_a_repository_is_advised_a_restore)
+{
+    struct view view;
+    view_of_nothing(&view);
+    view.origin = ORIGIN_HAD_DATA;
+    ck_assert_ptr_null(strstr(decide(&view).reason, "restore --latest"));
+    view.pg.repository = true;
+    ck_assert_ptr_nonnull(strstr(decide(&view).reason, "restore --latest"));
+}
+END_TEST
+
+START_TEST(nothing_is_cloned_in_a_pause)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_stopped(&view);
+    view.pg.dir = DATA_DIR_EMPTY;
+    view.policy.clone_without_leader = true;
+    ck_assert(rule_clone(&view, &decision));
+    view.policy.pause = true;
+    ck_assert(!rule_clone(&view, &decision));
+    view.dcs.leader_exists = false;
+    ck_assert(!rule_clone(&view, &decision));
+}
+END_TEST
+
 static TCase *with_data(void)
 {
     TCase *tests = tcase_create("with data");
@@ -540,6 +577,9 @@ static TCase *with_data(void)
     tcase_add_test(tests, failing_starts_are_paced);
     tcase_add_test(tests, each_alone);
     tcase_add_test(tests, a_standby_that_fails_to_start_is_rewound_only_with_use_pg_rewind);
+    tcase_add_test(tests, a_leader_whose_wal_was_reset_gives_way);
+    tcase_add_test(tests, a_lost_cluster_with_a_repository_is_advised_a_restore);
+    tcase_add_test(tests, nothing_is_cloned_in_a_pause);
     return tests;
 }
 

@@ -1,6 +1,7 @@
 /* A running primary that holds the key. */
 #include <check.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
@@ -540,6 +541,60 @@ static TCase *requests(void)
     return tests;
 }
 
+START_TEST(a_requested_restart_precedes_the_end_of_a_bootstrap)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.dcs.config_mod_revision = 0;
+    view.requests.restart = true;
+    DECIDES(&view, "finish-bootstrap", ACT_RESTART);
+}
+END_TEST
+
+START_TEST(a_refused_switchover_names_a_standby_that_has_the_slot)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view_ask_failover(&view, "a", "b");
+    view.dcs.failover.age_ms = 8000;
+    text_copy(view.dcs.peers[0].member.lacks_slot, sizeof(view.dcs.peers[0].member.lacks_slot),
+              "cdc");
+    view_add_peer(&view, "c");
+    ck_assert(rule_switchover(&view, &decision));
+    ck_assert_ptr_null(strstr(decision.reason, "--candidate c"));
+    names_add(&view.dcs.sync.standbys, "c");
+    ck_assert(rule_switchover(&view, &decision));
+    SAYS(decision, "--candidate c");
+}
+END_TEST
+
+START_TEST(a_blocked_log_refuses_a_switchover_but_no_failover)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.dcs.peers[0].member.log_blocked = true;
+    view_ask_failover(&view, "a", "b");
+    DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+}
+END_TEST
+
+START_TEST(a_suspected_stall_does_not_keep_a_stranger_synchronous)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_leader(&view);
+    view.pg.stall.wal_since = mono_add(view.now, -2000);
+    view.dcs.peers[0].member.tags.nosync = true;
+    ck_assert(!rule_sync_remove(&view, &decision));
+    view.pg.walsenders[0].stranger_confirms = true;
+    ck_assert(rule_sync_remove(&view, &decision));
+    ck_assert_uint_eq(decision.names.n, 0);
+}
+END_TEST
+
 static TCase *sync_set(void)
 {
     TCase *tests = tcase_create("sync");
@@ -558,6 +613,10 @@ static TCase *sync_set(void)
     tcase_add_test(tests, strict_shrinks_to_one);
     tcase_add_test(tests, grows);
     tcase_add_test(tests, strict_mode_lets_the_last_standby_go_for_a_reinit);
+    tcase_add_test(tests, a_requested_restart_precedes_the_end_of_a_bootstrap);
+    tcase_add_test(tests, a_refused_switchover_names_a_standby_that_has_the_slot);
+    tcase_add_test(tests, a_blocked_log_refuses_a_switchover_but_no_failover);
+    tcase_add_test(tests, a_suspected_stall_does_not_keep_a_stranger_synchronous);
     return tests;
 }
 

@@ -2,6 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
+#include "sidecar/core/decide.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/rejoin.h"
@@ -378,6 +381,18 @@ START_TEST(restarts_once_if_the_leader_has_skipped_its_aim)
 }
 END_TEST
 
+START_TEST(a_restart_is_refused_while_the_last_leader_starts)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.policy.pause = view.requests.restart = true;
+    text_copy(view.dcs.holder.name, sizeof(view.dcs.holder.name), "b");
+    ck_assert(!decide(&view).refuses_restart);
+    view.dcs.peers[0].member.state = MEMBER_STARTING;
+    ck_assert(decide(&view).refuses_restart);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_standby");
@@ -400,6 +415,7 @@ int main(void)
     tcase_add_test(tests, each_alone);
     tcase_add_test(tests, wal_is_missing);
     tcase_add_test(tests, does_not_rewind_when_a_cascading_upstream_refuses);
+    tcase_add_test(tests, a_restart_is_refused_while_the_last_leader_starts);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

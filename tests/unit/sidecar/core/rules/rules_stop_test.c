@@ -2,6 +2,8 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
@@ -139,6 +141,40 @@ START_TEST(former_primary_stays_for_its_successor)
 }
 END_TEST
 
+START_TEST(a_stopped_leader_releases_the_key_once_it_cannot_commit)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.stopped = view.guard.exiting = true;
+    DECIDES(&view, "stop-member", ACT_RELEASE);
+    view.dcs.reachable = false;
+    DECIDES(&view, "stop-member", ACT_WAIT);
+    view_of_stopped(&view);
+    view.policy.stopped = true;
+    view.dcs.reachable = false;
+    DECIDES(&view, "stop-member", ACT_WAIT);
+    view_of_standby(&view);
+    view.policy.stopped = true;
+    view.pg.stall.killed_since = view.now;
+    DECIDES(&view, "stop-member", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(a_member_that_stays_down_clears_its_suspension_of_fencing)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view.dcs.leader_exists = false;
+    text_copy(view.dcs.holder.name, sizeof(view.dcs.holder.name), "a");
+    view.dcs.holder.fencing_suspended = view.pg.down.was_primary = view.memory.pause.checked =
+        view.policy.stopped = true;
+    DECIDES(&view, "stop-member", ACT_RESUME_FENCING);
+    view.policy.stopped = false;
+    view.dcs.upgrade.restored = (struct last_restore){ .id = 5, .system_id = 42, .timeline = 2 };
+    DECIDES(&view, "upgrade", ACT_RESUME_FENCING);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_stop");
@@ -151,6 +187,8 @@ int main(void)
     tcase_add_loop_test(tests, a_stopped_member_hands_over_and_stays_down, 0, 2);
     tcase_add_test(tests, order_of_the_end);
     tcase_add_test(tests, former_primary_stays_for_its_successor);
+    tcase_add_test(tests, a_stopped_leader_releases_the_key_once_it_cannot_commit);
+    tcase_add_test(tests, a_member_that_stays_down_clears_its_suspension_of_fencing);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

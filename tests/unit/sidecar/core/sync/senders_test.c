@@ -94,6 +94,31 @@ START_TEST(an_unfinished_backup_is_no_last_resort)
 }
 END_TEST
 
+START_TEST(the_first_stranger_that_confirms_is_named)
+{
+    view_of_leader(&view);
+    senders_add(&view.pg, (struct walsender){ .name = "b", .address = "first", .flush = VIEW_LSN },
+                true);
+    senders_add(&view.pg, (struct walsender){ .name = "b", .address = "second", .flush = VIEW_LSN },
+                true);
+    ck_assert_str_eq(view.pg.walsenders[0].stranger, "first");
+}
+END_TEST
+
+START_TEST(a_standby_has_diverged_only_if_it_streams_and_has_replayed_past_the_fork)
+{
+    for (int streams = 0; streams < 2; streams++)
+        for (lsn_t past = 0; past < 2; past++) {
+            view_of_leader(&view);
+            view.pg.timeline = (struct timeline){ 2, 1, { { 1, VIEW_LSN - 100 } } };
+            view.pg.walsenders[0].streaming = streams;
+            view.pg.walsenders[0].replay = VIEW_LSN - 100 + past;
+            senders_apply_timeline(&view.pg);
+            ck_assert_int_eq(view.pg.walsenders[0].diverged, streams && past);
+        }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("senders");
@@ -104,6 +129,8 @@ int main(void)
     tcase_add_test(tests, no_other_standby_joins);
     tcase_add_test(tests, a_diverged_standby_leaves_sync_even_in_strict_mode);
     tcase_add_test(tests, an_unfinished_backup_is_no_last_resort);
+    tcase_add_test(tests, the_first_stranger_that_confirms_is_named);
+    tcase_add_test(tests, a_standby_has_diverged_only_if_it_streams_and_has_replayed_past_the_fork);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

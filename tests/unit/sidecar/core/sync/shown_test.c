@@ -150,6 +150,28 @@ START_TEST(only_a_commit_before_a_start_is_shown)
 }
 END_TEST
 
+START_TEST(a_confirmed_position_that_the_primary_lacks_does_not_shorten_the_search)
+{
+    static const struct follower none[LIMIT_MEMBERS];
+    view_of_leader(&view);
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    view.dcs.confirmed_lsn = VIEW_LSN;
+    ck_assert_uint_eq(shown_search_start(none, &view), VIEW_LSN);
+    view.dcs.confirmed_lsn++;
+    ck_assert_uint_eq(shown_search_start(none, &view), LSN_NONE);
+}
+END_TEST
+
+START_TEST(the_abort_of_a_prepared_transaction_counts_as_a_commit)
+{
+    struct shown_search found = { LSN_NONE };
+    shown_search_add(&found,
+                     &(struct wal_record){ .kind = WAL_ABORT_PREPARED, .lsn = 100, .size = 40 });
+    ck_assert_uint_eq(found.last_commit, 140);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("shown");
@@ -160,6 +182,8 @@ int main(void)
     tcase_add_loop_test(tests, a_standby_that_has_the_commit_may_stay_away, 0, SOURCES);
     tcase_add_loop_test(tests, only_the_standby_that_lacks_it_leaves, 0, 2);
     tcase_add_test(tests, only_a_commit_before_a_start_is_shown);
+    tcase_add_test(tests, a_confirmed_position_that_the_primary_lacks_does_not_shorten_the_search);
+    tcase_add_test(tests, the_abort_of_a_prepared_transaction_counts_as_a_commit);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -4,8 +4,11 @@
 #include <check.h>
 #include <string.h>
 
+#include "base/text.h"
+#include "cluster/sync_state.h"
 #include "sidecar/core/health/alarms.h"
 #include "sidecar/core/sync/follower.h"
+#include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -195,6 +198,37 @@ START_TEST(a_standby_in_the_wrong_site_does_not_hide_the_stall)
 }
 END_TEST
 
+START_TEST(an_extra_voter_is_taken_from_the_preferred_site)
+{
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    text_copy(view.site, sizeof(view.site), "east");
+    view.policy.cross_site = CROSS_SITE_PREFER_LOCAL;
+    view.policy.sync_quorum = true;
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    text_copy(view.dcs.peers[1].member.site, sizeof(view.dcs.peers[1].member.site), "east");
+    names_add(&view.dcs.sync.standbys, "c");
+    const struct names kept = quorum_voters_to_keep(&view, why);
+    ck_assert(kept.n == 1 && names_has(&kept, "c"));
+}
+END_TEST
+
+START_TEST(a_standby_of_unknown_site_is_excluded_while_it_may_confirm)
+{
+    view_of_leader(&view);
+    text_copy(view.site, sizeof(view.site), "east");
+    view.policy.cross_site = CROSS_SITE_LOCAL_ONLY;
+    view.dcs.peers[0].has_key = false;
+    view.pg.primary.waiters = 1;
+    ck_assert(site_excludes(&view, "b"));
+    view.dcs.peers[0].progress_at = mono_add(view.now, -VIEW_TTL_MS);
+    ck_assert(!site_excludes(&view, "b"));
+    view.dcs.n_peers = 0;
+    ck_assert(site_excludes(&view, "b"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("site");
@@ -209,6 +243,8 @@ int main(void)
     tcase_add_loop_test(tests, a_preference_yields_to_a_failover_candidate, 0, 2);
     tcase_add_test(tests, a_standby_in_the_wrong_site_does_not_hide_the_stall);
     tcase_add_loop_test(tests, a_standby_without_a_key_is_judged_by_its_last_site, 0, 2);
+    tcase_add_test(tests, an_extra_voter_is_taken_from_the_preferred_site);
+    tcase_add_test(tests, a_standby_of_unknown_site_is_excluded_while_it_may_confirm);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

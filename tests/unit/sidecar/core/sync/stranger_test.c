@@ -151,6 +151,35 @@ START_TEST(the_watch_outlasts_a_shift_in_the_list_of_peers)
 }
 END_TEST
 
+START_TEST(a_stream_in_the_name_of_a_crashed_member_is_watched)
+{
+    struct stranger_watch fresh = { 0 };
+    view_of_leader(&view);
+    view.pg.walsenders[0].pid = 7;
+    view.dcs.peers[0].member.streaming = false;
+    view.dcs.peers[0].member.state = MEMBER_CRASHED;
+    stranger_fill_view(&fresh, &view, &view.dcs.peers[0]);
+    ck_assert_int_eq(fresh.denied_pid, 7);
+    view.dcs.peers[0].member.state = MEMBER_STARTING;
+    stranger_fill_view(&fresh, &view, &view.dcs.peers[0]);
+    ck_assert_int_eq(fresh.denied_pid, 0);
+}
+END_TEST
+
+START_TEST(a_replica_method_may_use_the_members_name)
+{
+    struct stranger_watch fresh = { 0 };
+    view_of_leader(&view);
+    view.dcs.sync.standbys.n = 0;
+    text_copy(view.pg.walsenders[0].stranger, sizeof(view.pg.walsenders[0].stranger), "10.0.0.9");
+    stranger_fill_view(&fresh, &view, &view.dcs.peers[0]);
+    ck_assert_int_eq(view.dcs.peers[0].stranger_since.ms, VIEW_NOW_MS);
+    view.dcs.peers[0].member.state = MEMBER_CREATING_REPLICA;
+    stranger_fill_view(&fresh, &view, &view.dcs.peers[0]);
+    ck_assert_int_eq(view.dcs.peers[0].stranger_since.ms, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("stranger");
@@ -162,6 +191,8 @@ int main(void)
     tcase_add_test(tests, the_watch_outlasts_a_shift_in_the_list_of_peers);
     tcase_add_test(tests, names_do_not_matter_without_synchronous_mode);
     tcase_add_loop_test(tests, the_members_report_exposes_the_holder_of_its_slot, 0, HOLDERS);
+    tcase_add_test(tests, a_stream_in_the_name_of_a_crashed_member_is_watched);
+    tcase_add_test(tests, a_replica_method_may_use_the_members_name);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

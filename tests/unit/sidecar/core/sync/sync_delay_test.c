@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -87,6 +89,66 @@ START_TEST(other_lag_raises_nothing)
 }
 END_TEST
 
+/* The alarm after b has been slow for long, with these lags of b and c. */
+static const char *advice_with(int64_t b_ms, int64_t c_ms)
+{
+    const int64_t lags[LIMIT_MEMBERS] = { b_ms, c_ms };
+    view.pg.primary.waiters = 1;
+    delay = (struct sync_delay){
+        .name = "b", .since = mono_add(view.now, -60000), .seen_at = view.now, .flushes = 4
+    };
+    sync_delay_update(&delay, &view, lags, &alarms);
+    return alarms.message[ALARM_SYNC_SLOW];
+}
+
+START_TEST(only_a_member_that_reports_a_position_is_slow)
+{
+    view_of_leader(&view);
+    ck_assert_ptr_nonnull(strstr(advice_with(900, 0), "standby b"));
+    view.pg.walsenders[0].flush = LSN_NONE;
+    ck_assert_str_eq(advice_with(900, 0), "");
+    view_of_leader(&view);
+    view.dcs.n_peers = 0;
+    ck_assert_str_eq(advice_with(900, 0), "");
+}
+END_TEST
+
+START_TEST(of_two_slow_standbys_the_known_one_stays_named)
+{
+    view_of_leader(&view);
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    ck_assert_ptr_nonnull(strstr(advice_with(900, 900), "standby b"));
+    text_copy(view.pg.walsenders[0].name, sizeof(view.pg.walsenders[0].name), "c");
+    text_copy(view.pg.walsenders[1].name, sizeof(view.pg.walsenders[1].name), "b");
+    ck_assert_ptr_nonnull(strstr(advice_with(900, 900), "standby b"));
+}
+END_TEST
+
+START_TEST(only_a_fast_member_that_may_join_is_a_replacement)
+{
+    view_of_leader(&view);
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c")->sync = false;
+    ck_assert_ptr_nonnull(strstr(advice_with(900, 0), "let c replace"));
+    ck_assert_ptr_null(strstr(advice_with(900, 900), "let c replace"));
+    view.policy.sync_on = false;
+    ck_assert_ptr_nonnull(strstr(advice_with(900, 0), "Do not stop it"));
+    view.policy.sync_on = view.dcs.peers[1].member.tags.nosync = true;
+    ck_assert_ptr_null(strstr(advice_with(900, 0), "let c replace"));
+    view.dcs.n_peers = 1;
+    ck_assert_ptr_null(strstr(advice_with(900, 0), "let c replace"));
+}
+END_TEST
+
+START_TEST(a_standby_reports_no_slow_commits)
+{
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    ck_assert_str_eq(advice_with(900, 0), "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/sync_delay");
@@ -95,6 +157,10 @@ int main(void)
     tcase_add_test(tests, a_slow_standby_is_named_with_the_command_that_fits);
     tcase_add_loop_test(tests, it_outlasts_a_pause_between_commits_but_not_the_standby, 0, 2);
     tcase_add_loop_test(tests, other_lag_raises_nothing, 0, HARMLESS);
+    tcase_add_test(tests, only_a_member_that_reports_a_position_is_slow);
+    tcase_add_test(tests, of_two_slow_standbys_the_known_one_stays_named);
+    tcase_add_test(tests, only_a_fast_member_that_may_join_is_a_replacement);
+    tcase_add_test(tests, a_standby_reports_no_slow_commits);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

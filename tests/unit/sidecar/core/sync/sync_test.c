@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -662,6 +664,71 @@ START_TEST(confirmed)
 }
 END_TEST
 
+START_TEST(a_standby_does_not_join_while_a_stranger_confirms_for_it)
+{
+    struct view view;
+    view_of_leader(&view);
+    ck_assert(sync_may_join(&view, &view.dcs.peers[0]));
+    view.pg.walsenders[0].stranger_confirms = true;
+    ck_assert(!sync_may_join(&view, &view.dcs.peers[0]));
+}
+END_TEST
+
+START_TEST(a_running_standby_joins_beside_a_last_resort)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
+    view.dcs.peers[0].member.state = MEMBER_STARTING;
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 2);
+}
+END_TEST
+
+START_TEST(commits_lack_any_standby_only_behind_the_placeholder_of_strict_mode)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.dcs.n_peers = 0;
+    view.policy.sync_strict = true;
+    view.pg.primary.stalled_ms = VIEW_TTL_MS;
+    ck_assert(!sync_commits_lack_any_standby(&view));
+    view.pg.primary.sync_names = SYNC_NAMES_PLACEHOLDER;
+    ck_assert(!sync_commits_lack_any_standby(&view));
+    view.dcs.sync.standbys.n = 0;
+    ck_assert(sync_commits_lack_any_standby(&view));
+    view.policy.sync_strict = false;
+    ck_assert(!sync_commits_lack_any_standby(&view));
+}
+END_TEST
+
+START_TEST(a_standby_in_the_preferred_site_joins_beside_another)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    text_copy(view.site, sizeof(view.site), "east");
+    text_copy(view.dcs.peers[1].member.site, sizeof(view.dcs.peers[1].member.site), "east");
+    view.policy.cross_site = CROSS_SITE_PREFER_LOCAL;
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 2);
+}
+END_TEST
+
+START_TEST(priority_decides_between_standbys_outside_the_preferred_site)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_add_peer(&view, "c")->member.tags.sync_priority = 5;
+    view_add_walsender(&view, "c");
+    text_copy(view.site, sizeof(view.site), "east");
+    view.policy.cross_site = CROSS_SITE_PREFER_LOCAL;
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/sync");
@@ -696,6 +763,11 @@ int main(void)
     tcase_add_test(tests, replay_lag_replaces_in_pause);
     tcase_add_test(tests, names_for_a_set);
     tcase_add_test(tests, confirmed);
+    tcase_add_test(tests, a_standby_does_not_join_while_a_stranger_confirms_for_it);
+    tcase_add_test(tests, a_running_standby_joins_beside_a_last_resort);
+    tcase_add_test(tests, commits_lack_any_standby_only_behind_the_placeholder_of_strict_mode);
+    tcase_add_test(tests, a_standby_in_the_preferred_site_joins_beside_another);
+    tcase_add_test(tests, priority_decides_between_standbys_outside_the_preferred_site);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -3,6 +3,7 @@
 
 #include <check.h>
 
+#include "cluster/archive.h"
 #include "tests/unit/support/suite.h"
 
 enum { SEGMENT = 1 << 24, FIRST = 10, FILES = 3, END = FIRST + FILES };
@@ -300,6 +301,36 @@ START_TEST(the_segment_with_the_fork_is_not_past_it)
 }
 END_TEST
 
+START_TEST(ignoring_wal_leaves_later_skipped_timelines_to_reserve)
+{
+    const struct timeline skipping = { 4, 1, { { 1, 100 } } };
+    struct leader_progress leading = { .ledger = { .tli = 4, .histories = 1 } };
+    (void)progress_lead(&leading, &(struct leader_facts){ .archives = true,
+                                                          .timeline = &skipping,
+                                                          .ignore_before = { 3, 1 } });
+    ck_assert_uint_eq(leading.ledger.histories, 2);
+    progress_choose_inherited(&leading, &skipping);
+    ck_assert_uint_eq(leading.reserving, 3);
+}
+END_TEST
+
+START_TEST(a_scan_completes_no_file_that_is_no_longer_queued)
+{
+    struct leader_progress leading = { .ledger = { .tli = 3, .n = 1, .pending = { { 2, 5, 6 } } },
+                                       .inherited = { 2, 5 } };
+    progress_note_scan(&leading, &nothing, writing, true);
+    ck_assert_uint_eq(ledger_count_pending(&leading.ledger), 1);
+}
+END_TEST
+
+START_TEST(a_later_stop_on_the_same_timeline_is_news)
+{
+    struct former_progress stopped = { .written_to = { 2, 6 } };
+    ck_assert(!report_note_stop(&stopped, (struct wal_file){ 2, 5 }));
+    ck_assert(report_note_stop(&stopped, (struct wal_file){ 2, 6 }));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("archive_progress");
@@ -315,6 +346,9 @@ int main(void)
     tcase_add_test(tcase, the_leader_keeps_its_own_ledger_only_under_its_key);
     tcase_add_test(tcase, the_first_ledger_says_where_archiving_began);
     tcase_add_test(tcase, the_segment_with_the_fork_is_not_past_it);
+    tcase_add_test(tcase, ignoring_wal_leaves_later_skipped_timelines_to_reserve);
+    tcase_add_test(tcase, a_scan_completes_no_file_that_is_no_longer_queued);
+    tcase_add_test(tcase, a_later_stop_on_the_same_timeline_is_news);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

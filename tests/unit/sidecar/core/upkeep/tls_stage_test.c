@@ -175,6 +175,18 @@ START_TEST(rest_follows_the_others_at_startup)
 }
 END_TEST
 
+START_TEST(a_shared_port_takes_https_once_tls_is_verified)
+{
+    view.shares = true;
+    state.stage = TLS_STAGE_OFFERED;
+    ck_assert(!tls_takes_https(&state, &view));
+    state.stage = TLS_STAGE_VERIFIED;
+    ck_assert(tls_takes_https(&state, &view));
+    view.shares = false;
+    ck_assert(!tls_takes_https(&state, &view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("tls_stage");
@@ -188,6 +200,7 @@ int main(void)
     tcase_add_test(tcase, external_etcd_has_no_switch_to_wait_for);
     tcase_add_test(tcase, rest_serves_http_until_nobody_needs_it);
     tcase_add_test(tcase, rest_follows_the_others_at_startup);
+    tcase_add_test(tcase, a_shared_port_takes_https_once_tls_is_verified);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

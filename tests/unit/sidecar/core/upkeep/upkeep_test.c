@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/instant.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -86,6 +87,30 @@ START_TEST(raft_leadership_stays_with_a_short_ttl)
 }
 END_TEST
 
+START_TEST(raft_leadership_moves_only_beside_a_running_primary_with_time_to_spare)
+{
+    struct view view;
+    view_of_leader(&view);
+    ck_assert(raft_transfer_is_allowed(&view, LEASE_CONFIRMED, false));
+    view.pg.state = PG_STARTING;
+    ck_assert(!raft_transfer_is_allowed(&view, LEASE_CONFIRMED, false));
+    view_of_leader(&view);
+    view.policy.ttl_ms = 4999;
+    ck_assert(!raft_transfer_is_allowed(&view, LEASE_CONFIRMED, false));
+    view_of_site_leader(&view);
+    ck_assert(!raft_transfer_is_allowed(&view, LEASE_CONFIRMED, false));
+}
+END_TEST
+
+START_TEST(raft_leadership_stays_while_half_of_the_lease_is_gone)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.lease.held_until = mono_add(view.now, VIEW_TTL_MS / 2);
+    ck_assert(!raft_transfer_is_allowed(&view, LEASE_CONFIRMED, false));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("upkeep");
@@ -93,6 +118,8 @@ int main(void)
     tcase_add_loop_test(tests, test_roles, 0, sizeof(members) / sizeof(members[0]));
     tcase_add_loop_test(tests, test_archive_slot, 0, sizeof(slots) / sizeof(slots[0]));
     tcase_add_test(tests, raft_leadership_stays_with_a_short_ttl);
+    tcase_add_test(tests, raft_leadership_moves_only_beside_a_running_primary_with_time_to_spare);
+    tcase_add_test(tests, raft_leadership_stays_while_half_of_the_lease_is_gone);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -143,6 +143,67 @@ START_TEST(paths_consist_of_numbers)
 }
 END_TEST
 
+START_TEST(warming_rests_while_a_server_is_down_stalled_or_just_promoted)
+{
+    view_of_standby(&view);
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_FOLLOW);
+    view.dcs.peers[0].member.stalled = true;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+    view_of_stopped(&view);
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+    view_of_leader(&view);
+    view.pg.primary.checkpointed = false;
+    view.memory.promoted_at = view.now;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+}
+END_TEST
+
+START_TEST(completed_warming_is_never_overdue)
+{
+    ck_assert(!warming_is_overdue(&(struct warming){ .since = { 1 }, .completed = true },
+                                  (struct mono){ 2 * WARMING_AWAITED_MS }));
+}
+END_TEST
+
+START_TEST(a_chunk_needs_all_five_numbers)
+{
+    struct warming_chunk parsed;
+    ck_assert(!warming_parse_chunk("1|2|x|0|0", &parsed));
+    ck_assert(!warming_parse_chunk("1|2|0|x|0", &parsed));
+    ck_assert(!warming_parse_chunk("1|x|0|0|0", &parsed));
+}
+END_TEST
+
+START_TEST(a_standby_warms_only_from_a_running_leader)
+{
+    view_of_standby(&view);
+    view.dcs.peers[0].member.state = MEMBER_STOPPED;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+}
+END_TEST
+
+START_TEST(a_standby_warms_only_while_it_streams)
+{
+    view_of_standby(&view);
+    view.pg.standby.streaming = false;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+}
+END_TEST
+
+START_TEST(a_standby_that_will_not_lead_or_is_about_to_does_not_warm)
+{
+    view_of_standby(&view);
+    view.tags.nofailover = true;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+    view_of_standby(&view);
+    view_ask_failover(&view, "b", "a");
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+    view_of_leader(&view);
+    view.dcs.leader_exists = false;
+    ck_assert_int_eq(warming_task_role(&view, 1), TASK_ROLE_NONE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("warming");
@@ -156,6 +217,12 @@ int main(void)
     tcase_add_test(tests, an_interrupted_list_is_repeated_later_than_interrupted_reads);
     tcase_add_test(tests, the_size_limits_the_chunks);
     tcase_add_loop_test(tests, paths_consist_of_numbers, 0, sizeof(lines) / sizeof(lines[0]));
+    tcase_add_test(tests, warming_rests_while_a_server_is_down_stalled_or_just_promoted);
+    tcase_add_test(tests, completed_warming_is_never_overdue);
+    tcase_add_test(tests, a_chunk_needs_all_five_numbers);
+    tcase_add_test(tests, a_standby_warms_only_from_a_running_leader);
+    tcase_add_test(tests, a_standby_warms_only_while_it_streams);
+    tcase_add_test(tests, a_standby_that_will_not_lead_or_is_about_to_does_not_warm);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -4,6 +4,9 @@
 #include <check.h>
 #include <stdlib.h>
 
+#include "base/text.h"
+#include "cluster/pooler_json.h"
+#include "cluster/sync_state.h"
 #include "sidecar/core/rejoin/repair.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -299,6 +302,22 @@ START_TEST(a_released_key_is_not_reacquired)
 }
 END_TEST
 
+START_TEST(a_successor_with_all_slots_and_a_working_log_is_preferred)
+{
+    struct view view;
+    view_of_leader(&view);
+    view_add_peer(&view, "c");
+    names_add(&view.dcs.sync.standbys, "c");
+    view.dcs.peers[0].member.log_blocked = true;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+    text_copy(view.dcs.peers[1].member.lacks_slot, sizeof(view.dcs.peers[1].member.lacks_slot),
+              "cdc");
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
+    view.pg.state = PG_STOPPING;
+    ck_assert_str_eq(view_ready_successor(&view)->member.name, "c");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/view");
@@ -320,6 +339,7 @@ int main(void)
     tcase_add_test(tests, fresh_primary);
     tcase_add_test(tests, a_confirmed_position_older_than_the_kept_history);
     tcase_add_test(tests, a_released_key_is_not_reacquired);
+    tcase_add_test(tests, a_successor_with_all_slots_and_a_working_log_is_preferred);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -575,6 +575,160 @@ START_TEST(the_chart_declares_an_undeclared_slot)
 }
 END_TEST
 
+START_TEST(copies_are_compared_for_logical_slots_of_this_cluster)
+{
+    status.reports_unusable = true;
+    declare("cdc", true)->cluster = SLOT_STANDBY_CLUSTER;
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+    declare("new", true);
+    status_mark_unusable(&status, "new");
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+    status_add_slot(&status, "new", SLOT_ANNOUNCED);
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "new");
+    lead();
+    ck_assert_str_eq(slot_copies_compare(&scene).lacks, "");
+}
+END_TEST
+
+START_TEST(only_a_users_usable_failover_slots_are_undeclared)
+{
+    static const char *const names[] = { "pg_16384_sync_16390_7",
+                                         SLOT_RESERVED_PREFIX "x",
+                                         "lost",
+                                         "entry",
+                                         "managed",
+                                         "ignored",
+                                         "pg_-",
+                                         "pg_x",
+                                         "pg_1",
+                                         "user" };
+    const struct pg_slot_fact *first = NULL;
+    auto_json json_t *entries = json_pack("{s:n}", "entry");
+    lead();
+    scene.entries = entries;
+    add_slot("plain", true);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        add_slot(names[i], true)->failover = true;
+    named_find(existing, facts.n_slots, "lost")->lost = true;
+    slots_start_managing(managed, "managed");
+    json_array_append_new(ignored, json_pack("{s:s}", "name", "ignored"));
+    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, &first), 4);
+    ck_assert_str_eq(first->name, "pg_-");
+    scene.leader_is_standby = view.pg.in_recovery = true;
+    ck_assert_uint_eq(slot_copies_find_undeclared(&scene, &first), 0);
+}
+END_TEST
+
+START_TEST(the_member_that_has_a_lost_slot_is_named)
+{
+    lead();
+    declare("cdc", true);
+    status_add_slot(&status, "cdc", 500);
+    text_copy(view.dcs.peers[0].member.saves_slot, sizeof(view.dcs.peers[0].member.saves_slot),
+              "cdc");
+    PLANS("complain cdc");
+    ck_assert_str_eq(tasks.item[0].keeper, "b");
+}
+END_TEST
+
+START_TEST(no_slot_is_tried_during_a_switchover)
+{
+    lead();
+    declare("cdc", true);
+    PLANS("try cdc");
+    view.dcs.failover = (struct failover_request){ .exists = true, .due = true };
+    PLANS("");
+}
+END_TEST
+
+START_TEST(a_spare_is_dropped_unless_its_logical_slot_is_declared_here)
+{
+    char spare[LIMIT_NAME];
+    lead();
+    declare("a_physical", false);
+    add_slot("a_physical", false);
+    declare("cdc", true)->cluster = SLOT_STANDBY_CLUSTER;
+    declare("other", true);
+    add_slot("other", true)->failover = true;
+    add_slot(slot_spare_name("cdc", spare), true);
+    ck_assert_ptr_nonnull(strstr(plan(), "drop " SLOT_RESERVED_PREFIX));
+}
+END_TEST
+
+START_TEST(the_published_undeclared_slots_have_a_limit)
+{
+    auto_status struct status built = { 0 };
+    char name[LIMIT_NAME];
+    lead();
+    for (int i = 0; i <= LIMIT_PERMANENT_SLOTS; i++) {
+        (void)snprintf(name, sizeof(name), "s%05d", i);
+        add_slot(name, true);
+    }
+    slot_rules_build_status(&scene, &built);
+    ck_assert_uint_eq(built.n_undeclared, LIMIT_PERMANENT_SLOTS);
+}
+END_TEST
+
+START_TEST(a_changed_database_in_the_setting_is_not_taken_for_a_rename)
+{
+    struct slot_spec old = { .name = "cdc", .declared_database = "new", .former_database = "d" };
+    const struct slot_specs before = { 1, 1, &old };
+    declare("added", true);
+    declare("absent", true);
+    declare("physical", true);
+    declare("wrong", false);
+    text_copy(declare("cdc", true)->database, sizeof(declare("cdc", true)->database), "new");
+    add_slot("cdc", true);
+    add_slot("physical", false);
+    add_slot("wrong", true);
+    slots_start_managing(managed, "cdc");
+    slot_tracking_redeclare(&specs, &before);
+    ck_assert_str_eq(slot_find_declaration(&scene, "cdc")->former_database, "d");
+    ck_assert_ptr_null(slot_tracking_follow_renames(&specs, &scene));
+}
+END_TEST
+
+START_TEST(an_announcement_ends_with_the_slot_or_its_declaration)
+{
+    const struct slot_records records = { members, managed, &seen, &announced };
+    lead();
+    declare("waits", true);
+    declare("made", true);
+    add_slot("made", true);
+    status_add_slot(&announced, "waits", SLOT_ANNOUNCED);
+    status_add_slot(&announced, "made", SLOT_ANNOUNCED);
+    status_add_slot(&announced, "gone", SLOT_ANNOUNCED);
+    slot_tracking_update(&records, &scene);
+    ck_assert(announced.n_slots == 1 && status_has_slot(&announced, "waits"));
+    ck_assert(status_has_slot(&seen, "gone"));
+    status.optime = view.pg.position + 1;
+    slot_tracking_update(&records, &scene);
+    ck_assert(!status_has_slot(&seen, "gone"));
+}
+END_TEST
+
+START_TEST(only_a_managed_slot_follows_its_renamed_database)
+{
+    text_copy(declare("cdc", true)->declared_database,
+              sizeof(declare("cdc", true)->declared_database), "before");
+    add_slot("cdc", true);
+    ck_assert_ptr_null(slot_tracking_follow_renames(&specs, &scene));
+    slots_start_managing(managed, "cdc");
+    ck_assert_str_eq(slot_tracking_follow_renames(&specs, &scene)->database, "d");
+}
+END_TEST
+
+START_TEST(a_slot_that_still_exists_stays_seen)
+{
+    const struct slot_records records = { members, managed, &seen, &announced };
+    lead();
+    add_slot("user", true);
+    status.optime = view.pg.position + 1;
+    slot_tracking_update(&records, &scene);
+    ck_assert(status_has_slot(&seen, "user"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("slot rules");
@@ -604,6 +758,16 @@ int main(void)
     tcase_add_test(tcase, standby_leader_has_physical_slots_only);
     tcase_add_test(tcase, status_has_patronis_form);
     tcase_add_test(tcase, every_declared_slot_is_planned_and_published);
+    tcase_add_test(tcase, copies_are_compared_for_logical_slots_of_this_cluster);
+    tcase_add_test(tcase, only_a_users_usable_failover_slots_are_undeclared);
+    tcase_add_test(tcase, the_member_that_has_a_lost_slot_is_named);
+    tcase_add_test(tcase, no_slot_is_tried_during_a_switchover);
+    tcase_add_test(tcase, a_spare_is_dropped_unless_its_logical_slot_is_declared_here);
+    tcase_add_test(tcase, the_published_undeclared_slots_have_a_limit);
+    tcase_add_test(tcase, a_changed_database_in_the_setting_is_not_taken_for_a_rename);
+    tcase_add_test(tcase, an_announcement_ends_with_the_slot_or_its_declaration);
+    tcase_add_test(tcase, only_a_managed_slot_follows_its_renamed_database);
+    tcase_add_test(tcase, a_slot_that_still_exists_stays_seen);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
