@@ -199,6 +199,57 @@ START_TEST(nothing_while_the_cluster_is_not_known)
 }
 END_TEST
 
+START_TEST(a_restore_is_reported_with_its_target)
+{
+    struct upgrade *record = &cluster.upgrade;
+    *record = (struct upgrade){ .phase = UPGRADE_PREPARING,
+                                .restore = { .kind = "latest", .backup = "a-label" } };
+    ck_assert_str_eq(look_after(1), "RestoreStarted:");
+    ck_assert_ptr_nonnull(strstr(last_text, "the end of the archive"));
+    record->phase = UPGRADE_RUNNING;
+    text_copy(record->restore.target, sizeof(record->restore.target), "noon");
+    ck_assert_str_eq(look_after(1), "RestoreRunning:");
+    ck_assert_ptr_nonnull(strstr(last_text, "noon"));
+    record->phase = UPGRADE_DONE;
+    text_copy(record->restore.kind, sizeof(record->restore.kind), "backup");
+    ck_assert_str_eq(look_after(1), "RestoreCompleted:");
+    ck_assert_ptr_nonnull(strstr(last_text, "a-label"));
+    record->phase = UPGRADE_FAILED;
+    text_copy(record->restore.kind, sizeof(record->restore.kind), "undo");
+    ck_assert_str_eq(look_after(1), "RestoreFailed:");
+    ck_assert_ptr_nonnull(strstr(last_text, "the original data"));
+}
+END_TEST
+
+START_TEST(a_standby_that_an_upgrade_replaces_is_not_lost)
+{
+    struct member *standby = &cluster.members[1];
+    cluster.upgrade.phase = UPGRADE_COMMITTED;
+    ck_assert_str_eq(look_after(1), "UpgradeCommitted:");
+    standby->streaming = false;
+    standby->upgrade.superseded = true;
+    ck_assert_str_eq(look_after(1), "");
+    ck_assert_str_eq(look_after(60000), "");
+    standby->upgrade = (struct upgrade_report){ .unfinished = true };
+    ck_assert_str_eq(look_after(60000), "");
+    standby->upgrade.unfinished = false;
+    ck_assert_str_eq(look_after(1), "");
+    cluster.n_members = 1;
+    ck_assert_str_eq(look_after(10000), "StandbyLost:db-1");
+}
+END_TEST
+
+START_TEST(a_restart_of_a_standby_is_no_loss)
+{
+    cluster.members[1].pending_restart = true;
+    ck_assert_str_eq(look_after(1), "");
+    cluster.members[1].state = MEMBER_RESTARTING;
+    cluster.members[1].streaming = false;
+    ck_assert_str_eq(look_after(1), "");
+    ck_assert_str_eq(look_after(10000), "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("changes");
@@ -212,6 +263,9 @@ int main(void)
     tcase_add_test(tcase, no_command_is_cut_off);
     tcase_add_test(tcase, node_that_is_not_heard_of);
     tcase_add_test(tcase, nothing_while_the_cluster_is_not_known);
+    tcase_add_test(tcase, a_restore_is_reported_with_its_target);
+    tcase_add_test(tcase, a_standby_that_an_upgrade_replaces_is_not_lost);
+    tcase_add_test(tcase, a_restart_of_a_standby_is_no_loss);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -659,6 +659,56 @@ START_TEST(recovery_needs_no_votes_for_a_pod_that_has_none)
 }
 END_TEST
 
+START_TEST(any_sign_of_another_member_means_that_it_is_not_alone)
+{
+    view.chart_replicas = 1;
+    ck_assert(!rollout_has_lone_member(&view));
+    pods.n = 1;
+    ck_assert(!rollout_has_lone_member(&view));
+    view.replicas = 1;
+    ck_assert(!rollout_has_lone_member(&view));
+    view.witness_exists = false;
+    ck_assert(!rollout_has_lone_member(&view));
+    cluster.n_members = 1;
+    ck_assert(rollout_has_lone_member(&view));
+}
+END_TEST
+
+START_TEST(a_standby_whose_log_is_blocked_is_the_second_choice)
+{
+    text_copy(pods.pod[1].revision, sizeof(pods.pod[1].revision), "new");
+    (void)add_pod("db-2", COMPONENT_DATA, "new");
+    add_member("db-2", MEMBER_ROLE_REPLICA);
+    view.replicas = 3;
+    names_add(&cluster.sync.standbys, "db-2");
+    cluster.members[1].log_blocked = true;
+    ck_assert_str_eq(rollout_switchover_target(&view, false)->name, "db-2");
+    cluster.members[2].damaged = true;
+    ck_assert_str_eq(rollout_switchover_target(&view, false)->name, "db-1");
+}
+END_TEST
+
+START_TEST(an_unreadable_pause_holds_a_pending_restart)
+{
+    text_copy(view.revision, sizeof(view.revision), "old");
+    names_add(&view.pending_restarts, "db-1");
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_RESTART);
+    cluster.paused = cluster.pause_unknown = true;
+    ck_assert_ptr_nonnull(strstr(rollout_decide(&view).reason, "cannot be read"));
+}
+END_TEST
+
+START_TEST(the_order_of_the_pods_does_not_choose_the_next_one)
+{
+    const struct pod first = pods.pod[0];
+    pods.pod[0] = pods.pod[1];
+    pods.pod[1] = first;
+    view.never_ready_since.ms = 1;
+    view.now.ms += ROLLOUT_NEVER_READY_MS;
+    ck_assert_str_eq(rollout_next_pod_to_recreate(&view)->name, "db-0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roll");
@@ -693,6 +743,10 @@ int main(void)
     tcase_add_test(tcase, a_single_member_restarts_without_a_synchronous_standby);
     tcase_add_test(tcase, a_pod_on_a_lost_node_does_not_hold_the_rollout_after_a_scale_in);
     tcase_add_loop_test(tcase, recovery_needs_no_votes_for_a_pod_that_has_none, 0, 2);
+    tcase_add_test(tcase, any_sign_of_another_member_means_that_it_is_not_alone);
+    tcase_add_test(tcase, a_standby_whose_log_is_blocked_is_the_second_choice);
+    tcase_add_test(tcase, an_unreadable_pause_holds_a_pending_restart);
+    tcase_add_test(tcase, the_order_of_the_pods_does_not_choose_the_next_one);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -223,6 +223,35 @@ START_TEST(sizes)
 }
 END_TEST
 
+START_TEST(a_primary_that_is_stalled_or_may_be_replaced_gets_no_clients)
+{
+    const struct short_lease lapsed = { .halt = { .revision = 5, .at = { STUB_NOW_MS } } };
+    api_stub_leader(&stub);
+    stub.view.guard.halted = true;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /primary"), 503);
+    api_stub_leader(&stub);
+    stub.state.short_lease = &lapsed;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /primary"), 503);
+    api_stub_leader(&stub);
+    stub.view.pg.stall.wal_since.ms = 1;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /primary"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /leader"), 200);
+}
+END_TEST
+
+START_TEST(a_standby_with_stalled_replay_or_superseded_data_serves_no_reads)
+{
+    api_stub_standby(&stub);
+    stub.view.memory.replay.stall = REPLAY_STALL_HUNG;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /replica"), 503);
+    ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
+    api_stub_standby(&stub);
+    stub.view.pg.system_id = stub.view.dcs.upgrade.predecessor = 42;
+    ck_assert_int_eq(api_stub_status(&stub, "GET /replica"), 503);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("api/health");
@@ -238,6 +267,8 @@ int main(void)
     tcase_add_test(tcase, readiness);
     tcase_add_test(tcase, before_the_first_cycle);
     tcase_add_test(tcase, sizes);
+    tcase_add_test(tcase, a_primary_that_is_stalled_or_may_be_replaced_gets_no_clients);
+    tcase_add_test(tcase, a_standby_with_stalled_replay_or_superseded_data_serves_no_reads);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

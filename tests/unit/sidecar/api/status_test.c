@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "../../support/api_stub.h"
+#include "base/clean.h"
+#include "cluster/sync_state.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -303,6 +305,44 @@ START_TEST(witness)
 }
 END_TEST
 
+START_TEST(storage_backup_and_certificate_metrics_have_only_known_values)
+{
+    struct slot_usage slot = { .name = "cdc", .retained = 4096, .lost = true };
+    auto_json json_t *certificates = json_pack("{s:i}", "/tls.crt", 1900000000);
+    auto_json json_t *backup =
+        json_pack("{s:b,s:i,s:{s:i}}", "primary", true, "time", 1000, "next", "time", 900);
+    api_stub_leader(&stub);
+    stub.state.storage =
+        (struct storage_usage){ .data = { 100, 40 }, .n_slots = 1, .slots = &slot };
+    stub.state.certificates = certificates;
+    stub.state.backup = backup;
+    struct reply reply = api_stub_ask(&stub, "GET /metrics", NULL);
+    has_line(reply.body, "pgvigil_disk_free_bytes{scope=\"demo\",name=\"a\",volume=\"data\"} 40\n");
+    has_line(reply.body, "pgvigil_slots_lost{scope=\"demo\",name=\"a\"} 1\n");
+    has_line(reply.body,
+             "pgvigil_slot_retained_bytes{scope=\"demo\",name=\"a\",slot=\"cdc\"} 4096\n");
+    has_line(reply.body, "pgvigil_backup_overdue_seconds{scope=\"demo\",name=\"a\"} 100\n");
+    ck_assert_ptr_nonnull(strstr(reply.body, "file=\"/tls.crt\"} 1900000000\n"));
+    ck_assert_ptr_null(strstr(reply.body, "volume=\"wal\""));
+    ck_assert_ptr_null(strstr(reply.body, "pgvigil_backup_verify_success"));
+    reply_done(&reply);
+    json_object_del(backup, "next");
+    json_object_set_new(backup, "verification", json_pack("{s:b}", "ok", true));
+    stub.state.storage = (struct storage_usage){ .etcd = { 100, 30 } };
+    stub.view.policy.failsafe = stub.view.tags.nofailover = true;
+    names_add(&stub.view.dcs.failsafe, "a");
+    stub.view.policy.pooler_pause_ms = 1000;
+    stub.view.poolers.registered = 2;
+    reply = api_stub_ask(&stub, "GET /metrics", NULL);
+    has_line(reply.body, "pgvigil_backup_verify_success{scope=\"demo\",name=\"a\"} 1\n");
+    has_line(reply.body, "pgvigil_disk_free_bytes{scope=\"demo\",name=\"a\",volume=\"etcd\"} 30\n");
+    has_line(reply.body, "patroni_failsafe_member{scope=\"demo\",name=\"a\"} 1\n");
+    has_line(reply.body, "patroni_failover_priority{scope=\"demo\",name=\"a\"} 0\n");
+    has_line(reply.body, "pgvigil_poolers{scope=\"demo\",name=\"a\"} 2\n");
+    reply_done(&reply);
+}
+END_TEST
+
 static Suite *suite(void)
 {
     Suite *suite = suite_create("api/status");
@@ -318,6 +358,7 @@ static Suite *suite(void)
     tcase_add_test(tcase, lost_log_lines_are_told);
     tcase_add_test(tcase, one_copy_is_said);
     tcase_add_test(tcase, witness);
+    tcase_add_test(tcase, storage_backup_and_certificate_metrics_have_only_known_values);
     suite_add_tcase(suite, tcase);
     return suite;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cluster/upgrade_json.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
@@ -300,6 +301,58 @@ START_TEST(status_names_its_author_and_ends_a_reserved_basis)
 }
 END_TEST
 
+START_TEST(branches_of_an_earlier_cluster_are_ignored)
+{
+    put("pgvigil/branches", "[{\"timeline\":2,\"begin\":1,\"from\":1}]");
+    ck_assert_uint_eq(read()->branches.n, 0);
+    put("initialize", "42");
+    ck_assert_uint_eq(read()->branches.n, 0);
+    put("pgvigil/branches", "[{\"timeline\":2,\"begin\":1,\"from\":1}]");
+    ck_assert_uint_eq(read()->branches.n, 1);
+}
+END_TEST
+
+START_TEST(only_names_can_be_dismissed)
+{
+    put("pgvigil/remote",
+        "{\"dismissed\":[\"b\",7,\"0123456789012345678901234567890123456789012345678901234567890123\"]}");
+    ck_assert(read()->dismissed.n == 1 && names_has(&read()->dismissed, "b"));
+}
+END_TEST
+
+static enum upgrade_phase phase_as_read(const struct upgrade *record)
+{
+    struct text value = text_new(LIMIT_FILE);
+    upgrade_write(&value, record);
+    put("pgvigil/upgrade", text_str(&value));
+    text_done(&value);
+    return read()->upgrade.phase;
+}
+
+START_TEST(without_a_cluster_only_a_restore_into_an_empty_one_applies)
+{
+    static struct upgrade record = { .phase = UPGRADE_PREPARING, .id = "x", .to = 18 };
+    ck_assert_int_eq(phase_as_read(&record), UPGRADE_NONE);
+    text_copy(record.restore.kind, sizeof(record.restore.kind), "latest");
+    ck_assert_int_eq(phase_as_read(&record), UPGRADE_PREPARING);
+    record.new_system_id = 42;
+    ck_assert_int_eq(phase_as_read(&record), UPGRADE_NONE);
+    record.old_system_id = 42;
+    ck_assert_int_eq(phase_as_read(&record), UPGRADE_NONE);
+    record.old_system_id = record.new_system_id = 0;
+    ck_assert_int_eq(phase_as_read(&record), UPGRADE_PREPARING);
+    put("initialize", "42");
+    ck_assert_int_eq(read()->upgrade.phase, UPGRADE_NONE);
+}
+END_TEST
+
+START_TEST(a_replay_position_is_not_taken_for_the_received_one)
+{
+    put("members/b", "{\"role\":\"replica\",\"xlog_location\":4711,\"replay_lsn\":4711}");
+    ck_assert_uint_eq(read()->peers[0].member.receive_lsn, LSN_NONE);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster_view");
@@ -323,6 +376,10 @@ int main(void)
     tcase_add_test(tcase, a_published_receive_position_is_kept);
     tcase_add_test(tcase, status_names_its_author_and_ends_a_reserved_basis);
     tcase_add_test(tcase, a_failsafe_list_with_an_impossible_name_is_incomplete);
+    tcase_add_test(tcase, branches_of_an_earlier_cluster_are_ignored);
+    tcase_add_test(tcase, only_names_can_be_dismissed);
+    tcase_add_test(tcase, without_a_cluster_only_a_restore_into_an_empty_one_applies);
+    tcase_add_test(tcase, a_replay_position_is_not_taken_for_the_received_one);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

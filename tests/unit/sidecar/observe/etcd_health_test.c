@@ -73,6 +73,19 @@ START_TEST(corruption_is_reported_for_managed_etcd_too)
 }
 END_TEST
 
+START_TEST(a_failed_request_does_not_clear_the_alarm)
+{
+    etcd_notify_health_listeners(etcd);
+    ck_assert(until(loop, has_changed, NULL, 20000));
+    stub.status = 403;
+    stub.body = "{\"code\":7,\"message\":\"etcdserver: permission denied\"}";
+    const int asked = stub.asked;
+    WAIT_UNTIL(loop, stub.asked > asked + 2);
+    ck_assert_ptr_nonnull(etcd_health_warning(health));
+    ck_assert_int_eq(changes, 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("observe/etcd_health");
@@ -82,5 +95,8 @@ int main(void)
     tcase_add_test(tests, nospace_in_the_status_is_reported);
     tcase_add_test(tests, corruption_is_reported_for_managed_etcd_too);
     suite_add_tcase(suite, tests);
+    TCase *slow = suite_add_slow(suite, "slow", 60);
+    tcase_add_checked_fixture(slow, setup, teardown);
+    tcase_add_test(slow, a_failed_request_does_not_clear_the_alarm);
     return suite_run(suite);
 }

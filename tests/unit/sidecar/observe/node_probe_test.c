@@ -107,12 +107,50 @@ START_TEST(a_kept_connection_is_replaced_before_the_server_closes_it)
 }
 END_TEST
 
+START_TEST(the_leader_is_probed_at_the_address_of_its_short_lease)
+{
+    struct node_probes *probes = node_probes_new();
+    view_of_standby(&view);
+    (void)snprintf(view.dcs.peers[0].member.api_url, LIMIT_URL, "http://b:%d/patroni",
+                   open_port(FALLS_SILENT));
+    view.memory.grant = (struct short_grant){ .revision = 5,
+                                              .length_ms = 1000,
+                                              .heard_at = mono_add(view.now, -1000),
+                                              .address = "127.0.0.1" };
+    ck_assert_uint_eq(after_rounds(probes, 20, 1), 0);
+    fall_silent();
+    ck_assert_uint_ge(after_rounds(probes, 30, SYNC_PROBE_MS), SYNC_PROBES);
+    (void)snprintf(view.dcs.peers[0].member.api_url, LIMIT_URL, "http://b:%d/patroni",
+                   open_port(ACCEPTS));
+    ck_assert_uint_eq(after_rounds(probes, 1, 1), 0);
+    node_probes_free(probes);
+}
+END_TEST
+
+START_TEST(a_member_without_a_port_or_a_stream_is_never_lost)
+{
+    struct node_probes *probes = node_probes_new();
+    probed_standby(NEVER_ANSWERS)->progress_at = mono_add(view.now, -2000);
+    view.pg.primary.waiters = 1;
+    text_copy(view.dcs.peers[0].member.api_url, sizeof(view.dcs.peers[0].member.api_url),
+              "http://b/patroni");
+    ck_assert_uint_eq(after_rounds(probes, 30, 10000), 0);
+    text_copy(view.dcs.peers[0].member.api_url, sizeof(view.dcs.peers[0].member.api_url), "");
+    ck_assert_uint_eq(after_rounds(probes, 30, 10000), 0);
+    view.pg.n_walsenders = 0;
+    ck_assert_uint_eq(after_rounds(probes, 1, 1), 0);
+    node_probes_free(probes);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("observe/node_probe");
     TCase *tests = tcase_create("probes");
     tcase_add_loop_test(tests, only_silence_counts, 0, N_PORTS);
     tcase_add_test(tests, a_kept_connection_is_replaced_before_the_server_closes_it);
+    tcase_add_test(tests, the_leader_is_probed_at_the_address_of_its_short_lease);
+    tcase_add_test(tests, a_member_without_a_port_or_a_stream_is_never_lost);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

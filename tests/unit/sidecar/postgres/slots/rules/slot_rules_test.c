@@ -593,7 +593,7 @@ END_TEST
 START_TEST(only_a_users_usable_failover_slots_are_undeclared)
 {
     static const char *const names[] = { "pg_16384_sync_16390_7",
-                                         SLOT_RESERVED_PREFIX "x",
+                                         (SLOT_RESERVED_PREFIX "x"),
                                          "lost",
                                          "entry",
                                          "managed",
