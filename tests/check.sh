@@ -10,7 +10,7 @@ target=${1:-check}
 selected=${STAGES:-}
 shard=${SHARD:-}
 # make exports the variables of its command line; the stages set their own.
-unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL CASE SHARD
+unset MAKEFLAGS MAKELEVEL MFLAGS SANITIZE WERROR CC STAGES ALL SLOW CASE SHARD
 export BUILD=${BUILD:-build}
 # STOP_AFTER counts from here in every stage.
 export TESTS_BEGAN_AT=$EPOCHSECONDS
@@ -69,7 +69,10 @@ kubernetes="tests/kube/build && $build images && env -u KUBECONFIG tests/kube/ru
 package="package|engine|$deb && tests/integration/run --record debian-package machines-closed machines-add-and-renew machines-replace"
 package_all="$package package-etcd machines-restore"
 soak="soak|engine|$nodes && tests/soak/run --short"
+# These mostly wait for real servers.
+unit_slow="unit-slow|background|LANES=4 make $jobs unit SLOW=1"
 features=(
+	"$unit_slow"
 	"features|engine cases|$nodes && tests/integration/run --record --features"
 	"$package"
 	"$soak"
@@ -77,6 +80,7 @@ features=(
 # check-long and check-features with their cases in one queue. .ci/run adds the simulation.
 ci=(
 	"$programs"
+	"$unit_slow"
 	"${without_clusters[@]}"
 	"clusters|cases|$nodes && $deb && tests/integration/run --record --ci"
 	"$soak"

@@ -10,7 +10,7 @@
 ## check-all: every stage, with the same variables
 ## results: the cases that have passed, failed or not run (TIER); costs prints their CPU time
 ## lint: formatting, static analysis and the second compiler (CHECKS); format applies clang-format
-## unit: the fast unit tests (ALL=1); also sim (SEEDS), mutations, coverage, fuzz (SECONDS) and cross
+## unit: the fast unit tests (SLOW=1, ALL=1); also sim (SEEDS), mutations, coverage, fuzz (SECONDS) and cross
 ## integration: cluster cases on containers (CASE, LANES, PG=16, ETCD=3.6, PGBACKREST=testing)
 ## kube-check: cases on a real Kubernetes (CASE); kube-up and kube-down start and remove it
 ## soak: the randomised system test (SEED, SEEDS, MINUTES, AGAINST=commit)
@@ -26,7 +26,7 @@ OUTER += applications-image drivers-image debezium-image kube-neighbors cloud-em
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
 
-HANDED_ON += SEEDS QUICK SECONDS FUZZ CASE NODE_IMAGE LANES CHECKS ALL PG
+HANDED_ON += SEEDS QUICK SECONDS FUZZ CASE NODE_IMAGE LANES CHECKS ALL SLOW PG
 HANDED_ON += STAGES SHARD RERUN CASE_TIMEOUT SEED MINUTES AGAINST TIER KUBE_SEEDS KUBE_MINUTES
 HANDED_ON += CHANGED_SINCE STOP_AFTER
 ifneq ($(filter soak,$(MAKECMDGOALS)),)
@@ -113,7 +113,8 @@ dev-shell:
 else
 
 unit: $(TESTS)
-	@$(if $(SANITIZE),CK_FORK=no) $(if $(ALL),,CK_EXCLUDE_TAGS=slow) tests/unit.sh $(BUILD) $(TESTS)
+	@$(if $(SANITIZE),CK_FORK=no) $(if $(SLOW),CK_INCLUDE_TAGS=slow,$(if $(ALL),,CK_EXCLUDE_TAGS=slow)) \
+		tests/unit.sh $(BUILD) $(TESTS)
 
 # libFuzzer comes with clang; its objects have a directory of their own.
 ifeq ($(findstring fuzzer,$(SANITIZE)),)

@@ -43,8 +43,8 @@ for program; do
 	# "100%: Checks: 5, Failures: 0, Errors: 0", once for each runner of the program.
 	read -r checks failures < <(sed -n 's/^[0-9]*%: Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\)$/\1 \2 \3/p' \
 		"$log.out" | awk '{ c += $1; f += $2 + $3 } END { print c + 0, f + 0 }')
-	# One that has slow checks only has none where those are left out.
-	if [ "$checks" = 0 ] && [ "$rc" = 0 ] && [ -z "${CK_EXCLUDE_TAGS:-}" ]; then
+	# A selection by tag can leave a program without checks.
+	if [ "$checks" = 0 ] && [ "$rc" = 0 ] && [ -z "${CK_EXCLUDE_TAGS:-}${CK_INCLUDE_TAGS:-}" ]; then
 		echo "FAIL $name: it ran no check"
 		failed=$((failed + 1))
 	elif [ "$rc" != 0 ] && [ "$failures" = 0 ]; then
@@ -62,6 +62,10 @@ for program; do
 	fi
 done
 
+if [ "$((passed + failed))" = 0 ] && [ -n "${CK_INCLUDE_TAGS:-}" ]; then
+	echo "FAIL: no check has the tag $CK_INCLUDE_TAGS"
+	failed=1
+fi
 echo "$# programs in $SECONDS s"
 echo "$passed passed, $failed failed, 0 skipped"
 [ "$failed" = 0 ]
