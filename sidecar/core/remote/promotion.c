@@ -269,10 +269,10 @@ static void raise_alarm_for_archive(struct alarms *alarms, const struct view *vi
         alarm_raise(
             alarms, ALARM_PROMOTION_BLOCKED,
             "replay stands before a later timeline that the archive may have, so the "
-            "cluster has no primary. On this member, run %s or, to give up that timeline, %s",
+            "cluster has no primary. On this member, %s or, to give up that timeline, %s",
             view->pg.standby.replay_wait == REPLAY_PAUSED
-                ? "SELECT pg_wal_replay_resume()"
-                : "ALTER SYSTEM RESET recovery_min_apply_delay and SELECT pg_reload_conf()",
+                ? "run SELECT pg_wal_replay_resume()"
+                : "delete recovery_min_apply_delay from postgresql.auto.conf and run SELECT pg_reload_conf()",
             give_up);
 }
 

@@ -340,11 +340,22 @@ def failover_awaits_paused_replay(context):
     assert not context.writer.missing(standby)
 
 
+@case("failover-awaits-delayed-replay")
+def failover_awaits_delayed_replay(context):
+    """The alarm's steps save the commits of timeline 2 without ALTER SYSTEM, which is off by default."""
+    def remedy(node):
+        node.exec("sed", "-i", "/recovery_min_apply_delay/d", f"{PGDATA}/postgresql.auto.conf")
+        node.sql("select pg_reload_conf()")
+    delay = ["alter system set recovery_min_apply_delay = '1h'", "select pg_reload_conf()"]
+    standby = block_failover(context, delay, "delete recovery_min_apply_delay from postgresql.auto.conf", remedy)
+    assert not context.writer.missing(standby)
+
+
 @case("failover-gives-up-delayed-replay")
 def failover_gives_up_delayed_replay(context):
     """The alarm's other command ends the wait."""
     delay = ["alter system set recovery_min_apply_delay = '1h'", "select pg_reload_conf()"]
-    block_failover(context, delay, "ALTER SYSTEM RESET",
+    block_failover(context, delay, "from postgresql.auto.conf",
                    lambda node: node.ctl("promote-cluster", "--accept-loss", "--force"))
 
 
