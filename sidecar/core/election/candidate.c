@@ -20,6 +20,8 @@
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/view/cluster_kind.h"
 
+static const char wal_was_discarded[] =
+    "this member has WAL that a failover has discarded, and none of the commits since; start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
 static const char archive_is_withheld[] =
     "this member crashed as the primary or diverged, and cannot replay a later timeline from the archive; start "
     "the last leader, or restore a backup to keep the archived commits. \"pgvigilctl failover "
@@ -78,8 +80,9 @@ const char *candidate_objection(const struct view *view)
     if (basis_is_overruled(view))
         return "a failover to another member was requested";
     if (replay_blocks_promotion(view) && !takeover_accepts_loss(view))
-        return "replay on this member is stalled (see its alarm); start another member, or accept "
-               "the loss with \"pgvigilctl failover\"";
+        return history_has_diverged(view, HISTORY_OF_ETCD)
+                   ? wal_was_discarded
+                   : "replay on this member is stalled (see its alarm); start another member, or accept the loss with \"pgvigilctl failover\"";
     return basis_yields_to(view) != NULL
                ? "a member with all commits has returned, and takes over instead"
                : NULL;
@@ -292,7 +295,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     if (history_has_diverged(view, HISTORY_OF_ETCD) && !takeover_is_forced(view))
-        return "this member has WAL that a failover has discarded, and none of the commits since; start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+        return wal_was_discarded;
     return NULL;
 }
 

@@ -1,5 +1,8 @@
+#include <string.h>
+
 #include "base/instant.h"
 #include "sidecar/core/decide.h"
+#include "sidecar/core/election/candidate.h"
 #include "sidecar/core/rejoin/divergence.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/repair.h"
@@ -88,6 +91,19 @@ START_TEST(only_a_whole_record_past_the_fork_in_etcd_is_a_divergence)
     ck_assert_int_eq(history_compare(&view, HISTORY_OF_ETCD), HISTORY_SAME);
     view.pg.held = view.memory.record_past_fork = true;
     ck_assert(history_has_diverged(&view, HISTORY_OF_ETCD));
+}
+END_TEST
+
+START_TEST(a_stalled_candidate_names_its_divergence_as_the_cause)
+{
+    view_of_leaderless(&view);
+    view.dcs.confirmed_exists = false;
+    view.dcs.sync.standbys.n = 0;
+    view.memory.replay.left_behind = true;
+    ck_assert_ptr_nonnull(strstr(candidate_objection(&view), "replay on this member is stalled"));
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN - 100 };
+    view.pg.held = view.memory.record_past_fork = true;
+    ck_assert_ptr_nonnull(strstr(candidate_objection(&view), "WAL that a failover has discarded"));
 }
 END_TEST
 
@@ -233,6 +249,7 @@ int main(void)
     tcase_add_test(tests, a_slow_start_is_not_compared_with_a_reused_number);
     tcase_add_test(tests, a_record_found_before_the_start_counts_unless_replay_has_passed_it);
     tcase_add_test(tests, only_a_whole_record_past_the_fork_in_etcd_is_a_divergence);
+    tcase_add_test(tests, a_stalled_candidate_names_its_divergence_as_the_cause);
     tcase_add_test(tests, an_archive_that_is_not_read_lacks_nothing);
     tcase_add_test(tests, a_failed_search_is_repeated_only_for_a_later_related_timeline);
     tcase_add_test(tests, after_futile_clones_the_leader_is_advised_as_the_source);
