@@ -507,7 +507,8 @@ def wins_no_election(context):
     wait_for("no leader", lambda: cluster.key("leader") is None, 60, 0.3)
     third.start()
     wait_for("the refusal", lambda: any("a failover has discarded" in text for text in third.alarms().values()), 90, 1)
-    third.ctl("failover", "--force", "--candidate", third.name)
+    assert f"add --dead {new.name}" in third.ctl("failover", "--force", "--candidate", third.name, ok=False)
+    third.ctl("failover", "--force", "--candidate", third.name, "--dead", new.name)
     assert cluster.wait_leader(60) is third
     wait_following(old, third)
 
