@@ -502,6 +502,7 @@ def wins_no_election(context):
     patch(cluster, ASYNC)
     wait_following(old, new)
     wait_for("no /sync", lambda: cluster.key("sync") is None, 30, 0.2)
+    wait_for(f"/failsafe without {third}", lambda: f'"{third.name}"' not in cluster.key("failsafe"), 60, 0.3)
     cluster.etcd("del", "/service/demo/pgvigil/confirmed")
     new.kill()
     wait_for("no leader", lambda: cluster.key("leader") is None, 60, 0.3)
