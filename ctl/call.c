@@ -21,6 +21,7 @@ static void on_done(void *arg, const struct http_result *result)
     struct blocking_call *blocking_call = arg;
     blocking_call->answer.code = result->code;
     blocking_call->answer.status = result->status;
+    blocking_call->answer.unverified = result->unverified;
     blocking_call->answer.body = mem_strdup(result->body != NULL ? result->body : "");
     (void)text_copy(blocking_call->answer.error, sizeof(blocking_call->answer.error),
                     result->error);

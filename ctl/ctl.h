@@ -92,6 +92,7 @@ void ctl_set_scope(struct ctl *ctl, const char *scope);
 struct ctl_answer {
     enum err_code code; /* ERR_OK if a response arrived, with any HTTP status */
     int status;
+    bool unverified; /* the server's certificate was rejected */
     char *url;
     char *body; /* never NULL */
     char error[ERR_TEXT_MAX];

@@ -191,6 +191,56 @@ START_TEST(flushes)
 }
 END_TEST
 
+struct later_reply {
+    struct rest_stub *stub;
+    const char *body;
+};
+
+static void change_reply(void *arg)
+{
+    struct later_reply *later = arg;
+    later->stub->body = later->body;
+}
+
+/* The leader's address is wrong at first, as from a DNS cache. */
+START_TEST(only_a_switchover_waits_for_its_leader)
+{
+    static const struct {
+        int (*command)(struct ctl *);
+        const char *later_leader;
+        bool arrives;
+    } rows[] = {
+        { ctl_cmd_switchover, "a", true },
+        { ctl_cmd_switchover, "c", false },
+        { ctl_cmd_failover, "a", false },
+    };
+    static constexpr char members[] =
+        "{\"members\":[{\"name\":\"%s\",\"role\":\"leader\",\"api_url\":\"%s\"},"
+        "{\"name\":\"b\",\"role\":\"sync_standby\"}]}";
+    struct rest_stub cluster, leader, gone;
+    struct ctl ctl = { .loop = loop_new(),
+                       .args = { .subcommand = "switchover", .candidate = "b", .force = true } };
+    ctl.http = http_new(ctl.loop, 1000);
+    rest_stub_start(&leader, ctl.loop, "Successfully switched over");
+    rest_stub_start(&cluster, ctl.loop, NULL);
+    rest_stub_start(&gone, ctl.loop, NULL);
+    rest_stub_stop(&gone);
+    auto_text struct text before = text_newf(1000, members, "a", gone.url);
+    auto_text struct text after = text_newf(1000, members, rows[_i].later_leader, leader.url);
+    cluster.body = text_str(&before);
+    ctl.args.rest = cluster.url;
+    struct later_reply later = { &cluster, text_str(&after) };
+    struct source *timer = loop_timer(ctl.loop, change_reply, &later);
+    source_arm_in(timer, 1200);
+    ck_assert_int_eq(rows[_i].command(&ctl), rows[_i].arrives ? CTL_OK : CTL_FAILED);
+    ck_assert_int_eq(text_starts_with(leader.request, "POST /"), rows[_i].arrives);
+    source_free(timer);
+    rest_stub_stop(&cluster);
+    rest_stub_stop(&leader);
+    ctl_close(&ctl);
+}
+END_TEST
+
 /* A title that is too long is cut; cells of several lines are ruled off; tags are YAML. */
 START_TEST(pretty_cells)
 {
@@ -423,6 +473,7 @@ int main(void)
     tcase_add_test(tcase, schedules);
     tcase_add_test(tcase, patronictls_file);
     tcase_add_test(tcase, flushes);
+    tcase_add_loop_test(tcase, only_a_switchover_waits_for_its_leader, 0, 3);
     tcase_add_test(tcase, pretty_table);
     tcase_add_test(tcase, pretty_cells);
     tcase_add_test(tcase, machine_tables);
