@@ -74,9 +74,10 @@ static void update_alarm(struct pg_conf *conf)
     alarm_summarize(
         &message, text_str(&problems),
         platform_is_kubernetes()
-            ? "Correct the Helm value postgresql.parameters, or the line in the file"
-            : "Correct or delete the line in the file; change postgresql.parameters with "
-              "\"pgvigilctl edit-config\" or in the member's own file");
+            ? "Correct the Helm value postgresql.parameters, or correct the line in the file and "
+              "run SELECT pg_reload_conf()"
+            : "Correct or delete the line in the file, and run SELECT pg_reload_conf(); change "
+              "postgresql.parameters with \"pgvigilctl edit-config\" or in the member's own file");
     alarm_raise(conf->server->alarms, ALARM_SETTING_IGNORED, "%s", text_str(&message));
 }
 
